@@ -15,6 +15,9 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
   while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 100))
 }
 
+/** Below the ports that the system gives out, and others for each run of the tests on this machine. */
+const PORT = 20_000 + (process.pid % 300) * 40
+
 /** A DHT of its own, in a process of its own. */
 async function startDht(
   t: Test,
@@ -35,8 +38,8 @@ async function startDht(
 }
 
 t.test('three servers in processes of their own, without any address', async (t) => {
-  const { dht, address } = await startDht(t, 47_410)
-  const other = await startDht(t, 47_420, [address])
+  const { dht, address } = await startDht(t, PORT)
+  const other = await startDht(t, PORT + 10, [address])
   const root = await temporaryDirectory(t)
   const names = ['one', 'two', 'three']
   const home = (name: string) => ['--data-dir', `${root}/${name}`]
@@ -94,7 +97,7 @@ t.test('three servers in processes of their own, without any address', async (t)
   const alone = new Running(t, ['join', '--json', ...home('three')])
   await alone.next()
   await until(async () => /no DHT node answers at/.test((await silo(['status', ...home('three')])).stdout))
-  await startDht(t, 47_410)
+  await startDht(t, PORT)
   await until(areLinked)
   for (const server of [running[0]!, running[1]!, alone]) server.child.kill('SIGTERM')
   t.same(await Promise.all([running[0]!, running[1]!, alone].map(({ exit }) => exit)), [0, 0, 0])
@@ -113,18 +116,20 @@ t.test('a wrong DHT address is found before anything is written', async (t) => {
     exitCode: 78,
     stderr: /what answers there is no DHT node.*silo-mesh dht/s,
   })
-  t.match(await silo(['dht', '--host', '127.0.0.1', '--port', '47430', '--dht', wrong]), { exitCode: 78 })
+  t.match(await silo(['dht', '--host', '127.0.0.1', '--port', String(PORT + 20), '--dht', wrong]), {
+    exitCode: 78,
+  })
   t.match(await silo([...init, '--swarm', '--dht', 'here']), { exitCode: 64, stderr: /host:port/ })
   t.match(await silo([...init, '--dht', wrong]), { exitCode: 64, stderr: /--dht goes with --swarm/ })
   t.same(await readdir(root), [])
 
-  t.match(await silo([...init, '--swarm', '--dht', '127.0.0.1:47439']), {
+  t.match(await silo([...init, '--swarm', '--dht', `127.0.0.1:${PORT + 30}`]), {
     exitCode: 0,
     stderr: /No DHT node answers/,
   })
   const { listen, swarm } = JSON.parse(await readFile(`${root}/one/config.json`, 'utf8'))
   t.match(
     { listen, swarm },
-    { listen: undefined, swarm: { topic: /^[0-9a-f]{48}$/, dht: ['127.0.0.1:47439'] } },
+    { listen: undefined, swarm: { topic: /^[0-9a-f]{48}$/, dht: [`127.0.0.1:${PORT + 30}`] } },
   )
 })

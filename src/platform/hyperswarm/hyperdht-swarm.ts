@@ -90,6 +90,8 @@ class HyperdhtSwarm implements Swarm {
       const where = this.dhtAddresses.join(', ') || 'the public addresses'
       throw new SwarmError(`no DHT node answers at ${where}`, { cause: error })
     }
+    // DHT nodes that have restarted know no way to this server. By itself it announces one only every five minutes.
+    this.servers.get(own)?.refresh()
     found.delete(own)
     return [...found]
   }

@@ -44,6 +44,8 @@ declare module 'hyperdht' {
     /** DHT nodes through which others may reach this server. */
     readonly relayAddresses: readonly HostPort[]
     listen(keyPair: DhtKeyPair): Promise<unknown>
+    /** Announces its key again, within three seconds. */
+    refresh(): void
     close(): Promise<void>
   }
 
