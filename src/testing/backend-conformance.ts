@@ -309,6 +309,8 @@ function checkMessages(check: CheckBackend): void {
     const messages = Array.from({ length: MAX_MESSAGES_SENT }, () => ({ to: 'two', bytes: command('x') }))
     for (let sent = 0; sent < 2 * MAX_MESSAGES_WAITING; sent += messages.length)
       await one.messages.send(messages)
+    // A round trip of each: messages that are still on their way would count as kept.
+    for (const { cells } of [one, two]) await cells.positions('')
     let received = 0
     await bench.until('the messages end', async () => {
       const part = await two.messages.receive()
