@@ -1,5 +1,6 @@
 import { allOfItems } from './all-of-items.js'
 import { anchors } from './anchors.js'
+import { backendLoads } from './backend-loads.js'
 import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
 import { churn } from './churn.js'
@@ -15,6 +16,7 @@ import { withdraw } from './withdraw.js'
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['anchors', anchors],
   ['backends', backends],
+  ['loads', backendLoads],
   ['items', allOfItems],
   ['listing', listing],
   ['churn', churn],

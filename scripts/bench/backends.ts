@@ -1,15 +1,19 @@
+import { backendLoads } from './backend-loads.js'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
+import { databases } from './databases.js'
 import { redisBackend } from './redis-backend.js'
 
 /** Each backend compared with what its usual client does on the same server. */
 const PARTS: readonly ((context: BenchmarkContext) => Promise<Readonly<Record<string, number | null>>>)[] = [
   redisBackend,
+  databases.run,
+  backendLoads.run,
 ]
 
 /** What servers do through a backend, compared with its usual client on the same server. */
 export const backends: Benchmark = {
   description: 'deposits through a backend, compared with its usual client on the same server',
-  defaultSeconds: 30,
+  defaultSeconds: 60,
   run: async (context) => {
     const seconds = context.seconds / PARTS.length
     const results = []

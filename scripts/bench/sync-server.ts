@@ -1,6 +1,6 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { MeshNode } from '../../src/index.js'
+import { type BackendSettings, MeshNode } from '../../src/index.js'
 import { serveParent } from './child.js'
 import { itemKey } from './items.js'
 import { type Stalls, StallWatch } from './stall-watch.js'
@@ -10,6 +10,7 @@ export interface SyncServerOptions {
   readonly secret: Uint8Array
   readonly dataDir: string
   readonly peers: readonly string[]
+  readonly backend?: BackendSettings
   /** Without it the server only dials. */
   readonly reached?: { readonly port: number; readonly advertise: string }
 }
@@ -66,6 +67,16 @@ async function caughtUp({ replica, number }: { replica: string; number: number }
   while ((running().status().partitions[0]!.versionVector[replica] ?? 0) < number) await delay(POLL_MS)
 }
 
+/** Starts, and gives the milliseconds from the session with the backend until this server has that position. */
+async function resume({
+  goal,
+  ...options
+}: SyncServerOptions & { readonly goal: ReturnType<typeof position> }): Promise<number> {
+  await start(options)
+  await caughtUp(goal)
+  return running().status().backend!.store!.forMs
+}
+
 /** Equal on both servers once one has all that the other has. */
 function content(): string {
   let sum = 0n
@@ -93,7 +104,7 @@ function memory(): { residentMb: number; peakMb: number } {
   }
 }
 
-const handlers = { start, fill, deposit, position, caughtUp, content, watchStalls, stalls, memory }
+const handlers = { start, resume, fill, deposit, position, caughtUp, content, watchStalls, stalls, memory }
 export type SyncServerChild = typeof handlers
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

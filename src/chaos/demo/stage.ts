@@ -3,8 +3,8 @@ import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { SeededRandom } from '../../base/util/seeded-random.js'
+import type { PrivateBackend } from '../backends/private-backend.js'
 import type { ProgressReport } from '../processes/progress.js'
-import type { PrivateBackend } from './backends/private-backend.js'
 import { DemoFailure, GameServer } from './game-server.js'
 
 export interface DemoOptions {

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { PRIVATE_BACKENDS } from '../../chaos/demo/backends/private-backend.js'
+import { PRIVATE_BACKENDS } from '../../chaos/backends/private-backend.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { ExitCode } from '../exit-codes.js'

@@ -1,5 +1,5 @@
-import type { BackendSettings } from '../../../node/backends/backend-settings.js'
-import type { ServerProgram } from '../../../platform/server-program.js'
+import type { BackendSettings } from '../../node/backends/backend-settings.js'
+import type { ServerProgram } from '../../platform/server-program.js'
 import { openMariaDb } from './mariadb.js'
 import { openNats } from './nats.js'
 import { openPostgres } from './postgres.js'

@@ -1,5 +1,5 @@
-import { freePort, runProgram, ServerProgram, userInsteadOfRoot } from '../../../platform/server-program.js'
-import { giveDirectoryTo } from '../../../platform/temporary-directory.js'
+import { freePort, runProgram, ServerProgram, userInsteadOfRoot } from '../../platform/server-program.js'
+import { giveDirectoryTo } from '../../platform/temporary-directory.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /** With its default durability: a commit waits for the disk. */

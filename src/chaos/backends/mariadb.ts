@@ -1,4 +1,4 @@
-import { freePort, isRoot, runProgram, ServerProgram } from '../../../platform/server-program.js'
+import { freePort, isRoot, runProgram, ServerProgram } from '../../platform/server-program.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /** With its default durability: a commit waits for the disk. */
