@@ -23,6 +23,7 @@ export {
   BackendRefusedError,
   BackendTlsError,
   ForeignStoreError,
+  HomeMovingError,
   StoreWentBackError,
 } from './base/model/backend-errors.js'
 export {
@@ -216,6 +217,7 @@ export type { Members } from './node/groups/members-group.js'
 export type { RaftGroup } from './node/groups/raft-group.js'
 export type { Renames } from './node/groups/renames.js'
 export type { StateGroup, StateOptions } from './node/groups/state-group.js'
+export type { HomeView, MoveHomeOptions, StrongHome } from './node/groups/strong-home.js'
 export type { TransferGroup, TransferStatus } from './node/groups/transfer-group.js'
 export type { WithdrawalGroup } from './node/groups/withdrawals-group.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/groups/worlds.js'

@@ -1,6 +1,7 @@
 import type { Environment } from '../base/ports/environment.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { Handlers } from './handler.js'
+import { homeHandlers } from './handlers/home.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
 import { structureHandlers } from './handlers/structure.js'
@@ -14,6 +15,7 @@ export function nodeHandlers(node: MeshNode, environment: Environment): Handlers
     ...reportHandlers(node, scheduler),
     ...itemHandlers(node, scheduler),
     ...structureHandlers(node, environment),
+    ...homeHandlers(node),
     ...worldHandlers(node),
   }
 }

@@ -1,11 +1,12 @@
 import type { Output } from './route.js'
+import { homeRoutes } from './routes/home.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
 import { structureRoutes } from './routes/structure.js'
 import { worldRoutes } from './routes/worlds.js'
 
 /** Everything that a running server answers on its control socket. */
-export const routes = { ...reportRoutes, ...itemRoutes, ...structureRoutes, ...worldRoutes }
+export const routes = { ...reportRoutes, ...itemRoutes, ...structureRoutes, ...worldRoutes, ...homeRoutes }
 
 export type Routes = typeof routes
 /** What a route gives: its response, or a line of its stream. */

@@ -26,12 +26,12 @@ export function parseBackend(url: string): BackendSettings {
 }
 
 /** A config.json is copied and shown to others, so no secret may be in it. @throws ConfigError */
-export function refuseSecrets(path: string, { options, password, url = [] }: BackendSettings): void {
+export function refuseSecrets(where: string, { options, password, url = [] }: BackendSettings): void {
   const refuse = (key: string) => {
-    throw new ConfigError(`${path}: ${key}: no secret may be in this file: ${HOW}`)
+    throw new ConfigError(`${where}.${key}: no secret may be in this file: ${HOW}`)
   }
-  if (typeof password === 'string') refuse('backend.password')
-  if ([url].flat().some((each) => typeof each === 'string' && hasPasswordIn(each))) refuse('backend.url')
+  if (typeof password === 'string') refuse('password')
+  if ([url].flat().some((each) => typeof each === 'string' && hasPasswordIn(each))) refuse('url')
   const look = (value: unknown, place: string): void => {
     if (typeof value !== 'object' || value === null) return
     for (const [name, item] of Object.entries(value)) {
@@ -39,5 +39,5 @@ export function refuseSecrets(path: string, { options, password, url = [] }: Bac
       look(item, `${place}.${name}`)
     }
   }
-  look(options, 'backend.options')
+  look(options, 'options')
 }

@@ -73,13 +73,16 @@ export function nodeOptions(dataDir: string, file: FileConfig): MeshNodeOptions 
   const path = configPath(dataDir)
   const { secret_file: secretFile } = file
   const inDirectory = (name: string) => (isAbsolute(name) ? name : join(dataDir, name))
-  if (file.backend) refuseSecrets(path, file.backend as BackendSettings)
-  const backend = replaceSources(file.backend, (source) =>
-    'file' in source ? { file: inDirectory(source.file) } : source,
-  )
+  const [backend, secondBackend] = (['backend', 'second_backend'] as const).map((key) => {
+    if (file[key]) refuseSecrets(`${path}: ${key}`, file[key] as BackendSettings)
+    return replaceSources(file[key], (source) =>
+      'file' in source ? { file: inDirectory(source.file) } : source,
+    )
+  })
   const options = {
     ...optionsInFile(FILE_OPTIONS, file),
     ...(backend !== undefined && { backend }),
+    ...(secondBackend !== undefined && { secondBackend }),
     secretFile: inDirectory(secretFile),
     dataDir,
   } as MeshNodeOptions

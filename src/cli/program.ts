@@ -9,6 +9,7 @@ import { addAudit } from './commands/audit.js'
 import { addChaos } from './commands/chaos.js'
 import { addDemo } from './commands/demo.js'
 import { addDht } from './commands/dht.js'
+import { addHome } from './commands/home.js'
 import { addInit } from './commands/init.js'
 import { addInvite } from './commands/invite.js'
 import { addJoin } from './commands/join.js'
@@ -64,6 +65,7 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
   addLeave(program, context)
   addStorage(program, context)
   addWorld(program, context)
+  addHome(program, context)
   addAnchor(program, context)
   addTransfer(program, context)
   addConflict(program, context)

@@ -43,10 +43,12 @@ export interface MeshNodeOptions {
    * `Backend` of your own. Servers with the same backend need neither `listen` nor `peers`. Default: none.
    */
   readonly backend?: Backend | BackendSettings
+  /** A further backend, for the time of a move from one to the other: docs/guide/moving.md. Both carry all cells. Default: none. */
+  readonly secondBackend?: Backend | BackendSettings
   /**
    * Where anchors, transfers, renames and locks are: in the `backend`, or with the servers of the 'mesh', of which one must
    * found the strong group. All servers must say the same. Default: 'backend' for a server that has only a backend, 'mesh' for one
-   * without. A server with both must say it.
+   * without. A server with both must say it. After `home.move` the journal knows the place, and this option no longer counts.
    */
   readonly strongKeys?: 'backend' | 'mesh'
   /** Worlds whose partitions this server hosts, in addition to the shared one. Default: none. */
@@ -191,7 +193,10 @@ export type CheckedOptions = Omit<
 }
 
 /** The same, with the backend itself in place of its settings. */
-export type NodeConfig = Omit<CheckedOptions, 'backend'> & { readonly backend: Backend | undefined }
+export type NodeConfig = Omit<CheckedOptions, 'backend' | 'secondBackend'> & {
+  readonly backend: Backend | undefined
+  readonly secondBackend: Backend | undefined
+}
 
 /** Checks options and fills in defaults. @throws ConfigError that names the field. */
 export function checkOptions(options: MeshNodeOptions): CheckedOptions {
@@ -201,7 +206,8 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const config = { ...given, durability, strongKeys, logger: guardLogger(given.logger) }
   const worlds = checkNames(config)
   checkTogether(config)
-  if (config.backend && !isBackend(config.backend)) checkBackend(config.backend)
+  for (const backend of [config.backend, config.secondBackend])
+    if (backend && !isBackend(backend)) checkBackend(backend)
   return { ...config, worlds }
 }
 
@@ -257,6 +263,8 @@ function checkTogether(config: CheckedOptions): void {
       'keepProcessAlive: the UDP sockets of the swarm keep the process alive: leave it true',
     )
   }
+  if (config.secondBackend && !config.backend)
+    throw new ConfigError('secondBackend: there is no first one: give it as backend')
   if (found && recoverRaft) throw new ConfigError('found and recoverRaft exclude each other')
   if (found && dataDir === undefined && !ephemeral) {
     throw new ConfigError(

@@ -1,8 +1,10 @@
 import type { Environment } from '../base/ports/environment.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
-import { backendAddress } from '../mesh/link/backend-address.js'
+import { BACKEND_SCHEMES, backendAddress } from '../mesh/link/backend-address.js'
 import { BackendDriver } from '../providers/backend/backend-driver.js'
+import type { BackendsSign } from '../structure/group/core/group-sign.js'
+import { PLACE_NAME } from '../structure/home/core/home.js'
 import type { NodeConfig } from './config.js'
 
 export interface NodeBackendOptions {
@@ -15,29 +17,40 @@ export interface NodeBackendOptions {
   readonly onKeysReplaced: () => void
 }
 
-/** The driver between a node and its backend; undefined when it has none. */
-export function createBackend(options: NodeBackendOptions): BackendDriver | undefined {
+/** The drivers between a node and its backends: none, one or two. */
+export function createBackends(options: NodeBackendOptions): BackendDriver[] {
   const { config, durables, environment, gossip, onKeysReplaced, secret } = options
-  const { backend, strongKeys } = config
   const keys = {
     disk: durables.raftDisk,
     append: (records: readonly Uint8Array[]) => durables.append(records),
     whenDurable: (position: Parameters<DurableState['whenDurable']>[0]) => durables.whenDurable(position),
     onReplaced: onKeysReplaced,
   }
-  return (
-    backend &&
-    new BackendDriver({
-      ...config,
-      backend,
-      environment,
-      secret,
-      replicator: gossip.replicator,
-      partitions: durables.partitions.byName,
-      isWritten: () => durables.committer.isIdle,
-      ...(strongKeys === 'backend' && { keys }),
-    })
-  )
+  return [config.backend, config.secondBackend]
+    .filter((backend) => backend !== undefined)
+    .map(
+      (backend, place) =>
+        new BackendDriver({
+          ...config,
+          backend,
+          scheme: BACKEND_SCHEMES[place]!,
+          environment,
+          secret,
+          keys,
+          replicator: gossip.replicator,
+          partitions: durables.partitions.byName,
+          isWritten: () => durables.committer.isIdle,
+        }),
+    )
+}
+
+/** What a server says of its backends in its heartbeats. */
+export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign {
+  const connected = backends.map(({ status }) => status).filter((status) => status.connected)
+  return {
+    places: connected.map(({ name }) => name).filter((name) => PLACE_NAME.test(name)),
+    store: connected.find(({ store }) => store?.strongKeys?.open)?.store?.identity ?? '',
+  }
 }
 
 /** Whom this server waits for when it starts, if it knows nobody yet: those configured, and its backend. */

@@ -2,6 +2,7 @@ import { ConfigError } from '../base/model/errors.js'
 import { serverOfReplica } from '../base/model/identity.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../durable/commit/partitions.js'
+import type { SharedState } from '../items/shared/shared-state.js'
 import { Crossings } from '../items/transfers/crossings.js'
 import { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
@@ -9,18 +10,23 @@ import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { Retirement } from '../mesh/membership/core/retirement.js'
 import { raftLinks } from '../mesh/membership/mesh-view.js'
 import { Retirements } from '../mesh/membership/retirements.js'
-import { BACKEND_GROUP } from '../providers/backend/keys/log-copy.js'
+import type { BackendDriver } from '../providers/backend/backend-driver.js'
 import type { Partition } from '../state/partition.js'
 import type { EntryRow } from '../state/rows.js'
 import { committedState } from '../structure/group/committed-state.js'
 import { EndedGroups } from '../structure/group/ended-groups.js'
 import { GroupGuard } from '../structure/group/group-guard.js'
 import { type GroupEntry, StrongGroup } from '../structure/group/strong-group.js'
-import type { StrongStore } from '../structure/group/strong-store.js'
+import { FIRST_HOME, homeOfGroup, MESH_PLACE } from '../structure/home/core/home.js'
+import { BACKEND_GROUP } from '../structure/home/core/other-homes.js'
+import { HOME_CELL, HomeKeeper } from '../structure/home/home-keeper.js'
+import { MeshSite } from '../structure/home/mesh-site.js'
+import type { Site } from '../structure/home/site.js'
 import { GROUP_ENDED_KEY } from '../structure/kv/group-keys.js'
 import { describeEntry } from '../structure/registry/describe-entry.js'
 import { createRegistry, type Registry } from '../structure/registry/registry.js'
 import type { NodeConfig } from './config.js'
+import { signOfBackends } from './create-backend.js'
 import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
@@ -29,8 +35,8 @@ export interface StructureOptions extends NodeParts {
   readonly links: LinkManager
   /** Servers that may be there and have not answered yet, besides those configured. */
   readonly awaitedPeers: () => readonly string[]
-  /** Strong keys on a backend; undefined: the Raft group has them. */
-  readonly backendKeys: StrongStore | undefined
+  readonly backends: readonly BackendDriver[]
+  readonly state: SharedState
   /** What this server says of its strong group has changed. */
   readonly signChanged: () => void
   readonly withdrawals: WithdrawalDrivers
@@ -43,6 +49,7 @@ export interface StructureOptions extends NodeParts {
 }
 
 interface Structure {
+  readonly home: HomeKeeper
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
@@ -57,7 +64,7 @@ const QUIET_HEARTBEATS = 2.5
 
 /** The strong group of a node and what uses it: anchors, locks, transfers, and running these. */
 export function createStructure(options: StructureOptions): Structure {
-  const { config, durables, emitter, environment, gossip, links, view } = options
+  const { backends, config, durables, emitter, environment, gossip, links, view } = options
   const { logger, serverId } = config
   const strong = new StrongGroup({
     environment,
@@ -83,7 +90,9 @@ export function createStructure(options: StructureOptions): Structure {
     onLeaderChange: (leader) =>
       emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
   })
-  const store = options.backendKeys ?? strong
+  const mesh = new MeshSite(strong, () => durables.incarnation.replica)
+  const home = createHome(options, mesh)
+  const { store } = home
   const registry = createRegistry({
     store,
     environment,
@@ -111,6 +120,7 @@ export function createStructure(options: StructureOptions): Structure {
     disk: durables.raftDisk,
     strong,
     store,
+    ...(backends.length > 0 && { backends: () => signOfBackends(backends) }),
     isFounder: config.found !== undefined && config.found !== false,
     graceMs: config.rejoinGraceMs,
     linkedServers: () => links.links.keys(),
@@ -138,15 +148,34 @@ export function createStructure(options: StructureOptions): Structure {
     onTaken: options.onTaken,
   })
   // A backend shows its keys at once, and the Raft group only when this server takes part.
-  if (store !== strong) registry.feed.start()
+  if (backends.length > 0) registry.feed.start()
   retirements.apply()
   const start = () => {
-    if (store === strong) groups.start(durables.incarnation.replica, groupStart(config, durables))
+    mesh.start(groups, groupStart(config, durables))
+    home.start()
     registry.start()
     retirements.start()
     transfers.start()
   }
-  return { strong, groups, registry, transfers, retirements, start }
+  return { home, strong, groups, registry, transfers, retirements, start }
+}
+
+function createHome(
+  { backends, config, durables, environment, state }: StructureOptions,
+  mesh: MeshSite,
+): HomeKeeper {
+  const sites = new Map<string, Site>(backends.map((backend) => [backend.status.name, backend]))
+  return new HomeKeeper({
+    environment,
+    logger: config.logger,
+    disk: durables.raftDisk,
+    sites: sites.set(MESH_PLACE, mesh),
+    firstPlace: config.strongKeys === 'mesh' ? MESH_PLACE : config.backend!.name,
+    replica: () => durables.incarnation.replica,
+    readCell: () => state.get(HOME_CELL),
+    writeCell: (value) => void state.set(HOME_CELL, value, undefined),
+    append: (records) => durables.append(records),
+  })
 }
 
 /** What moves items along the transfers, also between worlds. */
@@ -187,10 +216,11 @@ export function checkGroupEntry(
   isFirstStart: boolean,
 ): void {
   const { belongsTo } = raftDisk
-  if (belongsTo !== '' && (belongsTo === BACKEND_GROUP) !== (strongKeys === 'backend')) {
+  const isInFirstHome = belongsTo !== '' && homeOfGroup(belongsTo) === FIRST_HOME
+  if (isInFirstHome && (belongsTo === BACKEND_GROUP) !== (strongKeys === 'backend')) {
     const present = belongsTo === BACKEND_GROUP ? 'backend' : 'mesh'
     throw new ConfigError(
-      `strongKeys: the anchors, transfers and locks that this server knows are in the ${present}, and would be lost`,
+      `strongKeys: the anchors, transfers and locks that this server knows are in the ${present}, and would be lost. Move them first: see docs/guide/moving.md`,
     )
   }
   if (recoverRaft && raftDisk.belongsTo === '') {

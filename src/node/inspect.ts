@@ -61,9 +61,9 @@ export function inspect(node: MeshNode): NodeInspection {
 }
 
 function inspectionOf(core: NodeCore): NodeInspection {
-  const { durables, environment, gossip, links, registry, strong, view } = core
+  const { durables, environment, gossip, home, links, view } = core
   const backendKeys = () => {
-    const { store } = registry.parts
+    const store = home.store.attached
     return store instanceof BackendStore ? store : undefined
   }
   const { committer, partitions, raftDisk } = durables
@@ -73,9 +73,11 @@ function inspectionOf(core: NodeCore): NodeInspection {
     },
     partitions: partitions.byName,
     get strongState() {
-      return (backendKeys() ?? strong).machine
+      return home.store.machine
     },
     get strongGroup() {
+      // During a move the state is the last one of the former home, and the journal names the next.
+      if (!home.store.attached) return `before ${home.home} on ${durables.incarnation.replica}`
       const { epoch, groupId } = raftDisk.group
       return `${groupId}/${backendKeys()?.end.term ?? epoch}`
     },

@@ -21,9 +21,10 @@ import type { EntryRow } from '../state/rows.js'
 import type { Anchor } from '../structure/registry/anchor.js'
 import type { Anchors } from '../structure/registry/anchors.js'
 import type { StorageDefinitions } from '../structure/registry/storages.js'
-import { openBackend } from './backends/backend-settings.js'
+import { openBackends } from './backends/backend-settings.js'
 import { checkOptions, type MeshNodeOptions, type NodeConfig } from './config.js'
 import { createCheckpoints } from './create-checkpoints.js'
+import { statusOf } from './describe-core.js'
 import { Audits } from './groups/audits.js'
 import { Events } from './groups/events.js'
 import { LedgerView } from './groups/ledger-view.js'
@@ -32,6 +33,7 @@ import { Members } from './groups/members-group.js'
 import { RaftGroup } from './groups/raft-group.js'
 import { Renames } from './groups/renames.js'
 import { StateGroup } from './groups/state-group.js'
+import { StrongHome } from './groups/strong-home.js'
 import { TransferGroup } from './groups/transfer-group.js'
 import { WithdrawalGroup } from './groups/withdrawals-group.js'
 import { Worlds } from './groups/worlds.js'
@@ -65,6 +67,8 @@ export class MeshNode implements AsyncDisposable {
   readonly renames: Renames
   /** Mesh-wide locks. Strongly consistent. */
   readonly locks: LockGroup
+  /** Where anchors, transfers and locks are, and how they move elsewhere. */
+  readonly home: StrongHome
   /** The strong group. */
   readonly raft: RaftGroup
   /** Compensations and conflicts of provisional withdrawals. */
@@ -102,6 +106,7 @@ export class MeshNode implements AsyncDisposable {
     this.storages = core.registry.storages
     this.renames = new Renames(core)
     this.locks = new LockGroup(core)
+    this.home = new StrongHome(core)
     this.raft = new RaftGroup(core)
     this.withdrawals = new WithdrawalGroup(core)
     this.state = new StateGroup(core)
@@ -127,7 +132,7 @@ export class MeshNode implements AsyncDisposable {
     const environment: Environment = options.environment ?? createRealEnvironment()
     const letProcessEnd = environment.keepProcessAlive()
     try {
-      const config = { ...checked, backend: await openBackend(checked.backend, environment.disk) }
+      const config = { ...checked, ...(await openBackends(checked, environment.disk)) }
       const core = await NodeCore.open(config, environment)
       const node = new MeshNode(config, core, letProcessEnd)
       try {
@@ -253,7 +258,7 @@ export class MeshNode implements AsyncDisposable {
 
   /** A snapshot of this node: links, journal, partitions. */
   status(): NodeStatus {
-    return this.#core.status()
+    return statusOf(this.#core)
   }
 
   /**

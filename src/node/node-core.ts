@@ -35,9 +35,10 @@ import type { Partition, ReplicaState } from '../state/partition.js'
 import type { EntryRow } from '../state/rows.js'
 import type { GroupGuard } from '../structure/group/group-guard.js'
 import type { StrongGroup } from '../structure/group/strong-group.js'
+import { HOME_CELL, type HomeKeeper } from '../structure/home/home-keeper.js'
 import type { Registry } from '../structure/registry/registry.js'
 import type { NodeConfig } from './config.js'
-import { createBackend, firstPeers } from './create-backend.js'
+import { createBackends, firstPeers } from './create-backend.js'
 import { createEvents, type EventParts } from './create-events.js'
 import { createGossip } from './create-gossip.js'
 import { createLinks, createRivals } from './create-links.js'
@@ -50,13 +51,13 @@ import { type OpenParts, openParts } from './open-parts.js'
 import { Readiness } from './readiness.js'
 import { ReturnedServer } from './returned-server.js'
 import { shutDown } from './shut-down.js'
-import { describeMembers, describeNode, type MemberStatus, type NodeStatus } from './status.js'
 
 /** The parts of a node put together: durable state below, gossip and links above. `MeshNode` is its face. */
 export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
   readonly state: SharedState
   readonly events: EventParts
+  readonly home: HomeKeeper
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
@@ -68,7 +69,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly recorder: OperationRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
-  private readonly directory: MemberDirectory
+  readonly directory: MemberDirectory
   readonly view: MeshView
   readonly writerIdentity: WriterIdentity
   readonly presence: Presence
@@ -79,7 +80,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private readonly swarm: NodeSwarm
   readonly readiness: Readiness
   private readonly returned: ReturnedServer
-  private readonly startedMs: number
+  readonly startedMs: number
   private readonly startStrong: () => void
   readonly targets: Coalesced
   readonly reachable: Coalesced // Linked servers can be asked for rights.
@@ -165,7 +166,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       },
     })
     this.targets = new Coalesced(scheduler, () => {
-      const addresses = this.view.addresses(config.peers, config.backend !== undefined)
+      const addresses = this.view.addresses(config.peers, backends)
       this.links.setTargets([...addresses, ...this.swarm.addresses()])
       this.consistency.membersMayDiffer()
     })
@@ -174,12 +175,12 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     )
     const base = { config, environment, durables, emitter: this.emitter, gossip: this.gossip }
     this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
-    const backend = createBackend({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
+    const backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
     this.links = createLinks({
       ...base,
       ...opened,
       view: this.view,
-      relays: [this.swarm.relay, backend].filter((relay) => relay !== undefined),
+      relays: [this.swarm.relay, ...backends].filter((relay) => relay !== undefined),
       onLinksChanged: () => this.reachable.ask(),
       onLinkLost: (server) => this.groups.linkLost(server),
     })
@@ -207,7 +208,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     }
     this.settlements = createWithdrawalDrivers(parts)
     this.upkeep = createUpkeep(parts)
+    this.state = new SharedState(shared, this.gossip.time, this)
     ;({
+      home: this.home,
       strong: this.strong,
       groups: this.groups,
       registry: this.registry,
@@ -219,7 +222,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
       awaitedPeers: () => this.swarm.awaited(),
-      backendKeys: backend?.store,
+      backends,
+      state: this.state,
       signChanged: () => this.gossip.sendHeartbeats(),
       withdrawals: this.settlements,
       changed: (partition, entry) => this.changedHere(partition, entry),
@@ -228,7 +232,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     }))
     const { gossip, groups, settlements } = this
     this.auditor = new MeshAuditor({ ...config, environment, durables, gossip, groups, settlements, view })
-    this.state = new SharedState(shared, this.gossip.time, this)
     durables.serve(this)
   }
 
@@ -306,29 +309,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     await this.durables.committer.whenIdle()
   }
 
-  members(): MemberStatus[] {
-    const { config, directory, gossip, links } = this
-    return describeMembers(config.serverId, directory.all(), gossip.membership, links.links)
-  }
-
-  status(): NodeStatus {
-    return describeNode({
-      config: this.config,
-      durables: this.durables,
-      groups: this.groups,
-      nameRefused: this.readiness.nameRefused,
-      address: this.links.listenAddress,
-      links: this.links.links.size,
-      ...this.links.relayStatus,
-      members: this.view.knownServers().length,
-      partitions: [...this.partitions()],
-      ...this.upkeep.status(),
-      retiring: this.retirements.status(),
-      transfers: { owned: this.transfers.count, moved: this.transfers.moved },
-      uptimeMs: this.environment.clock.monotonicMs() - this.startedMs,
-    })
-  }
-
   stop(depart = false): Promise<void> {
     this.stopping ??= shutDown(this, depart)
     return this.stopping
@@ -347,6 +327,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       case CellKind.member:
         this.directory.changed(entry, writer)
         this.membersChanged()
+        return
+      case CellKind.register:
+        if (partition.table.keyOf(entry) === HOME_CELL) this.home.changed()
         return
       case CellKind.event:
         this.events.publications.arrived(partition, entry)

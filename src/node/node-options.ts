@@ -213,6 +213,12 @@ export const NODE_OPTIONS = {
     meaning:
       'a store that servers share, instead of links or together with them; without it, links carry everything',
   },
+  secondBackend: {
+    fields: BACKEND_OPTIONS,
+    instance: v.custom<Backend>(isBackend),
+    inFile: true,
+    meaning: 'a further backend, for the time of a move from one to the other; without it, none',
+  },
   strongKeys: {
     schema: v.picklist(['backend', 'mesh']),
     inFile: true,

@@ -9,6 +9,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
     part.stop()
   consistency.stopReads()
+  core.home.stop()
   await core.registry.stop()
   const isLeaving = depart || core.config.dataDir === undefined
   const handOver = async () => {

@@ -94,6 +94,8 @@ export interface NodeStatus {
   readonly links: number
   /** The backend of this server; undefined when it has none. */
   readonly backend: RelayStatus | undefined
+  /** Its second backend, if it has one. */
+  readonly secondBackend: RelayStatus | undefined
   /** How it finds servers over a DHT; undefined when it does not. Links that are open need no DHT. */
   readonly swarm: RelayStatus | undefined
   /** Servers of the mesh that it knows of, itself included. */
@@ -209,6 +211,8 @@ interface NodeFacts {
   readonly config: NodeConfig
   readonly durables: DurableState
   readonly groups: GroupGuard
+  readonly strongProblem: string | undefined
+  readonly secondBackend: RelayStatus | undefined
   readonly nameRefused: string | undefined
   readonly address: string
   readonly links: number
@@ -235,7 +239,6 @@ export function describeNode(given: NodeFacts): NodeStatus {
     journal: journalStatus,
     numberingHeld: committer.numberingHeld,
     strongStopped: groups.stopped,
-    strongProblem: groups.problem,
     ...facts,
     writtenElsewhere: incarnation.elsewhere ?? [],
     nearlyFull: nearlyFull({ ...given, strong: groups.strong }),

@@ -16,6 +16,27 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
   while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 50))
 }
 
+t.test('an operator moves the strong keys to a second Redis', { skip: withoutRedisServer }, async (t) => {
+  const [old, next] = [await PrivateRedis.start(t), await PrivateRedis.start(t)]
+  const directory = `${await temporaryDirectory(t)}/one`
+  const one = ['--data-dir', directory]
+  await json(['init', '--cluster', 'sky', '--server', 'one', '--backend', old.url, ...one])
+  const path = `${directory}/config.json`
+  const second = { type: 'redis', name: 'next', url: next.url }
+  await writeFile(
+    path,
+    JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), second_backend: second }),
+  )
+  const server = new Running(t, ['join', '--json', ...one])
+  await server.next()
+  await until(async () => /next, connected/.test((await silo(['status', ...one])).stdout))
+  t.match(await json(['home', 'show', ...one]), { place: 'redis', epoch: 0 })
+  t.match((await silo(['home', 'move', 'nowhere', ...one])).stderr, /this server has mesh, redis, next/)
+  t.match(await silo(['home', 'move', 'next', ...one]), { exitCode: 0, stdout: /is next \(epoch 1\)/ })
+  server.child.kill('SIGTERM')
+  t.equal(await server.exit, 0)
+})
+
 t.test('two processes without a link between them, on one Redis', { skip: withoutRedisServer }, async (t) => {
   const redis = await PrivateRedis.start(t)
   await redis.protect('secret-word')

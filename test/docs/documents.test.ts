@@ -283,4 +283,4 @@ const MAX_LENGTH = 51
 
 /** First words of descriptions. */
 const VERBS =
-  /^(Check|Compare|Confirm|Create|Decide|Delete|Deposit|End|Follow|Found|Hand|Keep|List|Make|Manage|Print|Put|Release|Rename|Retire|Run|Show|Take|Withdraw|Acknowledge|Change|Add)\b/
+  /^(Check|Compare|Confirm|Create|Decide|Delete|Deposit|End|Follow|Found|Hand|Keep|List|Make|Manage|Move|Print|Remove|Revoke|Rotate|Put|Release|Rename|Retire|Run|Show|Take|Withdraw|Acknowledge|Change|Add)\b/

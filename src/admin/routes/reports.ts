@@ -55,6 +55,7 @@ const status = v.object({
   written_elsewhere: v.array(v.string()),
   links: v.number(),
   backend: relay,
+  second_backend: relay,
   swarm: relay,
   members: v.number(),
   nearly_full: v.array(v.object({ what: v.string(), used: v.number(), most: v.number() })),

@@ -41,3 +41,9 @@ export class ForeignStoreError extends SiloMeshError {
   readonly code = 'STORE_FOREIGN'
   readonly retryable = false
 }
+
+/** The strong keys are moving to another home, or this server cannot reach the new one. The call has changed nothing. */
+export class HomeMovingError extends NoQuorumError {
+  override readonly code = 'HOME_MOVING'
+  override readonly retryable = true
+}

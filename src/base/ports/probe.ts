@@ -160,7 +160,7 @@ export interface ProbeEvents {
   memberStarted: {
     readonly server: string
     readonly member: string
-    readonly entry: 'rejoin' | 'found' | 'recover'
+    readonly entry: 'rejoin' | 'found' | 'recover' | 'move'
     readonly decidesAlone: boolean
   }
   /** This member has stopped although its server runs on. */

@@ -25,13 +25,13 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     ['links', `${status.links} open, ${status.members} servers known`],
     ['up for', span(status.uptime_ms)],
   ]
-  for (const relay of ['backend', 'swarm'] as const) {
+  for (const relay of ['backend', 'second_backend', 'swarm'] as const) {
     if (!status[relay]) continue
     const { connected, name, problem } = status[relay]
     const state = connected
       ? `${name}, connected`
       : paint(`${name} is away: ${problem ?? 'no answer yet'}`, 'bad')
-    lines.push([relay, state])
+    lines.push([relay === 'swarm' ? relay : 'backend', state])
     if (status[relay].store) lines.push(...storeLines(status[relay].store, paint))
   }
   if (status.numbering_held) {

@@ -1,12 +1,13 @@
-/** How addresses at a backend begin. */
-export const BACKEND_SCHEME = 'backend://'
+/** How addresses begin at the first backend of a server, and at its second one. They never leave the server. */
+export const BACKEND_SCHEMES = ['backend://', 'second-backend://'] as const
 
-/** Where a server is dialled over the backend that it shares with this one. */
-export function backendAddress(serverId: string): string {
-  return `${BACKEND_SCHEME}${serverId}`
+/** Where a server is dialled over a backend that it shares with this one. */
+export function backendAddress(serverId: string, scheme: string = BACKEND_SCHEMES[0]): string {
+  return `${scheme}${serverId}`
 }
 
 /** The server at such an address; undefined for any other address. */
 export function serverAtBackend(address: string): string | undefined {
-  return address.startsWith(BACKEND_SCHEME) ? address.slice(BACKEND_SCHEME.length) : undefined
+  const scheme = BACKEND_SCHEMES.find((each) => address.startsWith(each))
+  return scheme && address.slice(scheme.length)
 }

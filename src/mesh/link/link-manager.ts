@@ -6,7 +6,7 @@ import type { Channel, ChannelHandler, Listener } from '../../base/ports/environ
 import { pause } from '../../base/util/deadline.js'
 import { Admission } from './admission.js'
 import { checkAdvertised } from './advertised-address.js'
-import { BACKEND_SCHEME, serverAtBackend } from './backend-address.js'
+import { BACKEND_SCHEMES, serverAtBackend } from './backend-address.js'
 import { Dialler, type DialNeed, type DialOutcome } from './dialler.js'
 import { EventQueue } from './event-queue.js'
 import { Greeting, type GreetingOutcome } from './greeting.js'
@@ -93,9 +93,9 @@ export class LinkManager {
   }
 
   /** How this server does with its backend and its swarm, where it has them. */
-  get relayStatus(): Readonly<Record<'backend' | 'swarm', RelayStatus | undefined>> {
+  get relayStatus(): Readonly<Record<'backend' | 'secondBackend' | 'swarm', RelayStatus | undefined>> {
     const of = (scheme: string) => this.ways.relays.find(({ relay }) => relay.scheme === scheme)?.relay.status
-    return { backend: of(BACKEND_SCHEME), swarm: of(SWARM_SCHEME) }
+    return { backend: of(BACKEND_SCHEMES[0]), secondBackend: of(BACKEND_SCHEMES[1]), swarm: of(SWARM_SCHEME) }
   }
 
   /** `ws://host:port` that others may dial (advertised or bound); '' when this server only dials. */

@@ -149,12 +149,12 @@ export class MeshView {
   }
 
   /** Addresses to stay linked to: the configured ones, those that members advertise, and those at a shared backend. */
-  addresses(configured: readonly string[], hasBackend: boolean): string[] {
+  addresses(configured: readonly string[], backends: readonly { readonly scheme: string }[]): string[] {
     const addresses = new Set(configured)
     for (const [server, { address }] of this.directory.members()) {
       if (server === this.self) continue
       if (address !== '') addresses.add(address)
-      if (hasBackend) addresses.add(backendAddress(server))
+      for (const { scheme } of backends) addresses.add(backendAddress(server, scheme))
     }
     return [...addresses]
   }

@@ -4,6 +4,7 @@ import type { Backend } from '../../base/ports/backend.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
 import { variable } from '../../platform/variables.js'
+import { MESH_PLACE, PLACE_NAME } from '../../structure/home/core/home.js'
 import type { Config, OptionTable } from '../option-table.js'
 import {
   BACKEND_TYPE_NAMES,
@@ -23,6 +24,8 @@ import {
 export interface BackendSettings {
   /** Which one. */
   readonly type: BackendTypeName
+  /** What `status` and `home.move` call it, the same on all servers; default: its type. */
+  readonly name?: string
   /** Where it is, with the user name if it needs one; several for a cluster. Default: this machine, at its usual port. */
   readonly url?: TextSource | readonly TextSource[]
   /** Default: the variable SILO_MESH_BACKEND_PASSWORD, if it is set. */
@@ -52,6 +55,11 @@ export const BACKEND_OPTIONS = {
     required: true,
     inFile: true,
     meaning: `which one: ${BACKEND_TYPE_NAMES.join(', ')}`,
+  },
+  name: {
+    schema: v.pipe(v.string(), v.regex(PLACE_NAME, '1 to 16 of a-z 0-9 - expected')),
+    inFile: true,
+    meaning: 'what status and moves call it, the same on all servers; without it, its type',
   },
   url: {
     schema: v.union([source, v.pipe(v.array(source), v.minLength(1))], 'a URL or a list of URLs expected'),
@@ -97,13 +105,31 @@ function checkUrl(type: BackendTypeName, url: string): void {
   throw new ConfigError(`backend.url: a URL that begins with ${beginnings} expected`)
 }
 
+type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>
+
+/** @throws ConfigError, also when a name would mean two places */
+export async function openBackends(
+  given: Both<Backend | CheckedSettings>,
+  disk: Disk,
+): Promise<Both<Backend>> {
+  const backend = await openBackend(given.backend, disk)
+  const secondBackend = given.secondBackend && (await openBackend(given.secondBackend, disk))
+  if (backend?.name === MESH_PLACE || secondBackend?.name === MESH_PLACE)
+    throw new ConfigError(`backend.name: '${MESH_PLACE}' means the servers themselves: choose another name`)
+  if (secondBackend && secondBackend.name === backend?.name)
+    throw new ConfigError(
+      `secondBackend.name: both backends are called '${secondBackend.name}': give the second one a name`,
+    )
+  return { backend, secondBackend }
+}
+
 /** Reads the texts that are elsewhere, and loads the module of the backend. @throws ConfigError */
-export async function openBackend(
+async function openBackend(
   given: Backend | CheckedSettings | undefined,
   disk: Disk,
 ): Promise<Backend | undefined> {
   if (given === undefined || isBackend(given)) return given
-  const { type, ...others } = given
+  const { type, name, ...others } = given
   const settings = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== undefined))
   const texts = new Map<FileText | VariableText, string>()
   const wanted: (FileText | VariableText)[] = []
@@ -112,7 +138,8 @@ export async function openBackend(
   const place = replaceSources(settings, (each) => texts.get(each)) as BackendPlace
   for (const url of [place.url ?? []].flat()) checkUrl(type, url)
   const password = place.password ?? (hasPassword(place) ? undefined : variable(PASSWORD_VARIABLE))
-  return BACKEND_TYPES[type].make({ ...place, ...(password !== undefined && { password }) })
+  const backend = await BACKEND_TYPES[type].make({ ...place, ...(password !== undefined && { password }) })
+  return name === undefined ? backend : { name, connect: (options) => backend.connect(options) }
 }
 
 function hasPassword({ options, url = [] }: BackendPlace): boolean {

@@ -5,6 +5,7 @@ import type { Receipt } from '../../items/storage/receipt.js'
 import { releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { retire } from '../../mesh/membership/retire.js'
 import type { StrongOptions } from '../../structure/group/strong-store.js'
+import { membersOf } from '../describe-core.js'
 import type { NodeCore } from '../node-core.js'
 import type { MemberStatus } from '../status.js'
 
@@ -22,7 +23,7 @@ export class Members {
 
   /** All servers of the mesh that this one knows of, itself included. */
   list(): MemberStatus[] {
-    return this.#core.members()
+    return membersOf(this.#core)
   }
 
   /**

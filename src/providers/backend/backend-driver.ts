@@ -3,15 +3,18 @@ import { type Backend, MAX_MESSAGES_SENT, type ServerMessage } from '../../base/
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Replicator } from '../../mesh/gossip/core/replicator.js'
-import { BACKEND_SCHEME } from '../../mesh/link/backend-address.js'
 import type { Relay, RelayStatus } from '../../mesh/link/link-manager-options.js'
 import type { Partition } from '../../state/partition.js'
+import type { GroupRecord } from '../../structure/group/raft-records.js'
+import type { Home } from '../../structure/home/core/home.js'
+import type { Site } from '../../structure/home/site.js'
 import { CellExchange } from './cell-exchange.js'
 import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
+import { backendGroup, type LogEnd } from './keys/log-copy.js'
 import { MessageNetwork } from './message-network.js'
 import { OneAtATime } from './one-at-a-time.js'
 import { Seal } from './seal.js'
-import { SessionKeeper } from './session-keeper.js'
+import { type Call, SessionKeeper } from './session-keeper.js'
 import { requireOwnStore } from './store-mark.js'
 
 /** Messages that wait for the backend; what comes beyond them is lost, and sent again by who needs it. */
@@ -22,6 +25,8 @@ const STOP_STEP_MS = 10
 
 export interface BackendDriverOptions {
   readonly backend: Backend
+  /** How the addresses of servers at this backend begin. */
+  readonly scheme: string
   readonly environment: Environment
   readonly logger: Logger
   readonly clusterId: string
@@ -36,16 +41,21 @@ export interface BackendDriverOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   /** No own write is on its way into the partitions. */
   readonly isWritten: () => boolean
-  /** Absent: strong keys are elsewhere. */
-  readonly keys?: Pick<BackendStoreOptions, 'append' | 'disk' | 'onReplaced' | 'whenDurable'>
+  /** For the time in which the backend holds the strong keys. */
+  readonly keys: Pick<BackendStoreOptions, 'append' | 'disk' | 'onReplaced' | 'whenDurable'>
 }
 
+/** Ends an exchange whose store is no longer the home. */
+class HomeLeft extends Error {}
+
 /** Between a node and a backend: cells to and from the replicator, messages to and from the links. The same for every backend. */
-export class BackendDriver implements Relay {
-  readonly scheme = BACKEND_SCHEME
+export class BackendDriver implements Relay, Site {
+  readonly scheme: string
   readonly network: MessageNetwork
   /** The strong keys of the cluster, if the backend holds them. */
-  readonly store: BackendStore | undefined
+  private store: BackendStore | undefined
+  private isStarted = false
+  private readonly seal: Seal
   private readonly keeper: SessionKeeper
   private readonly cells: CellExchange
   private readonly tasks: Readonly<Record<'cells' | 'keys' | 'sending' | 'receiving', OneAtATime>>
@@ -53,7 +63,7 @@ export class BackendDriver implements Relay {
   private timer: Timer | undefined
 
   constructor(private readonly options: BackendDriverOptions) {
-    const { backend, clusterId, environment, keys, secret, serverId } = options
+    const { backend, clusterId, environment, scheme, secret, serverId } = options
     const { scheduler } = environment
     const seal = new Seal(secret, clusterId)
     const keeper = new SessionKeeper({
@@ -71,18 +81,23 @@ export class BackendDriver implements Relay {
       },
     })
     this.keeper = keeper
-    this.store =
-      keys && new BackendStore({ ...options, ...keys, seal, scheduler, onWork: () => this.tasks.keys.ask() })
+    this.seal = seal
+    this.scheme = scheme
     this.cells = new CellExchange({
       ...options,
       seal,
       name: backend.name,
       onWork: () => this.tasks.cells.ask(),
     })
-    this.network = new MessageNetwork({ environment, serverId, post: (message) => this.post(message) })
+    this.network = new MessageNetwork({
+      environment,
+      scheme,
+      serverId,
+      post: (message) => this.post(message),
+    })
     this.tasks = {
       cells: new OneAtATime(scheduler, () => keeper.use((call) => this.cells.exchange(call))),
-      keys: new OneAtATime(scheduler, () => keeper.use(async (call) => this.store?.exchange(call))),
+      keys: new OneAtATime(scheduler, () => keeper.use((call) => this.exchangeKeys(call))),
       sending: new OneAtATime(scheduler, () => this.send()),
       receiving: new OneAtATime(scheduler, () => this.receive()),
     }
@@ -90,9 +105,30 @@ export class BackendDriver implements Relay {
 
   /** @throws SiloMeshError when the backend cannot be used until an operator changes something */
   async start(): Promise<void> {
+    this.isStarted = true
     this.store?.start()
     this.poll()
     await this.keeper.start()
+  }
+
+  firstGroup(home: Home, start: LogEnd): GroupRecord {
+    return backendGroup(home, start)
+  }
+
+  open(home: Home): BackendStore {
+    const { keeper, options, seal } = this
+    const { scheduler } = options.environment
+    const onWork = () => this.tasks.keys.ask()
+    const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork })
+    this.store = store
+    if (keeper.isUp) store.up(keeper.store.identity)
+    if (this.isStarted) store.start()
+    return store
+  }
+
+  close(): void {
+    this.store?.leave()
+    this.store = undefined
   }
 
   get status(): RelayStatus {
@@ -136,6 +172,21 @@ export class BackendDriver implements Relay {
     this.cells.look()
     this.tasks.keys.ask()
     this.tasks.receiving.ask()
+  }
+
+  private async exchangeKeys(call: Call): Promise<void> {
+    const { store } = this
+    const requireHome = () => {
+      if (this.store !== store) throw new HomeLeft()
+    }
+    try {
+      await store?.exchange((method) => {
+        requireHome()
+        return call(method).finally(requireHome)
+      })
+    } catch (error) {
+      if (!(error instanceof HomeLeft)) throw error
+    }
   }
 
   private post(message: ServerMessage): void {

@@ -33,6 +33,8 @@ export const MAX_CONVERSATIONS = 256
 export interface MessageNetworkOptions {
   readonly environment: Pick<Environment, 'clock' | 'network' | 'random' | 'scheduler'>
   readonly serverId: string
+  /** How its addresses begin; default: as those of the first backend. */
+  readonly scheme?: string
   /** Gives a message to the backend. It may be lost. */
   readonly post: (message: ServerMessage) => void
 }
@@ -63,7 +65,7 @@ export class MessageNetwork implements Network {
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
-    const address = backendAddress(this.options.serverId)
+    const address = backendAddress(this.options.serverId, this.options.scheme)
     if (this.listening) throw new AddressInUseError(`${address} is in use`)
     this.listening = options
     const close = async () => {
@@ -178,7 +180,7 @@ export class MessageNetwork implements Network {
       initiator,
       remotePublicKey: publicKey,
       handshakeHash: hash,
-      remoteAddress: backendAddress(server),
+      remoteAddress: backendAddress(server, this.options.scheme),
       post: (packet) => this.post(server, conversation, packet),
       onEnd: () => this.channels.delete(key),
     })

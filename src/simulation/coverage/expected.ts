@@ -163,6 +163,7 @@ export const EXPECTED = {
     A1: 'must occur',
     B1: 'must occur',
     B2: 'must occur',
+    B3: 'must occur',
     C1: 'must occur',
     C2: 'must occur',
     C3: 'must occur',

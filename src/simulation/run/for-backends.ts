@@ -48,11 +48,15 @@ const MOST_A_MINUTE = 6
 const CALM_MS = 10_000
 
 /** Durable servers whose only connection, or one beyond links, is a store. */
-export function forBackends(options: RunOptions, random: SeededRandom): RunOptions {
+export function forBackends(
+  options: RunOptions,
+  random: SeededRandom,
+  losses: readonly SharedStore['loses'][] = ['nothing', 'calmly', 'at any time', 'at any time'],
+): RunOptions {
   const minLatencyUs = random.pick([100, 1_000, 10_000])
   const store: SharedStore = {
     isLinked: random.chance(0.3),
-    loses: random.pick(['nothing', 'calmly', 'at any time', 'at any time']),
+    loses: random.pick(losses),
     minLatencyUs,
     maxLatencyUs: minLatencyUs * random.pick([1, 3]),
     unheardShare: random.pick([0, 0.2, 1]),

@@ -179,6 +179,8 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
     const strong = forStrong(withoutForgetting(options), random.fork('strong'))
     return forCrossings(strong, random.fork('crossings'))
   }
+  if (workload === 'moves')
+    return forBackends(withoutForgetting(options), random.fork('backends'), ['nothing'])
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options

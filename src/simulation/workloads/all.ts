@@ -19,6 +19,7 @@ import { longLives } from './long-lives.js'
 import { lostDiskHunt } from './lost-disk-hunt.js'
 import { membership } from './membership.js'
 import { membershipHunt } from './membership-hunt.js'
+import { moves } from './moves.js'
 import { olderCopyHunt } from './older-copy-hunt.js'
 import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
@@ -85,5 +86,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     worlds,
     crossings,
     backends,
+    moves,
   ].map((workload) => [workload.name, workload]),
 )

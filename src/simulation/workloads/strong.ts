@@ -12,7 +12,7 @@ import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
 /** The operation certainly had no effect. */
-const REFUSALS = new Set(['NO_QUORUM', 'STORE_WENT_BACK', 'OVERLOADED', 'NOT_RUNNING'])
+const REFUSALS = new Set(['NO_QUORUM', 'STORE_WENT_BACK', 'HOME_MOVING', 'OVERLOADED', 'NOT_RUNNING'])
 /** The operation may have happened. */
 const UNKNOWNS = new Set(['OUTCOME_UNKNOWN', 'ABORTED'])
 /** For anchors and transfers: another operation came first. */

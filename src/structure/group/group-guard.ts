@@ -1,11 +1,13 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { FIRST_HOME, homeOfGroup } from '../home/core/home.js'
+import { areRivals, isElsewhere } from '../home/core/other-homes.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group-keys.js'
 import type { NodeId } from '../raft/types.js'
 import { RENAMES_KEY } from '../registry/keys.js'
 import { Founding } from './core/founding.js'
-import type { GroupSign } from './core/group-sign.js'
+import type { BackendsSign, GroupSign } from './core/group-sign.js'
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
@@ -25,6 +27,8 @@ export interface GroupGuardOptions {
   readonly strong: StrongGroup
   /** Where this server has its strong keys: `strong`, or a backend. */
   readonly store: Pick<StrongStore, 'get' | 'revision'>
+  /** What this server says of its backends, if it has any. */
+  readonly backends?: () => BackendsSign
   /** The options say that this server founds the group of its mesh when there is none. */
   readonly isFounder: boolean
   /** How long the founder waits after all have said that there is no group. */
@@ -49,6 +53,7 @@ const WARN_AFTER_MS = 5_000
 /** How long two groups know of each other before one ends: their leaders have counted their members by then. */
 const PATIENCE_MS = 1_000
 const TIMEOUT_MS = 2_000
+const SAME_HOME = 'give all servers the same backend and the same strongKeys'
 
 /**
  * Ensures that a mesh has one strong group. It reports this server's group to the linked servers. It founds a group
@@ -80,6 +85,19 @@ export class GroupGuard {
     this.look()
   }
 
+  /** The keys have moved: there is no group to guard until the next `start`. */
+  leaveHome(): void {
+    this.timer?.cancel()
+    this.founding = undefined
+  }
+
+  /** Linked servers that are not connected to the backend with that name. */
+  lacking(place: string): string[] {
+    return [...this.options.linkedServers()].filter(
+      (server) => !this.signs.get(server)?.backends?.places.includes(place),
+    )
+  }
+
   /** What ended groups held. */
   get exports(): EndedGroups {
     return this.options.exports
@@ -103,6 +121,7 @@ export class GroupGuard {
       ended: disk.past.ended.filter((id) => groups.has(id)),
       renamesAt: this.options.store.get(RENAMES_KEY)?.modRevision ?? 0,
       retirementsAt: this.options.store.get(RETIREMENTS_KEY)?.modRevision ?? 0,
+      ...(this.options.backends && { backends: this.options.backends() }),
     }
   }
 
@@ -127,7 +146,14 @@ export class GroupGuard {
 
   /** What a linked server says of its group. */
   heard(server: string, sign: GroupSign): void {
+    const before = this.signs.get(server)
     this.signs.set(server, sign)
+    if (!sign.backends && !this.options.backends) return
+    const own = this.sign()
+    // A server in an earlier home follows by itself.
+    if (homeOfGroup(own.groupId) !== homeOfGroup(sign.groupId)) return
+    if (isElsewhere(own, sign) && !(before && isElsewhere(own, before)))
+      this.options.logger.error({ server }, `this mesh has two strong homes: ${SAME_HOME}`)
   }
 
   /** A message of the group, from a linked server. @throws FrameError when that link is to be closed */
@@ -155,6 +181,10 @@ export class GroupGuard {
     const groupId = this.options.disk.belongsTo
     if (this.founding && groupId === '') return `no strong group is founded yet: ${this.whyNotFounded()}`
     if (this.end.isLeaving) return `its strong group ${groupId} has ended: another one of the mesh goes on`
+    const own = this.sign()
+    const elsewhere = [...this.signs].flatMap(([server, sign]) => (isElsewhere(own, sign) ? [server] : []))
+    if (elsewhere.length > 0)
+      return `this mesh has two strong homes: that of ${elsewhere.join(', ')} is another one. Unless a move is under way, ${SAME_HOME}`
     const { others } = this
     if (others.length === 0) return undefined
     const servers = others.map((other) => `${other.serverId} (${other.groupId})`).join(', ')
@@ -183,7 +213,8 @@ export class GroupGuard {
     this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look())
     const { disk, isFounder, servers, strong } = this.options
     // Also after a group that has ended or was lost: nobody else would found the next one.
-    if (isFounder && disk.belongsTo === '' && !this.end.isLeaving) this.founding ??= this.begin()
+    const mayFound = isFounder && strong.home === FIRST_HOME
+    if (mayFound && disk.belongsTo === '' && !this.end.isLeaving) this.founding ??= this.begin()
     if (this.founding) this.considerFounding(this.founding)
     if (disk.belongsTo === '') return
     if (this.leaveIfEnded()) return
@@ -220,7 +251,7 @@ export class GroupGuard {
   /** Ends this group when a linked server belongs to another group that goes on instead (`outlives`). */
   private compare(): void {
     const { environment, logger } = this.options
-    const { others } = this
+    const others = this.others.filter(({ groupId }) => areRivals(groupId, this.options.disk.belongsTo))
     const nowMs = environment.clock.monotonicMs()
     if (others.length === 0) {
       this.met = undefined

@@ -19,8 +19,10 @@ import { WatchHub } from './watch-hub.js'
  * extends it drives the log: the Raft group of the mesh, or a backend.
  */
 export abstract class LoggedStore implements StrongStore {
+  /** Watches that outlive this store, while it is the home. */
+  follower: WatchHub | undefined
   protected readonly client: StrongClient
-  protected readonly hub: WatchHub
+  private readonly hub: WatchHub
 
   constructor(environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>, serverId: string) {
     this.client = new StrongClient(environment, serverId)
@@ -40,8 +42,8 @@ export abstract class LoggedStore implements StrongStore {
     return this.machine.get(key)
   }
 
-  list(prefix: string, part: ListPart = {}): KeyValue[] {
-    return this.machine.list({ prefix, limit: Number.POSITIVE_INFINITY, ...part })
+  list(prefix: string, part?: ListPart): KeyValue[] {
+    return listKeys(this.machine, prefix, part)
   }
 
   barrier(options?: StrongOptions): Promise<void> {
@@ -88,11 +90,21 @@ export abstract class LoggedStore implements StrongStore {
   progressed(appliedIndex: number): void {
     this.client.progressed(appliedIndex)
     this.hub.progressed()
+    this.follower?.progressed()
   }
 
   /** The state machine has been replaced by a snapshot. */
   restored(): void {
     this.client.restored()
-    this.hub.restored()
+    this.resetWatches()
   }
+
+  protected resetWatches(): void {
+    this.hub.restored()
+    this.follower?.restored()
+  }
+}
+
+export function listKeys(machine: StateMachine, prefix: string, part: ListPart = {}): KeyValue[] {
+  return machine.list({ prefix, limit: Number.POSITIVE_INFINITY, ...part })
 }

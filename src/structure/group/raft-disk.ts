@@ -163,6 +163,22 @@ export class RaftDisk {
     return groupToRecord(group)
   }
 
+  /** The keys are in another home. The journal learns it when this server enters its next group. */
+  forgetGroup(): void {
+    this.enterGroup({ ...NO_GROUP, node: '', start: joining().snapshot })
+  }
+
+  /** Begins a group with a snapshot of keys that come from elsewhere. Append the records together. */
+  beginWith(group: GroupRecord, bytes: Uint8Array): Uint8Array[] {
+    const image = { metadata: group.start, bytes }
+    const records = [this.enterGroup(group), ...[...piecesOf(image, true)].map(pieceToRecord)]
+    this.setImage(image, true)
+    return [
+      ...records,
+      ...this.persist({ term: group.start.term, vote: undefined, commit: group.start.index }, []),
+    ]
+  }
+
   /**
    * Goes on as another group, with `node` as its only voter. It keeps the last snapshot and the log after it, committed
    * or not. For the case that the other voters are lost for good.

@@ -4,6 +4,7 @@ import { ConflictError, NoQuorumError, SiloMeshError } from '../../base/model/er
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { FIRST_HOME, groupAt, type Home, homeOfGroup } from '../home/core/home.js'
 import type { StateMachine } from '../kv/state-machine.js'
 import type { MembershipChange } from '../raft/configuration.js'
 import type { Message, MessageType as RaftMessageType } from '../raft/messages.js'
@@ -53,6 +54,8 @@ export type GroupEntry =
   | 'found'
   /** The other voters are given up: a new epoch with this server alone. Loses what only they had. */
   | 'recover'
+  /** This server has just begun the group with the keys of the former home. */
+  | 'move'
 
 /** How often the leader looks after the membership. */
 const MEMBERSHIP_INTERVAL_MS = 250
@@ -67,6 +70,8 @@ const FROM_LEADER: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
 
 /** This server's part in the Raft group of the mesh, and the strong store on top of it. */
 export class StrongGroup extends LoggedStore implements RaftOwner {
+  /** This server enters only groups of this home. */
+  home: Home = FIRST_HOME
   private driver: RaftDriver | undefined
   private node: NodeId = ''
   private readonly transport: RaftTransport
@@ -143,6 +148,21 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     })
   }
 
+  /** Before `start`: the journal holds nothing of another home. */
+  enterHome(home: Home): void {
+    this.home = home
+    this.idle = undefined
+  }
+
+  /** The keys have moved. This member takes no part until the next `start`. */
+  leaveHome(): void {
+    this.driver?.stop()
+    this.driver = undefined
+    this.node = ''
+    this.client.groupEnded()
+    this.client.attach(undefined)
+  }
+
   /** Hands over what it is needed for, then stops. */
   async stop(): Promise<void> {
     if (this.driver) await handOver(this.driver, this.node, this.options)
@@ -189,6 +209,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     const { disk } = this.options
     const { groupId, epoch, message } = received
     if (groupId !== disk.group.groupId || epoch !== disk.group.epoch) {
+      if (homeOfGroup(groupId) !== this.home) return
       if (!disk.mayEnter(received) || message.to !== this.node || !FROM_LEADER.has(message.type)) return
       this.options.logger.info({ groupId, epoch }, 'taken into the raft group')
       this.orFail(() => {
@@ -267,7 +288,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     })
     this.driver = driver
     this.client.attach(driver)
-    this.hub.restored()
+    this.resetWatches()
     driver.start()
     return driver
   }
@@ -284,8 +305,8 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     append([disk.past.record(), record])
   }
 
-  private newGroupId(): string {
-    return Buffer.from(this.options.environment.random.bytes(GROUP_ID_BYTES)).toString('hex')
+  newGroupId(home = this.home): string {
+    return groupAt(Buffer.from(this.options.environment.random.bytes(GROUP_ID_BYTES)).toString('hex'), home)
   }
 
   /**

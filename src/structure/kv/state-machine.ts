@@ -4,7 +4,7 @@ import { RAFT_INVARIANTS } from '../raft/invariants.js'
 import { requestFromTuple } from './command-codec.js'
 import type { Command, Expiry, Request, Transaction } from './commands.js'
 import { EventHistory, type WatchPage } from './event-history.js'
-import { GROUP_ENDED_KEY } from './group-keys.js'
+import { GROUP_ENDED_KEY, GROUP_HOME_KEY, GROUP_MOVED_KEY, GROUP_PREFIX } from './group-keys.js'
 import { type KeyEvent, type KeyValue, KeyValueStore, type ListOptions } from './key-value-store.js'
 import { type Lease, Leases } from './leases.js'
 import { EPOCH_REVISIONS, STATE_MACHINE_LIMITS, type StateMachineLimits } from './limits.js'
@@ -125,7 +125,7 @@ export class StateMachine {
   }
 
   #execute(index: number, command: Command): Result {
-    if (this.#store.get(GROUP_ENDED_KEY) !== undefined) return refused('group-ended')
+    if (this.#store.get(GROUP_ENDED_KEY) ?? this.#store.get(GROUP_MOVED_KEY)) return refused('group-ended')
     const id = this.#idAt(index)
     switch (command.kind) {
       case 'transact':
@@ -218,6 +218,28 @@ export class StateMachine {
 
   get #parts(): StateMachineParts {
     return { store: this.#store, leases: this.#leases, sessions: this.#sessions }
+  }
+
+  /** For a copy with which another log begins. What the former group said of itself goes, and with it the freeze. */
+  beginHome({
+    home,
+    appliedIndex,
+    revision,
+  }: {
+    readonly home: Uint8Array
+    readonly appliedIndex: number
+    readonly revision: number
+  }): void {
+    const former = this.list({ prefix: GROUP_PREFIX, limit: Number.POSITIVE_INFINITY }).map(({ key }) => key)
+    deleteKeys(this.#store, this.#leases, former, revision)
+    execute(
+      this.#store,
+      this.#leases,
+      [{ kind: 'put', key: GROUP_HOME_KEY, value: home, lease: 0 }],
+      revision,
+    )
+    this.#store.revision = revision
+    this.#appliedIndex = appliedIndex
   }
 
   /** For `SnapshotRestore`: fills an empty machine, then sets its applied index and revision. */

@@ -1,3 +1,4 @@
+import { compareHomes, homeOfKeys } from '../../../structure/home/core/home.js'
 import type { KeyValue } from '../../../structure/kv/key-value-store.js'
 import { EPOCH_REVISIONS } from '../../../structure/kv/limits.js'
 import type { StateMachine } from '../../../structure/kv/state-machine.js'
@@ -62,13 +63,17 @@ function readRecord(record: KeyValue | undefined): { readonly beganMs: number; r
 }
 
 /**
- * Which of two states of the strong keys goes on: that of the later epoch. Of two that began in the same hour after everything was lost,
+ * Which of two states of the strong keys goes on: that of the later home, and then of the later epoch.
+ * Of two that began in the same hour after everything was lost,
  * it is the one that began later. Within one epoch the higher revision counts.
  */
 export function isLater(one: Keys, other: Keys): boolean {
   const epochOf = ({ revision }: Keys) => Math.floor(revision / EPOCH_REVISIONS)
   const beganMs = (keys: Keys) => readRecord(keys.get(STORE_KEY)).beganMs
-  const difference = epochOf(one) - epochOf(other) || beganMs(one) - beganMs(other)
+  const difference =
+    compareHomes(homeOfKeys(one), homeOfKeys(other)) ||
+    epochOf(one) - epochOf(other) ||
+    beganMs(one) - beganMs(other)
   return (difference || one.revision - other.revision) > 0
 }
 

@@ -1,4 +1,3 @@
-import { encodeMessage } from '../../../base/codec/encode.js'
 import { StoreWentBackError } from '../../../base/model/backend-errors.js'
 import { FrameError } from '../../../base/model/errors.js'
 import type { Logger } from '../../../base/model/logger.js'
@@ -8,8 +7,7 @@ import { applyEntry } from '../../../structure/group/apply-entry.js'
 import { LoggedStore } from '../../../structure/group/logged-store.js'
 import { restoreImage } from '../../../structure/group/snapshot-image.js'
 import type { LogDriver } from '../../../structure/group/strong-client.js'
-import { requestToTuple } from '../../../structure/kv/command-codec.js'
-import { type Command, withoutSession } from '../../../structure/kv/commands.js'
+import { compareHomes, homeOfKeys, moveOf } from '../../../structure/home/core/home.js'
 import { LeaseExpiry } from '../../../structure/kv/lease-expiry.js'
 import { EPOCH_REVISIONS, STATE_MACHINE_LIMITS } from '../../../structure/kv/limits.js'
 import type { StateMachine } from '../../../structure/kv/state-machine.js'
@@ -19,8 +17,9 @@ import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
 import { isLater, nextEpoch, STORE_KEY, StoreEpochs } from '../core/store-epochs.js'
 import type { Seal } from '../seal.js'
 import { BackendCallError, type Call } from '../session-keeper.js'
-import { followLog, type LogTarget } from './follow-log.js'
-import { LogCodec } from './log-codec.js'
+import { followLog, type LogTarget, type Restored } from './follow-log.js'
+import { giveBack } from './give-back.js'
+import { encodeCommand, LogCodec } from './log-codec.js'
 import { LogCopy, type LogCopyOptions, type LogEnd } from './log-copy.js'
 import { type FoundSnapshot, forgetSnapshot, forgetSnapshots, storeSnapshot } from './log-snapshots.js'
 import { ReadState } from './read-state.js'
@@ -102,7 +101,12 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   /** Strong operations may go on, as far as this server has seen. */
   get isOpen(): boolean {
-    return this.upSinceMs !== undefined && this.epochs.isOpen(this.machine.get(STORE_KEY))
+    return this.upSinceMs !== undefined && this.isHome && this.epochs.isOpen(this.machine.get(STORE_KEY))
+  }
+
+  /** The keys of this home have come, and are not frozen. Otherwise this server only reads (B3). */
+  private get isHome(): boolean {
+    return homeOfKeys(this.machine) === this.options.home && moveOf(this.machine) === undefined
   }
 
   /** Counts how often the backend may have lost strong keys. */
@@ -118,6 +122,14 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   stop(): void {
     this.timer?.cancel()
     this.client.stop()
+  }
+
+  /** The keys have moved to another home. */
+  leave(): void {
+    this.copy.isClosed = true
+    this.client.groupEnded()
+    this.down()
+    this.stop()
   }
 
   /** `identity`: how the store calls itself now. */
@@ -167,7 +179,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const reads = [...this.reads]
     if (!(await this.catchUp(call)) || isOver()) return
     if (!this.isOpen) {
-      if (this.epochs.isDue(this.nowMs())) await this.beginEpoch(call)
+      if (this.isHome && this.epochs.isDue(this.nowMs())) await this.beginEpoch(call)
       return
     }
     this.reads.splice(0, reads.length)
@@ -217,8 +229,8 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const revision = nextEpoch(this.machine.revision, wallMs)
     const name = { kind: 'put', key: STORE_KEY, value: this.epochs.record(wallMs), lease: 0 } as const
     const commands = [
-      encode({ kind: 'raise-revision', revision }),
-      encode({ kind: 'transact', comparisons: [], success: [name], failure: [] }),
+      encodeCommand({ kind: 'raise-revision', revision }),
+      encodeCommand({ kind: 'transact', comparisons: [], success: [name], failure: [] }),
     ]
     if ((await this.append(call, commands)) < commands.length || !this.isOpen) return
     this.epochs.begun()
@@ -234,35 +246,16 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.options.onWork()
   }
 
-  /**
-   * The backend has lost the end of its log, or all of it. Each server that has more appends it again. Returns false when that does
-   * not follow what is left.
-   */
-  private async giveBack(call: Call, { last }: LogPage): Promise<boolean> {
-    const { codec, copy } = this
-    const known = last === 0 ? copy.start : copy.endAt(last)
-    if (!known) return false
-    if (last > 0) {
-      const { commands } = await call(({ keys }) => keys.read({ from: last, maxBytes: 1 }))
-      if (!commands[0] || codec.decode(last, commands[0])?.term !== known.term) return false
+  private giveBack(call: Call, page: LogPage): Promise<boolean> {
+    const { codec, copy, options } = this
+    const onFit = () => {
+      // Keys that have just moved here were never in this backend.
+      if (!this.machine.get(STORE_KEY)) return
+      const lost = { last: page.last, known: copy.end.index }
+      options.logger.warn(lost, 'the backend has lost strong keys: it gets them back')
+      options.environment.probe?.storeWentBack?.(lost)
     }
-    const { start } = copy
-    this.options.logger.warn(
-      { last, known: copy.end.index },
-      'the backend has lost strong keys: it gets them back',
-    )
-    this.options.environment.probe?.storeWentBack?.({ last, known: copy.end.index })
-    if (last === 0 && start.index > 0) {
-      const { image } = this.options.disk
-      if (image) await storeSnapshot(call, codec, start, image.bytes)
-    }
-    const after = known.index
-    const lost = copy.after(after).slice(0, MAX_COMMANDS_APPENDED)
-    // A log that begins behind a snapshot needs a command to begin with.
-    const first = () => codec.encode(after + 1, encode({ kind: 'raise-revision', revision: 1 }))
-    const commands = lost.length > 0 ? lost.map((command) => codec.again(command)) : [first()]
-    await call(({ keys }) => keys.append({ after, commands }))
-    return true
+    return giveBack(call, page, { codec, copy, onFit })
   }
 
   /**
@@ -297,23 +290,26 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       'the backend has later strong keys than this server: what only this server has is lost',
     )
     const { bytes } = await this.copy.image(machine, end)
+    if (this.copy.isClosed) return
     onReplaced()
     this.client.attach(this)
     this.restore({ end, bytes })
   }
 
-  restore({ end, bytes }: FoundSnapshot): boolean {
+  restore({ end, bytes }: FoundSnapshot): Restored {
     try {
-      this.machine = restoreImage({ metadata: { ...end, configuration: NOBODY }, bytes })
+      const machine = restoreImage({ metadata: { ...end, configuration: NOBODY }, bytes })
+      if (compareHomes(homeOfKeys(machine), homeOfKeys(this.machine)) < 0) return 'another'
+      this.machine = machine
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
       this.options.logger.error({ error }, 'a snapshot of the strong keys in the backend cannot be read')
-      return false
+      return 'incomplete'
     }
     this.copy.replace(end, bytes)
     this.trustedIndex = end.index
     this.restored()
-    return true
+    return 'restored'
   }
 
   altered(index: number): void {
@@ -360,7 +356,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       return
     }
     const expiries = this.expiry.elapse(elapsedMs, this.machine.leases(), STATE_MACHINE_LIMITS.maxExpiries)
-    if (expiries.length > 0) this.propose(encode({ kind: 'expire-leases', expiries }))
+    if (expiries.length > 0) this.propose(encodeCommand({ kind: 'expire-leases', expiries }))
   }
 
   private nowMs(): number {
@@ -369,7 +365,3 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 }
 
 const NOBODY = { voters: [], learners: [] }
-
-function encode(command: Command): Uint8Array {
-  return encodeMessage(requestToTuple(withoutSession(command)))
-}

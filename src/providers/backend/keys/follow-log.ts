@@ -8,6 +8,9 @@ import { type FoundSnapshot, loadSnapshot } from './log-snapshots.js'
 /** Bytes of one answer, about: more than two of the largest commands. */
 const READ_BYTES = 1024 * 1024
 
+/** 'incomplete': the snapshot cannot be read. 'another': it belongs to an earlier home. */
+export type Restored = 'restored' | 'incomplete' | 'another'
+
 /** A state that a log leads to. */
 export interface LogTarget {
   /** The last command that it reflects. */
@@ -15,8 +18,8 @@ export interface LogTarget {
   /** The end is that of a snapshot: there may be no command to compare it with. */
   readonly isEndTrusted: boolean
   apply(commands: readonly LogCommand[]): void
-  /** The snapshot takes the place of everything before. Returns false for one that cannot be read. */
-  restore(snapshot: FoundSnapshot): boolean
+  /** The snapshot takes the place of everything before. */
+  restore(snapshot: FoundSnapshot): Restored
   /** A command of the log was altered; a later snapshot takes its place, if there is one. */
   altered(index: number): void
 }
@@ -38,7 +41,8 @@ export async function followLog(call: Call, target: LogTarget, codec: LogCodec):
     if (page.last < index) return page
     if (page.first > from) {
       const snapshot = await loadSnapshot(call, codec, page, { index: page.first - 1 })
-      if (!snapshot || !target.restore(snapshot)) return 'incomplete'
+      const restored = snapshot ? target.restore(snapshot) : 'incomplete'
+      if (restored !== 'restored') return restored
       continue
     }
     const rows = page.commands.map((bytes, at) => codec.decode(from + at, bytes))
@@ -53,7 +57,8 @@ export async function followLog(call: Call, target: LogTarget, codec: LogCodec):
       const coming = rows[known]
       if (!coming) target.altered(place)
       const snapshot = await loadSnapshot(call, codec, page, coming ?? { index: place })
-      if (!snapshot || !target.restore(snapshot)) return 'incomplete'
+      const restored = snapshot ? target.restore(snapshot) : 'incomplete'
+      if (restored !== 'restored') return restored
     } else if (target.end.index >= page.last) return 'current'
   }
 }

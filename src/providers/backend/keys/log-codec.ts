@@ -1,4 +1,7 @@
+import { encodeMessage } from '../../../base/codec/encode.js'
 import type { RandomSource } from '../../../base/ports/environment.js'
+import { requestToTuple } from '../../../structure/kv/command-codec.js'
+import { type Command, withoutSession } from '../../../structure/kv/commands.js'
 import {
   decodeLogCommand,
   encodeLogCommand,
@@ -35,4 +38,9 @@ export class LogCodec {
 
 function placeOf(index: number): string {
   return `log ${index}`
+}
+
+/** A command of the server itself, which needs no session. */
+export function encodeCommand(command: Command): Uint8Array {
+  return encodeMessage(requestToTuple(withoutSession(command)))
 }

@@ -5,14 +5,13 @@ import type { Scheduler } from '../../../base/ports/environment.js'
 import { nextTurn } from '../../../base/util/next-turn.js'
 import { committedState } from '../../../structure/group/committed-state.js'
 import type { RaftDisk } from '../../../structure/group/raft-disk.js'
-import { FIRST_EPOCH, pieceToRecord } from '../../../structure/group/raft-records.js'
+import { FIRST_EPOCH, type GroupRecord, pieceToRecord } from '../../../structure/group/raft-records.js'
 import { RAFT_SIZES } from '../../../structure/group/raft-sizes.js'
 import { piecesOf, type SnapshotImage, takeImage } from '../../../structure/group/snapshot-image.js'
+import { groupAt, type Home } from '../../../structure/home/core/home.js'
+import { BACKEND_GROUP } from '../../../structure/home/core/other-homes.js'
 import type { StateMachine } from '../../../structure/kv/state-machine.js'
 import type { LogCommand } from '../core/log-command.js'
-
-/** The group id of servers that have their strong keys on a backend: in the journal, and in heartbeats. Nobody votes in it. */
-export const BACKEND_GROUP = 'backend'
 
 const NOBODY = { voters: [], learners: [] }
 
@@ -22,7 +21,18 @@ export interface LogEnd {
   readonly term: number
 }
 
+/** How the journal records that it has a copy of the log of a backend. */
+export function backendGroup(home: Home, start: LogEnd): GroupRecord {
+  return {
+    groupId: groupAt(BACKEND_GROUP, home),
+    epoch: FIRST_EPOCH,
+    node: BACKEND_GROUP,
+    start: { ...start, configuration: NOBODY },
+  }
+}
+
 export interface LogCopyOptions {
+  readonly home: Home
   readonly disk: RaftDisk
   readonly scheduler: Pick<Scheduler, 'soon'>
   readonly append: (records: readonly Uint8Array[]) => JournalPosition
@@ -34,6 +44,8 @@ export interface LogCopyOptions {
  * backend is away, and give the backend back what it has lost. The records are those of a Raft log.
  */
 export class LogCopy {
+  /** The keys have moved: the journal belongs to the next home. */
+  isClosed = false
   private bytes = 0
   private isCompacting = false
   /** The journal lacks something of it: it was full. */
@@ -41,7 +53,7 @@ export class LogCopy {
 
   constructor(private readonly options: LogCopyOptions) {
     const { disk } = options
-    if (disk.group.groupId !== BACKEND_GROUP) this.clear()
+    if (disk.group.groupId !== groupAt(BACKEND_GROUP, options.home)) this.clear()
   }
 
   /** The state that it leads to. */
@@ -52,6 +64,11 @@ export class LogCopy {
   /** Before the first command that is still here. */
   get start(): LogEnd {
     return this.options.disk.restored(BACKEND_GROUP).snapshot
+  }
+
+  /** The state at `start`. */
+  get snapshot(): Uint8Array | undefined {
+    return this.options.disk.image?.bytes
   }
 
   get end(): LogEnd {
@@ -76,8 +93,7 @@ export class LogCopy {
 
   /** The backend has another history: what is here belongs to none. */
   clear(): void {
-    const start = { index: 0, term: 0, configuration: NOBODY }
-    const group = { groupId: BACKEND_GROUP, epoch: FIRST_EPOCH, node: BACKEND_GROUP, start }
+    const group = backendGroup(this.options.home, { index: 0, term: 0 })
     this.write([this.options.disk.enterGroup(group)])
     this.bytes = 0
   }
@@ -108,9 +124,11 @@ export class LogCopy {
     this.bytes = 0
     try {
       const image = await this.image(machine)
+      if (this.isClosed) return
       await whenDurable(append([...piecesOf(image, false)].map(pieceToRecord)))
       // The history may have been replaced meanwhile.
-      if (this.endAt(image.metadata.index)?.term === image.metadata.term) disk.setImage(image, false)
+      if (!this.isClosed && this.endAt(image.metadata.index)?.term === image.metadata.term)
+        disk.setImage(image, false)
     } finally {
       this.isCompacting = false
     }

@@ -2,7 +2,7 @@ import { applyEntry } from '../../../structure/group/apply-entry.js'
 import { restoreImage } from '../../../structure/group/snapshot-image.js'
 import { StateMachine } from '../../../structure/kv/state-machine.js'
 import type { LogCommand } from '../core/log-command.js'
-import type { LogTarget } from './follow-log.js'
+import type { LogTarget, Restored } from './follow-log.js'
 import type { LogEnd } from './log-copy.js'
 import type { FoundSnapshot } from './log-snapshots.js'
 
@@ -21,11 +21,11 @@ export class ReadState implements LogTarget {
   }
 
   /** @throws FrameError */
-  restore({ end, bytes }: FoundSnapshot): boolean {
+  restore({ end, bytes }: FoundSnapshot): Restored {
     this.machine = restoreImage({ metadata: { ...end, configuration: { voters: [], learners: [] } }, bytes })
     this.end = end
     this.isEndTrusted = true
-    return true
+    return 'restored'
   }
 
   altered(): void {}

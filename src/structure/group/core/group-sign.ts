@@ -26,7 +26,19 @@ export interface GroupSign {
   readonly renamesAt: number
   /** The same for servers that are gone for good. */
   readonly retirementsAt: number
+  /** Absent for a server without a backend. */
+  readonly backends?: BackendsSign
 }
+
+export interface BackendsSign {
+  /** Names of those to which it is connected. */
+  readonly places: readonly string[]
+  /** Identity of the store in which it uses the strong keys now; '' for none. */
+  readonly store: string
+}
+
+const MAX_PLACES = 2
+const MAX_NAME_LENGTH = 200
 
 export const MAX_GROUP_ID_LENGTH = 64
 /** Most ended groups that a server remembers, and that one heartbeat names. */
@@ -41,8 +53,10 @@ export function groupSignToValue({
   ended,
   renamesAt,
   retirementsAt,
+  backends,
 }: GroupSign): WireValue {
-  return [groupId, members ?? null, isLed, isFounding, [...ended], renamesAt, retirementsAt]
+  const last = backends ? [[...backends.places], backends.store] : []
+  return [groupId, members ?? null, isLed, isFounding, [...ended], renamesAt, retirementsAt, ...last]
 }
 
 /** @throws FrameError */
@@ -57,6 +71,14 @@ export function groupSignFromValue(value: WireValue | undefined): GroupSign {
     // A server of an earlier version knows of none.
     renamesAt: fields[5] === undefined ? 0 : expectUint(fields[5], 'heartbeat.renames_at'),
     retirementsAt: fields[6] === undefined ? 0 : expectUint(fields[6], 'heartbeat.retirements_at'),
+    ...(fields[7] !== undefined && {
+      backends: {
+        places: expectArray(fields[7], MAX_PLACES, 'heartbeat.places').map((place) =>
+          expectString(place, MAX_NAME_LENGTH, 'heartbeat.place'),
+        ),
+        store: expectString(fields[8], MAX_NAME_LENGTH, 'heartbeat.store'),
+      },
+    }),
   }
 }
 

@@ -1,0 +1,152 @@
+import {
+  ConflictError,
+  InvalidArgumentError,
+  NoQuorumError,
+  OutcomeUnknownError,
+} from '../../base/model/errors.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { Deadline, pause } from '../../base/util/deadline.js'
+import {
+  compareHomes,
+  encodeMove,
+  epochOf,
+  HOME_ID_BYTES,
+  type Home,
+  MESH_PLACE,
+  makeHome,
+  PLACE_NAME,
+  placeOf,
+} from '../../structure/home/core/home.js'
+import { GROUP_MOVED_KEY } from '../../structure/kv/group-keys.js'
+import type { NodeCore } from '../node-core.js'
+
+const DEFAULT_MOVE_TIMEOUT_MS = 60_000
+const MAX_MOVE_TIMEOUT_MS = 3_600_000
+const LOOK_MS = 50
+
+/** Where the strong keys are, as one server sees it. */
+export interface HomeView {
+  /** 'mesh', or the name of a backend. */
+  readonly place: string
+  /** Rises with each move; 0 before the first one. */
+  readonly epoch: number
+  /** Where a move that has not ended takes them. */
+  readonly movingTo: string | undefined
+  /** Why strong operations wait for a move; undefined when they do not. */
+  readonly problem: string | undefined
+}
+
+/** Options of `node.home.move()`. */
+export interface MoveHomeOptions {
+  /**
+   * Copies what this server has, and asks neither the present home nor other servers. Use it on one server, when the home or the
+   * server that began a move is gone for good. Strong writes that this server lacks are lost.
+   */
+  readonly acceptDataLoss?: boolean
+  /** How long to wait, in milliseconds; default 60,000. */
+  readonly timeoutMs?: number
+  /** Ends the wait. A move that has begun goes on. */
+  readonly signal?: AbortSignal
+}
+
+/** `node.home`: the one place where a mesh has its anchors, transfers, renames and locks. */
+export class StrongHome {
+  readonly #core: NodeCore
+
+  /** @internal */
+  constructor(core: NodeCore) {
+    this.#core = core
+  }
+
+  /** Where they are now. */
+  view(): HomeView {
+    const { home, move, place, problem } = this.#core.home
+    return { place, epoch: epochOf(home), movingTo: move && placeOf(move.to), problem }
+  }
+
+  /**
+   * Moves the strong keys of the whole mesh to 'mesh', or to the backend with that name. Resolves when the new home answers.
+   * Strong operations wait for a few seconds, locks stay with their holders, and items never wait. When this server crashes, its
+   * next start completes the move. Does nothing when the keys are there already.
+   * @throws InvalidArgumentError for a place that this server lacks. ConflictError when a server cannot reach the place, or
+   *   another move is under way. NoQuorumError when the present home does not answer. OutcomeUnknownError and AbortedError
+   *   when the wait ends: see `view`
+   */
+  async move(place: string, options: MoveHomeOptions = {}): Promise<HomeView> {
+    requireKnownOptions('home.move', options, { acceptDataLoss: true, timeoutMs: true, signal: true })
+    const { acceptDataLoss = false, timeoutMs = DEFAULT_MOVE_TIMEOUT_MS, signal } = options
+    if (typeof acceptDataLoss !== 'boolean') throw new InvalidArgumentError('acceptDataLoss: true or false')
+    if (!(timeoutMs > 0 && timeoutMs <= MAX_MOVE_TIMEOUT_MS))
+      throw new InvalidArgumentError(`timeoutMs: 1 to ${MAX_MOVE_TIMEOUT_MS} milliseconds`)
+    const { environment, home } = this.#core
+    this.#core.requireWritable()
+    if (place === home.place && !acceptDataLoss && !home.problem) return this.view()
+    this.#requireReachable(place, acceptDataLoss)
+    const expired = () => new OutcomeUnknownError(`the move to ${place} has begun, and has not ended in time`)
+    const deadline = new Deadline({ environment, timeoutMs, signal, expired })
+    try {
+      const limits = () => ({ timeoutMs: deadline.restMs(), ...(signal && { signal }) })
+      const to = await this.#begin(place, acceptDataLoss, limits())
+      while (compareHomes(home.home, to) < 0) {
+        if (this.#core.stopping) throw expired()
+        await deadline.wait(pause(environment.scheduler, LOOK_MS))
+      }
+      await home.store.barrier(limits()).catch((error: unknown) => {
+        throw error instanceof NoQuorumError ? expired() : error
+      })
+      return this.view()
+    } finally {
+      deadline.dispose()
+    }
+  }
+
+  async #begin(place: string, isForced: boolean, limits: { readonly timeoutMs: number }): Promise<Home> {
+    const { durables, environment, home } = this.#core
+    const id = environment.random.bytes(HOME_ID_BYTES)
+    if (isForced) {
+      // Also above a move that another server has begun, and of which this one knows nothing.
+      const to = makeHome(epochOf(home.move?.to ?? home.home) + 2, id, place)
+      home.force(to)
+      return to
+    }
+    const source = home.store.open
+    if (!source || home.problem) throw new ConflictError(`another move has not ended: ${home.problem}`)
+    const to = makeHome(epochOf(home.home) + 1, id, place)
+    const value = encodeMove({ to, mover: durables.incarnation.replica })
+    try {
+      await source.transact({ success: [{ kind: 'put', key: GROUP_MOVED_KEY, value, lease: 0 }] }, limits)
+    } catch (error) {
+      if (home.store.open === source) throw error
+      if (home.move?.to !== to && home.home !== to)
+        throw new ConflictError('another server has begun a move first')
+    }
+    return to
+  }
+
+  #requireReachable(place: string, isForced: boolean): void {
+    const { config, groups, links } = this.#core
+    if (place === MESH_PLACE) {
+      if (config.dataDir !== undefined || config.ephemeral) return
+      throw new ConflictError(
+        'this server would found the strong group, and has no dataDir: move on a server with one',
+      )
+    }
+    const { backend, secondBackend } = links.relayStatus
+    const backends = [backend, secondBackend].filter((each) => each !== undefined)
+    const found = backends.find(({ name }) => name === place)
+    if (!found || !PLACE_NAME.test(place)) {
+      const known = [MESH_PLACE, ...backends.map(({ name }) => name)].join(', ')
+      throw new InvalidArgumentError(
+        `place: this server has ${known}. A backend needs a name of 1 to 16 of a-z 0-9 -`,
+      )
+    }
+    const lacking = [
+      ...(found.connected ? [] : [config.serverId]),
+      ...(isForced ? [] : groups.lacking(place)),
+    ]
+    if (lacking.length > 0)
+      throw new ConflictError(
+        `not connected to ${place}: ${lacking.join(', ')}. Give each server that backend first`,
+      )
+  }
+}

@@ -1,0 +1,18 @@
+import type { GroupSign } from '../../group/core/group-sign.js'
+
+/** The group id of servers that have their strong keys on a backend, before the name of the home. Nobody votes in it. */
+export const BACKEND_GROUP = 'backend'
+
+/** Whether both ids name Raft groups of one home. Only then may one of them end in favour of the other. */
+export function areRivals(groupId: string, otherId: string): boolean {
+  const [[id, home], [other, otherHome]] = [groupId.split('@'), otherId.split('@')]
+  return id !== BACKEND_GROUP && other !== BACKEND_GROUP && home === otherHome
+}
+
+/** Whether two servers use different homes: of another epoch, of another kind, or two stores. */
+export function isElsewhere(own: GroupSign, other: GroupSign): boolean {
+  if (own.groupId === '' || other.groupId === '') return false
+  if (own.groupId !== other.groupId) return !areRivals(own.groupId, other.groupId)
+  const [store, otherStore] = [own.backends?.store, other.backends?.store]
+  return Boolean(store && otherStore) && store !== otherStore
+}
