@@ -3,17 +3,15 @@ import { HARMLESS_FAULTS } from './for-altered-cells.js'
 import type { RunOptions } from './options.js'
 
 /** Servers that are retired, leave and come back need others that go on: a majority of five. */
-const SERVERS = 5
+export const MEMBERSHIP_SERVERS = 5
 
 /** Servers with disks, each of which can reach every other one, and time for several retirements. */
 export function forMembership(options: RunOptions, random: SeededRandom): RunOptions {
-  const names = Array.from({ length: SERVERS }, (_, number) => `s${number}`)
-  const all = names.map((_, number) => number)
+  const all = options.names.map((_, number) => number)
   const { founder: _founder, ...drawn } = options
   return {
     ...drawn,
     founder: 0,
-    names,
     peers: all.map((server) => all.filter((other) => other !== server)),
     durability: all.map(() => 'group'),
     worlds: all.map(() => []),

@@ -12,7 +12,7 @@ import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
-import { forMembership } from './for-membership.js'
+import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { forCrossings, forWorlds } from './for-worlds.js'
 import { forFreeing } from './free-sooner.js'
 import { HUNTS } from './hunts.js'
@@ -109,13 +109,20 @@ export interface RunOptions {
 
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
+/** Faults name servers, so the number is fixed before they are drawn. */
+const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
+  ['flood', 3],
+  ['membership', MEMBERSHIP_SERVERS],
+])
+
 /** Under a flood of writes only links that stall are of interest: other faults would break them too soon. */
 const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
   const random = new SeededRandom(seed).fork('options')
   const flood = workload === 'flood'
-  const servers = flood ? 3 : (HUNTS.get(workload)?.servers ?? drawServerCount(random.fork('servers')))
+  const servers =
+    FIXED_SERVERS.get(workload) ?? HUNTS.get(workload)?.servers ?? drawServerCount(random.fork('servers'))
   const times = random.fork('times')
   const safetyMs = flood ? 10_000 : times.integer(5_000, 30_000)
   const load = random.fork('load')
