@@ -6,6 +6,7 @@
 export type { AuditOutcome, ComparisonOutcome } from './audit/core/report.js'
 export type { AuditEntry } from './audit/item-audit.js'
 export type {
+  Forgery,
   MeshAudit,
   OtherGroupMember,
   OverdrawnBy,
@@ -108,6 +109,12 @@ export type {
   SetStateOptions,
   SyncProvider,
 } from './base/model/sync-provider.js'
+export {
+  type JoinRefusal,
+  JoinRefusedError,
+  ObserverError,
+  TrustChangeRefusedError,
+} from './base/model/trust-errors.js'
 export { WorldNotHostedError } from './base/model/world-errors.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'
 export type {
@@ -145,6 +152,7 @@ export type {
   RandomSource,
   ReadFile,
   Scheduler,
+  Signer,
   Timer,
 } from './base/ports/environment.js'
 export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
@@ -196,8 +204,11 @@ export type { OperationOptions, WithdrawOptions } from './items/withdrawals/with
 export type { Withdrawal, WithdrawalCase } from './items/withdrawals/withdrawal.js'
 export type { Settled } from './items/withdrawals/withdrawal-driver.js'
 export type { ServerStatus } from './mesh/gossip/core/membership.js'
+export type { ForgeryState } from './mesh/gossip/core/signed-sum.js'
 export type { RelayStatus, StoredKeysStatus, StoreStatus } from './mesh/link/link-manager-options.js'
 export type { RetirementStatus } from './mesh/membership/retirements.js'
+export type { ServerRole } from './mesh/trust/core/entries.js'
+export type { InviteState } from './mesh/trust/core/rules.js'
 export type { BackendSettings } from './node/backends/backend-settings.js'
 export type { BackendTypeName } from './node/backends/backend-types.js'
 export type { FileText, TextSource, VariableText } from './node/backends/text-source.js'
@@ -211,6 +222,8 @@ export type {
 } from './node/config.js'
 export type { Audits } from './node/groups/audits.js'
 export type { Events } from './node/groups/events.js'
+export type { CreatedInvite, Invite, InviteOptions, Invites } from './node/groups/invites.js'
+export type { Keys, KeyView } from './node/groups/keys.js'
 export type { LedgerView } from './node/groups/ledger-view.js'
 export type { LockGroup } from './node/groups/lock-group.js'
 export type { Members } from './node/groups/members-group.js'
@@ -221,13 +234,15 @@ export type { HomeView, MoveHomeOptions, StrongHome } from './node/groups/strong
 export type { TransferGroup, TransferStatus } from './node/groups/transfer-group.js'
 export type { WithdrawalGroup } from './node/groups/withdrawals-group.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/groups/worlds.js'
+export type { MemberStatus } from './node/member-status.js'
 export { MeshNode } from './node/mesh-node.js'
 export type { Fullness } from './node/nearly-full.js'
 export type { NodeEvents } from './node/node-events.js'
 export { createSyncProvider } from './node/provider/create-sync-provider.js'
 export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
 export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
-export type { MemberStatus, NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status.js'
+export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status.js'
+export { type RedeemedOptions, type RedeemOptions, redeemInvite } from './node/trust/redeem-invite.js'
 export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
 export {
   SyncAwareAnchorRegistry,

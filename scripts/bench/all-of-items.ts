@@ -1,9 +1,9 @@
 import type { Benchmark } from './benchmark.js'
-import { churn } from './churn.js'
+import { itemChurn } from './item-churn.js'
 import { largeItems } from './large-items.js'
 import { listing } from './listing.js'
 
-const PARTS = [largeItems, listing, churn]
+const PARTS = [largeItems, listing, itemChurn]
 
 /** All about kinds of items: reading texts, storing large ones, listing many, and what is left of those that are gone. */
 export const allOfItems: Benchmark = {

@@ -5,6 +5,7 @@ import { homeHandlers } from './handlers/home.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
 import { structureHandlers } from './handlers/structure.js'
+import { trustHandlers } from './handlers/trust.js'
 import { worldHandlers } from './handlers/worlds.js'
 import type { Routes } from './routes.js'
 
@@ -16,6 +17,7 @@ export function nodeHandlers(node: MeshNode, environment: Environment): Handlers
     ...itemHandlers(node, scheduler),
     ...structureHandlers(node, environment),
     ...homeHandlers(node),
+    ...trustHandlers(node, scheduler),
     ...worldHandlers(node),
   }
 }

@@ -3,10 +3,18 @@ import { homeRoutes } from './routes/home.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
 import { structureRoutes } from './routes/structure.js'
+import { trustRoutes } from './routes/trust.js'
 import { worldRoutes } from './routes/worlds.js'
 
 /** Everything that a running server answers on its control socket. */
-export const routes = { ...reportRoutes, ...itemRoutes, ...structureRoutes, ...worldRoutes, ...homeRoutes }
+export const routes = {
+  ...reportRoutes,
+  ...itemRoutes,
+  ...structureRoutes,
+  ...worldRoutes,
+  ...homeRoutes,
+  ...trustRoutes,
+}
 
 export type Routes = typeof routes
 /** What a route gives: its response, or a line of its stream. */

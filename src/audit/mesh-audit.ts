@@ -1,6 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { jsonSafe } from '../base/util/json-safe.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
+import type { ForgeryState } from '../mesh/gossip/core/signed-sum.js'
 import { CellKind } from '../state/cell.js'
 import { targetOfTransit } from '../state/namespace.js'
 import type { AuditOutcome, ComparisonOutcome, Difference, ServerFindings } from './core/report.js'
@@ -97,6 +98,18 @@ export interface ServerBooks {
   readonly overdrawn: readonly OverdrawnEntry[]
   /** Replicas whose cells do not give the checksum that is kept of them. */
   readonly altered: readonly ReplicaPlace[]
+  /** What this server has found since it started. A finding alone does not make the outcome a mismatch. */
+  readonly forgeries: readonly Forgery[]
+}
+
+/** Cells of a replica that came by way of others, and that its server does not vouch for. */
+export interface Forgery extends ReplicaPlace {
+  /** What is wrong with them. */
+  readonly state: ForgeryState
+  /** The number of the replica at which it showed. */
+  readonly number: number
+  /** The servers and backends that brought them, at most 8. A carrier may have passed on what it got from another. */
+  readonly carriers: readonly string[]
 }
 
 export function describeAudit(
@@ -126,12 +139,18 @@ export function describeAudit(
   return { outcome: isOneMesh ? outcome : 'mismatch', servers: [first, ...others], otherGroups }
 }
 
-function describeBooks({ wrong, overdrawn, altered, ...counts }: OwnVerdict): ServerBooks {
+function describeBooks({ wrong, overdrawn, altered, forgeries, ...counts }: OwnVerdict): ServerBooks {
   return {
     ...counts,
     wrong: wrong.map(auditEntry),
     overdrawn: overdrawn.map(describeOverdrawn),
     altered: altered.map(describePlace),
+    forgeries: forgeries.map(({ carriers, number, state, ...place }) => ({
+      ...describePlace(place),
+      state,
+      number,
+      carriers,
+    })),
   }
 }
 

@@ -90,6 +90,7 @@ export class MeshAuditor {
     const { durables, settlements } = options
     this.sources = {
       partitions: durables.partitions.byName,
+      forgeries: () => options.gossip.signedSums.findings(),
       unnumbered: (partition) => durables.committer.unnumberedGenerations(partition),
       undecided: (partition, entry) => settlements.of(partition).undecided(entry),
     }

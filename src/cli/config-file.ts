@@ -19,7 +19,7 @@ import {
 } from './config-keys.js'
 
 export const CONFIG_NAME = 'config.json'
-const MAX_CONFIG_BYTES = 64 * 1024
+export const MAX_CONFIG_BYTES = 64 * 1024
 
 /** The options of a node as config.json has them: every server with one has a secret file and a data directory. */
 const FILE_OPTIONS = {

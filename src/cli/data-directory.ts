@@ -1,7 +1,9 @@
+import { join, resolve } from 'node:path'
 import { ConfigError, DiskError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
+import { readTextFile } from '../base/util/text-file.js'
 import type { CommandContext } from '../terminal/context.js'
-import { CONFIG_NAME, type FileConfig, loadConfig } from './config-file.js'
+import { CONFIG_NAME, configPath, type FileConfig, loadConfig, MAX_CONFIG_BYTES } from './config-file.js'
 import { UsageError } from './errors.js'
 
 /** Where `init` and `join <token>` put a server that names no place of its own. */
@@ -13,28 +15,35 @@ export function homeOf(serverId: string, given: string | undefined, context: Com
 }
 
 /**
- * The data directory that a command means. It is the one given, or SILO_MESH_DATA_DIR, or the current directory when it
- * is one, or the only one under ./data.
+ * The data directory that a command means. It is the one given, or SILO_MESH_DATA_DIR, or the nearest one.
  * @throws UsageError when there is none or more than one
  */
 export async function findDataDir(given: string | undefined, context: CommandContext): Promise<string> {
   const { disk } = context.environment
   const named = given ?? nonEmpty(context.variables[DATA_DIR_VARIABLE])
   if (named !== undefined) return named
-  if (await hasConfig(disk, '.')) return '.'
-  const found: string[] = []
-  for (const name of await list(disk, DATA_ROOT)) {
-    if (await hasConfig(disk, `${DATA_ROOT}/${name}`)) found.push(`${DATA_ROOT}/${name}`)
-  }
-  const [only, ...others] = found
+  const [only, ...others] = await nearest(disk)
   if (only === undefined) {
     throw new UsageError(
-      'no data directory here: give --data-dir, or found a mesh with `silo-mesh init`, or enter one with ' +
+      'no data directory here or above: give --data-dir, or found a mesh with `silo-mesh init`, or enter one with ' +
         '`silo-mesh join <token> --server <name>`',
     )
   }
-  if (others.length > 0) throw new UsageError(`which server? Give one of --data-dir ${found.join(', ')}`)
+  if (others.length > 0)
+    throw new UsageError(`which server? Give one of --data-dir ${[only, ...others].join(', ')}`)
   return only
+}
+
+/** From the current directory upward: the first that is a data directory, or those in its `data`. */
+async function nearest(disk: Disk): Promise<string[]> {
+  for (let directory = '.'; ; directory = join(directory, '..')) {
+    if (await hasConfig(disk, directory)) return [directory]
+    const root = join(directory, DATA_ROOT)
+    const found: string[] = []
+    for (const name of await list(disk, root))
+      if (await hasConfig(disk, join(root, name))) found.push(join(root, name))
+    if (found.length > 0 || resolve(directory) === resolve(directory, '..')) return found
+  }
 }
 
 /** @throws ConfigError when the directory has no config file or a wrong one */
@@ -47,8 +56,12 @@ export async function requireConfig(disk: Disk, dataDir: string): Promise<FileCo
   )
 }
 
+/** Other programs have a config.json too. */
 async function hasConfig(disk: Disk, directory: string): Promise<boolean> {
-  return (await list(disk, directory)).includes(CONFIG_NAME)
+  if (!(await list(disk, directory)).includes(CONFIG_NAME)) return false
+  const text = await readTextFile(disk, configPath(directory), MAX_CONFIG_BYTES).catch(() => undefined)
+  // One that cannot be read gets its own error later.
+  return text === undefined ? !directory.startsWith('..') : text.includes('"cluster_id"')
 }
 
 /** Nothing for what is no directory or may not be read. */

@@ -8,7 +8,6 @@ import { pause } from '../base/util/deadline.js'
 import type { MeshNodeOptions } from '../node/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import type { CommandContext } from '../terminal/context.js'
-import { warnOfOpenKey } from '../terminal/key-file.js'
 import { type FileConfig, nodeOptions } from './config-file.js'
 import { RefusedError } from './errors.js'
 import { consumeFounding, founded, isToFound } from './founding.js'
@@ -38,7 +37,6 @@ export async function runInForeground(context: CommandContext, options: Foregrou
   const { signal, release } = context.interruption()
   try {
     const nodeConfig = nodeOptions(dataDir, config)
-    if (nodeConfig.secretFile !== undefined) warnOfOpenKey(context, nodeConfig.secretFile)
     const node = await startNode(context, dataDir, {
       ...nodeConfig,
       environment: context.environment,

@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander'
+import { SiloMeshError } from '../base/model/errors.js'
 import type { CommandContext } from '../terminal/context.js'
 import { painter } from '../terminal/output.js'
 import { withoutHidden } from '../terminal/visible.js'
@@ -13,6 +14,7 @@ import { addHome } from './commands/home.js'
 import { addInit } from './commands/init.js'
 import { addInvite } from './commands/invite.js'
 import { addJoin } from './commands/join.js'
+import { addKey } from './commands/key.js'
 import { addLeave } from './commands/leave.js'
 import { addLedger } from './commands/ledger.js'
 import { addMembers } from './commands/members.js'
@@ -62,6 +64,7 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
   addInvite(program, context)
   addStatus(program, context)
   addMembers(program, context)
+  addKey(program, context)
   addLeave(program, context)
   addStorage(program, context)
   addWorld(program, context)
@@ -90,5 +93,7 @@ function report(context: CommandContext, error: unknown): void {
   stderr.write(`${paint('silo-mesh:', 'bad')} ${message}${detail}\n`)
   const advice = adviceFor(error)
   if (advice !== undefined) stderr.write(`${advice}\n`)
+  if (error instanceof SiloMeshError && exitCodeOf(error) !== ExitCode.usage)
+    stderr.write(`${paint(`(${error.code}, ${error.retryable ? '' : 'not '}retryable)`, 'dim')}\n`)
   if (exitCodeOf(error) === ExitCode.defect && error instanceof Error) stderr.write(`${error.stack}\n`)
 }

@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
+import type { TokenContent } from '../node/trust/token.js'
 import { loadHyperdht } from '../platform/hyperswarm/load-hyperdht.js'
 import { checkDhtAddresses } from '../platform/hyperswarm/probe-dht.js'
 import type { CommandContext } from '../terminal/context.js'
 import { appendedHostPort } from './commands/common.js'
 import type { FileConfig } from './config-file.js'
 import { UsageError } from './errors.js'
-import type { Invitation } from './token.js'
 
 const TOPIC_BYTES = 24
 
@@ -40,7 +40,7 @@ export async function foundSwarm(
 export async function enterSwarm(
   context: CommandContext,
   flags: SwarmFlags,
-  { addresses, backend, swarm }: Invitation,
+  { addresses, backend, swarm }: TokenContent,
 ): Promise<SwarmConfig | undefined> {
   if (!isAsked(flags) && (!swarm || addresses.length > 0 || backend)) return undefined
   if (!swarm) {
@@ -48,7 +48,7 @@ export async function enterSwarm(
       '--swarm: the token has no topic, since the server that made it has no swarm: add `swarm` to its config.json, and invite again',
     )
   }
-  return checkSwarm(context, { topic: swarm.topic, dht: [...(flags.dht ?? swarm.dht ?? [])] })
+  return checkSwarm(context, { topic: swarm.topic, dht: [...(flags.dht ?? swarm.dht)] })
 }
 
 function isAsked({ dht, swarm }: SwarmFlags): boolean {

@@ -23,8 +23,17 @@ export interface MeshNodeOptions {
   readonly serverId: string
   /** The mesh secret, at least 16 bytes; every server of the mesh has the same. Either this … */
   readonly secret?: Uint8Array
-  /** … or a file that holds it as text (hex or base64url). */
+  /** … or a file that holds it as text (hex or base64url). A file that every user may read is refused. */
   readonly secretFile?: string
+  /**
+   * File with the key that owns this server's name. The first start makes it. Default: `server.key` in `dataDir`. Without
+   * both, the key is new at every start, and the name is free whenever the server is gone.
+   */
+  readonly keyFile?: string
+  /** True on a server that has joined with an observer's token: it refuses writes, as its peers would. Default false. */
+  readonly observer?: boolean
+  /** The highest protocol version that this server offers; default 5. With 4 the mesh can go back to an older program. */
+  readonly protocolVersion?: number
   /** Directory of the journal, the snapshots and the server's key. Default: none, everything is in memory. */
   readonly dataDir?: string
   /** Where to accept connections; port 0 picks a free one. Default: this server only dials. */
@@ -271,6 +280,10 @@ function checkTogether(config: CheckedOptions): void {
       'found: without a dataDir the strong group is forgotten at the next start: give one, or accept that with ephemeral: true',
     )
   }
+  if (config.observer && (dataDir === undefined || found || config.backend || config.worlds.length > 0))
+    throw new ConfigError(
+      'observer: it needs a dataDir, and has no backend, hosts no world and founds no group',
+    )
   if (ephemeral && dataDir !== undefined) throw new ConfigError('ephemeral: goes without a dataDir')
 }
 

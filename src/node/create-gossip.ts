@@ -1,6 +1,7 @@
-import type { Environment } from '../base/ports/environment.js'
+import type { Environment, KeyPair } from '../base/ports/environment.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import type { ReplicatorPorts } from '../mesh/gossip/core/ports.js'
+import { FORGERY_TEXTS } from '../mesh/gossip/core/signed-sum.js'
 import { GossipDriver, type GossipDriverOptions } from '../mesh/gossip/gossip-driver.js'
 import { reportReplication } from '../mesh/gossip/report-replication.js'
 import type { GroupGuard } from '../structure/group/group-guard.js'
@@ -11,25 +12,32 @@ type Callbacks = Pick<
   ReplicatorPorts,
   'isMember' | 'ownWritesLost' | 'digestHeard' | 'merged' | 'acknowledged'
 > &
-  Pick<GossipDriverOptions, 'onBorrowMessage' | 'onAuditMessage' | 'knownServers' | 'isReady' | 'isFormer'>
+  Pick<
+    GossipDriverOptions,
+    'onBorrowMessage' | 'onAuditMessage' | 'knownServers' | 'isReady' | 'isFormer' | 'isObserver'
+  >
 
 export interface NodeGossipOptions extends Callbacks {
   readonly config: NodeConfig
   readonly environment: Environment
   readonly durables: DurableState
   readonly serverEvents: ServerEvents
+  readonly keyPair: KeyPair
+  /** The key that owns a name. */
+  readonly keyOf: (server: string) => Uint8Array | undefined
   readonly groups: () => GroupGuard
 }
 
 /** The gossip of a node with its peers, connected to its disk and its application. */
 export function createGossip(options: NodeGossipOptions): GossipDriver {
-  const { config, durables, environment, groups, serverEvents, ...callbacks } = options
+  const { config, durables, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
   const { isMember, ownWritesLost, digestHeard, merged, acknowledged, ...handlers } = callbacks
-  const { probe } = environment
+  const { probe, signer } = environment
   const gossip = new GossipDriver({
     environment,
     ports: {
       serverId: config.serverId,
+      observes: config.observer,
       partitions: durables.partitions.byName,
       definitions: durables.partitions.definitions,
       isMember,
@@ -58,6 +66,18 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
       soon: (task) => environment.scheduler.soon(task),
       uniform: () => environment.random.uniform(),
     },
+    signatures: {
+      sign: (message) => signer.sign(message, keyPair),
+      verify: (message, server, signature) => {
+        const publicKey = keyOf(server)
+        return publicKey !== undefined && signer.verify(message, { publicKey, signature })
+      },
+      found: (finding) =>
+        config.logger[finding.state === 'differs' ? 'error' : 'warn'](
+          { ...finding },
+          FORGERY_TEXTS[finding.state],
+        ),
+    },
     incarnation: durables.incarnation,
     syncIntervalMs: config.syncIntervalMs,
     heartbeatIntervalMs: config.heartbeatIntervalMs,
@@ -66,6 +86,10 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     onStatusChange: (change) => {
       config.logger.info({ ...change }, 'server status')
       serverEvents.statusChanged(change)
+    },
+    onSilence: (serverId, isSilent) => {
+      if (isSilent) config.logger.warn({ serverId }, 'link silent')
+      else config.logger.info({ serverId }, 'link heard again')
     },
     onRaftMessage: (server, tuple) => groups().receive(server, tuple),
     groupSign: () => groups().sign(),

@@ -1,3 +1,4 @@
+import { MessageType } from '../base/codec/message-type.js'
 import type { Environment, KeyPair } from '../base/ports/environment.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
@@ -7,6 +8,7 @@ import type { MeshView } from '../mesh/membership/mesh-view.js'
 import type { Rivals } from '../mesh/membership/name-claim.js'
 import type { NodeConfig } from './config.js'
 import type { NodeEmitter } from './node-events.js'
+import type { NodeTrust } from './trust/node-trust.js'
 
 export interface NodeLinksOptions {
   readonly config: NodeConfig
@@ -15,6 +17,7 @@ export interface NodeLinksOptions {
   readonly keyPair: KeyPair
   readonly secret: Uint8Array
   readonly view: MeshView
+  readonly trust: NodeTrust
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
   /** Ways to other servers besides the network of the environment, the better ones first. */
@@ -28,7 +31,9 @@ export interface NodeLinksOptions {
 /** The links of a node: gossip hears what comes over them, the application of their coming and going. */
 export function createLinks(options: NodeLinksOptions): LinkManager {
   const { config, durables, emitter, environment, gossip, keyPair, onLinksChanged, secret, view } = options
+  const { exchange } = options.trust.parts
   return new LinkManager({
+    trust: options.trust,
     relays: options.relays,
     environment,
     logger: config.logger,
@@ -39,6 +44,7 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
     replicaId: () => durables.incarnation.replica,
     ...(config.listen && { listen: config.listen }),
     ...(config.advertise !== undefined && { advertisedAddress: config.advertise }),
+    protocolVersion: config.protocolVersion,
     checksAdvertised: true,
     compression: config.compression,
     nameOwner: (serverId) => view.nameOwner(serverId),
@@ -47,10 +53,19 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
       linkUp: (link) => {
         onLinksChanged()
         emitter.emit('linkUp', { serverId: link.remote.serverId, address: link.remote.remoteAddress })
-        return gossip.linkUp(link)
+        exchange.linkUp(link)
+        const handler = gossip.linkUp(link)
+        return {
+          ...handler,
+          message: (message) => {
+            if (message.type !== MessageType.secrets) return handler.message(message)
+            exchange.receive(link, message.decode())
+            return true
+          },
+        }
       },
       linkDown: (link, { reason }) => {
-        gossip.linkDown(link)
+        gossip.linkDown(link, reason)
         options.onLinkLost(link.remote.serverId)
         onLinksChanged()
         emitter.emit('linkDown', { serverId: link.remote.serverId, reason })

@@ -8,6 +8,8 @@ import { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { Retirement } from '../mesh/membership/core/retirement.js'
+import { DepartedNames } from '../mesh/membership/departed-names.js'
+import type { MemberDirectory } from '../mesh/membership/members.js'
 import { raftLinks } from '../mesh/membership/mesh-view.js'
 import { Retirements } from '../mesh/membership/retirements.js'
 import type { BackendDriver } from '../providers/backend/backend-driver.js'
@@ -33,6 +35,7 @@ export interface StructureOptions extends NodeParts {
   /** The strong group has written to the journal. */
   readonly onWritten: () => void
   readonly links: LinkManager
+  readonly directory: MemberDirectory
   /** Servers that may be there and have not answered yet, besides those configured. */
   readonly awaitedPeers: () => readonly string[]
   readonly backends: readonly BackendDriver[]
@@ -55,6 +58,7 @@ interface Structure {
   readonly registry: Registry
   readonly transfers: TransferRunner
   readonly retirements: Retirements
+  readonly departedNames: DepartedNames
   /** Begins to take part, once it is certain which replica this server writes as. */
   readonly start: () => void
 }
@@ -93,6 +97,7 @@ export function createStructure(options: StructureOptions): Structure {
   const mesh = new MeshSite(strong, () => durables.incarnation.replica)
   const home = createHome(options, mesh)
   const { store } = home
+  store.observes = config.observer
   const registry = createRegistry({
     store,
     environment,
@@ -122,8 +127,9 @@ export function createStructure(options: StructureOptions): Structure {
     store,
     ...(backends.length > 0 && { backends: () => signOfBackends(backends) }),
     isFounder: config.found !== undefined && config.found !== false,
+    observes: config.observer,
     graceMs: config.rejoinGraceMs,
-    linkedServers: () => links.links.keys(),
+    linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
     unlinkedPeers: () => links.unlinked([...config.peers, ...options.awaitedPeers()]),
     servers: () => view.serverViews(),
     signChanged: options.signChanged,
@@ -147,17 +153,26 @@ export function createStructure(options: StructureOptions): Structure {
     },
     onTaken: options.onTaken,
   })
+  const departedNames = new DepartedNames({
+    ...{ environment, logger, serverId, store, view },
+    directory: options.directory,
+    gone: durables.partitions.gone,
+    canWrite: () => options.canWrite() && durables.raftDisk.belongsTo !== '',
+  })
   // A backend shows its keys at once, and the Raft group only when this server takes part.
   if (backends.length > 0) registry.feed.start()
   retirements.apply()
   const start = () => {
     mesh.start(groups, groupStart(config, durables))
     home.start()
-    registry.start()
+    // An observer runs no transfer.
+    if (config.observer) registry.feed.start()
+    else registry.start()
     retirements.start()
+    departedNames.start()
     transfers.start()
   }
-  return { home, strong, groups, registry, transfers, retirements, start }
+  return { home, strong, groups, registry, transfers, retirements, departedNames, start }
 }
 
 function createHome(

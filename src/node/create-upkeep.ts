@@ -27,7 +27,7 @@ export function createUpkeep(parts: NodeParts): Upkeep {
   const mesh = {
     serverId: config.serverId,
     acknowledgements: () => gossip.replicator.acknowledgements,
-    knownServers: (partition: string) => view.knownServers(partition),
+    knownServers: (partition: string) => view.holders(partition),
   }
   const folds = new FormerFolds({
     ...common,

@@ -1,9 +1,5 @@
 import type { NodeCore } from './node-core.js'
-import { describeMembers, describeNode, type MemberStatus, type NodeStatus } from './status.js'
-
-export function membersOf({ config, directory, gossip, links }: NodeCore): MemberStatus[] {
-  return describeMembers(config.serverId, directory.all(), gossip.membership, links.links)
-}
+import { describeNode, type NodeStatus } from './status.js'
 
 export function statusOf(core: NodeCore): NodeStatus {
   const { config, durables, groups, links, transfers } = core
@@ -16,7 +12,7 @@ export function statusOf(core: NodeCore): NodeStatus {
     address: links.listenAddress,
     links: links.links.size,
     ...links.relayStatus,
-    members: core.view.knownServers().length,
+    members: core.view.holders().length,
     partitions: [...core.partitions()],
     ...core.upkeep.status(),
     retiring: core.retirements.status(),

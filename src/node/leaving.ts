@@ -1,11 +1,12 @@
 import { SiloMeshError } from '../base/model/errors.js'
+import { serverOfReplica } from '../base/model/identity.js'
 import { DepartureRefusedError } from '../base/model/membership-errors.js'
 import { pause } from '../base/util/deadline.js'
 import { writeTextFile } from '../base/util/text-file.js'
 import { partitionOfWorld } from '../durable/commit/partitions.js'
 import { RETIRED_FILE } from '../durable/commit/set-aside.js'
 import { putEntry } from '../mesh/membership/retirements.js'
-import { RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../structure/kv/group-keys.js'
+import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../structure/kv/group-keys.js'
 import type { NodeCore } from './node-core.js'
 
 /** How long a server that leaves looks for a majority, and for others that hold what it wrote. */
@@ -20,7 +21,7 @@ const LOOK_EVERY_MS = 20
 /** Before anything has changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: NodeCore): Promise<void> {
   const { durables, links, registry, view } = core
-  if (links.links.size === 0)
+  if ([...links.links.keys()].every((server) => view.isObserver(server)))
     throw new DepartureRefusedError(
       'no-peer',
       'no other server is linked that could take over what it has. Stop it instead, or leave when one is linked',
@@ -45,12 +46,13 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
 }
 
 /** The others must be able to decide without it. */
-function requireOtherVoters({ strong }: NodeCore): void {
+function requireOtherVoters({ strong, view }: NodeCore): void {
   const raft = strong.status()?.raft
   const { learners, voters } = raft?.configuration ?? { learners: [], voters: [] }
   if (!raft || !voters.includes(raft.id)) return
   const others = voters.filter((voter) => voter !== raft.id)
-  if (others.length === 0 && learners.length === 0)
+  const mayVote = (learner: string) => view.roleOf(serverOfReplica(learner)) === 'voter'
+  if (others.length === 0 && !learners.some(mayVote))
     throw new DepartureRefusedError(
       'last-voter',
       'it is the only member of the strong group, and takes anchors, transfers and locks with it. Wait until another one has joined',
@@ -66,11 +68,11 @@ function requireOtherVoters({ strong }: NodeCore): void {
 }
 
 /** Another server has all that this one wrote on its disk, in each partition. */
-function isHeld({ durables, gossip, links }: NodeCore): boolean {
+function isHeld({ durables, gossip, links, view }: NodeCore): boolean {
   const { partitions } = durables
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
     const holds = (server: string) => gossip.replicator.acknowledgements.get(server, name, replica) >= known
-    return known === 0 || [...links.links.keys()].some(holds)
+    return known === 0 || [...links.links.keys()].some((server) => holds(server) && !view.isObserver(server))
   })
 }
 
@@ -103,6 +105,7 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
         success: [
           { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
           putEntry(serverId, entry),
+          { kind: 'delete', key: BINDING_PREFIX + serverId },
         ],
       },
       { timeoutMs: QUORUM_MS },

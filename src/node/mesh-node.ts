@@ -27,6 +27,8 @@ import { createCheckpoints } from './create-checkpoints.js'
 import { statusOf } from './describe-core.js'
 import { Audits } from './groups/audits.js'
 import { Events } from './groups/events.js'
+import { Invites } from './groups/invites.js'
+import { Keys } from './groups/keys.js'
 import { LedgerView } from './groups/ledger-view.js'
 import { LockGroup } from './groups/lock-group.js'
 import { Members } from './groups/members-group.js'
@@ -79,6 +81,10 @@ export class MeshNode implements AsyncDisposable {
   readonly events: Events
   /** The servers of the mesh. */
   readonly members: Members
+  /** Tokens with which servers join. */
+  readonly invites: Invites
+  /** Rotation of the mesh secret. */
+  readonly keys: Keys
   /** Whether the books balance. */
   readonly audit: Audits
   /** The worlds that this server hosts. */
@@ -112,6 +118,8 @@ export class MeshNode implements AsyncDisposable {
     this.state = new StateGroup(core)
     this.events = new Events(core)
     this.members = new Members(core)
+    this.invites = new Invites(core)
+    this.keys = new Keys(core)
     this.audit = new Audits(core)
     this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#dropped(partition)))
     this.ledger = new LedgerView(core, config.itemNamespace)

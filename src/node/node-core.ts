@@ -4,6 +4,7 @@ import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotRunningError, type SiloMeshError } from '../base/model/errors.js'
 import type { ReplicaId } from '../base/model/identity.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
+import { ObserverError } from '../base/model/trust-errors.js'
 import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
 import { nextTurn } from '../base/util/next-turn.js'
@@ -24,6 +25,7 @@ import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
+import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
 import { MeshView, releasedNameKey } from '../mesh/membership/mesh-view.js'
 import { Presence } from '../mesh/membership/presence.js'
@@ -51,6 +53,7 @@ import { type OpenParts, openParts } from './open-parts.js'
 import { Readiness } from './readiness.js'
 import { ReturnedServer } from './returned-server.js'
 import { shutDown } from './shut-down.js'
+import { NodeTrust } from './trust/node-trust.js'
 
 /** The parts of a node put together: durable state below, gossip and links above. `MeshNode` is its face. */
 export class NodeCore implements StorageHost, DurableStateOwner {
@@ -63,6 +66,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly registry: Registry
   readonly transfers: TransferRunner
   readonly retirements: Retirements
+  readonly departedNames: DepartedNames
   readonly settlements: WithdrawalDrivers
   readonly auditor: MeshAuditor
   /** Undefined: no ledger is kept. */
@@ -77,6 +81,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly startupCheck: StartupCheck
   readonly upkeep: Upkeep
   readonly links: LinkManager
+  readonly trust: NodeTrust
   private readonly swarm: NodeSwarm
   readonly readiness: Readiness
   private readonly returned: ReturnedServer
@@ -104,6 +109,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       config,
       environment,
       durables,
+      keyPair: opened.keyPair,
+      keyOf: (server) => this.view.nameOwner(server),
       serverEvents: this.events.server,
       isMember: (server) => this.directory.isMember(server),
       ownWritesLost: (replica, number, name) => this.writerIdentity.writesLost(replica, number, name),
@@ -118,6 +125,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       isReady: () => this.readiness.reached,
+      isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),
     })
     this.view = new MeshView(
@@ -127,7 +135,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       (server) => this.state.get(releasedNameKey(server)),
       durables.partitions.gone,
       () => this.groups.knowsRetirements,
+      (server) => this.trust.parts.entries.binding(server),
     )
+    this.trust = new NodeTrust(this, opened)
     const { directory, view } = this
     const swarmParts = { ...opened, config, environment, directory, view }
     this.swarm = new NodeSwarm(swarmParts, () => this.targets.ask())
@@ -180,6 +190,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...base,
       ...opened,
       view: this.view,
+      trust: this.trust,
       relays: [this.swarm.relay, ...backends].filter((relay) => relay !== undefined),
       onLinksChanged: () => this.reachable.ask(),
       onLinkLost: (server) => this.groups.linkLost(server),
@@ -216,11 +227,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       registry: this.registry,
       transfers: this.transfers,
       retirements: this.retirements,
+      departedNames: this.departedNames,
       start: this.startStrong,
     } = createStructure({
       ...parts,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
+      directory,
       awaitedPeers: () => this.swarm.awaited(),
       backends,
       state: this.state,
@@ -258,7 +271,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.presence.announce()
     await nextTurn(scheduler)
     this.targets.now()
-    for (const part of [this.gossip, this.settlements, this.upkeep]) part.start()
+    for (const part of [this.gossip, this.settlements, this.upkeep, this.trust.upkeep]) part.start()
   }
 
   get ready(): Promise<void> {
@@ -282,12 +295,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   get isWritable(): boolean {
-    return !this.stopping && !this.returned.error && this.durables.takesWrites
+    return !this.stopping && !this.returned.error && !this.config.observer && this.durables.takesWrites
   }
 
   requireWritable(): void {
     if (this.stopping) throw new NotRunningError('the node is stopping')
     if (this.returned.error) throw this.returned.error
+    if (this.config.observer) throw new ObserverError()
     this.durables.requireWritable()
   }
 
@@ -337,7 +351,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     }
   }
 
-  private membersChanged(): void {
+  membersChanged(): void {
     for (const task of [this.reachable, this.targets]) task.ask()
   }
 

@@ -5,6 +5,7 @@ import { type Logger, silentLogger } from '../base/model/logger.js'
 import type { Backend } from '../base/ports/backend.js'
 import type { Environment } from '../base/ports/environment.js'
 import { type ConflictResolver, lowerIdResolver } from '../items/withdrawals/core/resolver.js'
+import { MAX_PROTOCOL_VERSION, MIN_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import { BACKEND_OPTIONS, isBackend } from './backends/backend-settings.js'
 import type {
   LedgerConfigOptions,
@@ -175,6 +176,28 @@ export const NODE_OPTIONS = {
     schema: text,
     inFile: 'relative to this directory; keep it at mode 0600',
     meaning: 'file with the mesh secret (hex or base64url)',
+  },
+  keyFile: {
+    schema: text,
+    meaning: "file with the server's own key, made at the first start; without one, server.key in dataDir",
+  },
+  observer: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning: "true on a server that has joined with an observer's token: it only reads",
+  },
+  protocolVersion: {
+    schema: v.pipe(
+      v.number(),
+      v.integer(),
+      v.minValue(MIN_PROTOCOL_VERSION),
+      v.maxValue(MAX_PROTOCOL_VERSION),
+    ),
+    default: MAX_PROTOCOL_VERSION,
+    inFile: true,
+    meaning:
+      'the highest protocol version that this server offers; the one before keeps a downgrade possible',
   },
   dataDir: {
     schema: text,

@@ -1,8 +1,8 @@
 import type { Environment, KeyPair } from '../base/ports/environment.js'
 import type { Swarm } from '../base/ports/swarm.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
-import { MIN_SECRET_BYTES } from '../mesh/link/link-manager-options.js'
-import { loadServerKey, readSecretFile } from '../mesh/membership/server-key.js'
+import { loadServerKey, readSecrets, SERVER_KEY_NAME } from '../mesh/trust/key-files.js'
+import { KeyRing } from '../mesh/trust/key-ring.js'
 import type { NodeConfig } from './config.js'
 import { checkGroupEntry } from './create-structure.js'
 import { openSwarm } from './create-swarm.js'
@@ -11,6 +11,7 @@ import { openState } from './returned-server.js'
 /** What a node needs before it can be put together. */
 export interface OpenParts {
   readonly secret: Uint8Array
+  readonly ring: KeyRing
   readonly durables: DurableState
   readonly keyPair: KeyPair
   readonly swarm: Swarm | undefined
@@ -18,13 +19,17 @@ export interface OpenParts {
 
 /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
 export async function openParts(config: NodeConfig, environment: Environment): Promise<OpenParts> {
-  const secret =
-    config.secret ?? (await readSecretFile(environment.disk, config.secretFile!, MIN_SECRET_BYTES))
+  const { disk } = environment
+  const { dataDir, logger, keyFile = dataDir && `${dataDir}/${SERVER_KEY_NAME}` } = config
+  const secrets = config.secret
+    ? { first: config.secret, rotated: [] }
+    : await readSecrets(disk, config.secretFile!)
   const durables = await openState(config, environment)
   try {
-    const { keyPair, isNew } = await loadServerKey(environment, config.dataDir)
+    const { keyPair, isNew } = await loadServerKey(environment, keyFile)
+    const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
     checkGroupEntry(config, durables, isNew)
-    return { secret, durables, keyPair, swarm: await openSwarm(config, environment) }
+    return { secret: secrets.first, ring, durables, keyPair, swarm: await openSwarm(config, environment) }
   } catch (error) {
     await durables.close()
     throw error

@@ -8,6 +8,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   const { settlements, startupCheck, targets, transfers, upkeep } = core
   for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
     part.stop()
+  for (const part of [core.trust.upkeep, core.departedNames]) part.stop()
   consistency.stopReads()
   core.home.stop()
   await core.registry.stop()
@@ -29,6 +30,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   await durables.committer.whenIdle()
   for (const part of [core.auditor, gossip]) part.stop()
   await links.stop()
+  await core.trust.parts.ring.saved
   await core.events.stop()
   core.recorder?.writeSums()
   const failure = await durables.close().catch((error: unknown) => error)

@@ -1,10 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { jsonSafe } from '../base/util/json-safe.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
-import type { Membership, ServerStatus } from '../mesh/gossip/core/membership.js'
-import type { Link } from '../mesh/link/link.js'
 import type { RelayStatus } from '../mesh/link/link-manager-options.js'
-import type { MemberCard } from '../mesh/membership/members.js'
 import type { RetirementStatus } from '../mesh/membership/retirements.js'
 import type { Partition } from '../state/partition.js'
 import { isComplete } from '../state/replica-state.js'
@@ -12,26 +9,6 @@ import type { GroupGuard } from '../structure/group/group-guard.js'
 import type { StrongStatus } from '../structure/group/strong-status.js'
 import type { NodeConfig } from './config.js'
 import { type Fullness, nearlyFull } from './nearly-full.js'
-
-/** One server as this one sees it. */
-export interface MemberStatus {
-  /** Name of the server. */
-  readonly serverId: string
-  /** 'unknown': it is a member, but no heartbeat of it arrived since this node started. */
-  readonly status: ServerStatus
-  /** Whether it is this server. */
-  readonly self: boolean
-  /** Whether this server has an open link to it. */
-  readonly linked: boolean
-  /** `ws://host:port` where others dial it; empty when it only dials. */
-  readonly address: string
-  /** The replica as which it writes now. */
-  readonly replica: ReplicaId
-  /** Worlds that it hosts. */
-  readonly worlds: readonly string[]
-  /** Version of silo-mesh that it runs. */
-  readonly version: string
-}
 
 /** One partition of the replicated state, as this server holds it. */
 export interface PartitionStatus {
@@ -186,25 +163,6 @@ export function describeRaft(status: StrongStatus | undefined): RaftView | undef
     rejections: { ...raft.rejections },
     peers: [...voters.map(view(true)), ...learners.map(view(false))],
   }
-}
-
-export function describeMembers(
-  self: string,
-  cards: ReadonlyMap<string, MemberCard>,
-  membership: Membership,
-  links: ReadonlyMap<string, Link>,
-): MemberStatus[] {
-  // A name that departed is listed while its departure is recent; its cell stays until it is retired.
-  const listed = [...cards].filter(
-    ([serverId, { departed }]) => !departed || serverId === self || membership.status(serverId) !== 'unknown',
-  )
-  const members = listed.map(([serverId, card]): MemberStatus => {
-    const { address, replica, worlds, version, departed } = card
-    const status = departed ? 'left' : membership.status(serverId)
-    const isSelf = serverId === self
-    return { serverId, status, self: isSelf, linked: links.has(serverId), address, replica, worlds, version }
-  })
-  return members.sort((left, right) => (left.serverId < right.serverId ? -1 : 1))
 }
 
 interface NodeFacts {

@@ -4,6 +4,7 @@ import type { AppendFile, DirectoryPlace, Disk, DiskLock, ReadFile } from '../ba
 import { acquireDirectoryLock } from './directory-lock.js'
 import { placeOfDirectory } from './directory-place.js'
 import { toDiskError } from './disk-errors.js'
+import { isOpenToOthers } from './file-mode.js'
 import { RealAppendFile } from './real-append-file.js'
 
 /** Files are for the server's own user only: they hold its state and its keys. */
@@ -91,6 +92,10 @@ class RealDisk implements Disk {
 
   lock(path: string): Promise<DiskLock> {
     return acquireDirectoryLock(path)
+  }
+
+  isOpenToOthers(path: string): boolean {
+    return isOpenToOthers(path)
   }
 
   placeOf(path: string): Promise<DirectoryPlace> {

@@ -4,6 +4,7 @@ import { createRealClock } from './real-clock.js'
 import { createRealCompressor } from './real-compressor.js'
 import { createRealDisk } from './real-disk.js'
 import { createRealMachineMemory } from './real-machine-memory.js'
+import { realSigner } from './real-signer.js'
 import { createRealNetwork } from './websocket/real-network.js'
 
 /** setTimeout takes 31 bits; a longer wait is a chain of shorter ones. */
@@ -20,6 +21,7 @@ export function createRealEnvironment(): Environment {
     openSwarm: async (options) => (await import('./hyperswarm/hyperdht-swarm.js')).openHyperdhtSwarm(options),
     disk: createRealDisk(),
     compressor: createRealCompressor(),
+    signer: realSigner,
     machineMemory: createRealMachineMemory(),
     keepProcessAlive: () => {
       const handle = setInterval(() => undefined, MAX_TIMEOUT_MS)

@@ -67,7 +67,7 @@ export class TestMesh implements AsyncDisposable {
     const node = await this.passUntil(
       MeshNode.start({
         clusterId: 'test',
-        secret: new Uint8Array(32),
+        ...(options.secretFile === undefined && { secret: new Uint8Array(32) }),
         dataDir: '/data',
         ...(options.backend ? {} : { listen: { host: serverId, port: 0 }, peers }),
         found: isFirst,
@@ -121,6 +121,12 @@ export class TestMesh implements AsyncDisposable {
     if (options.losePower) server.machine.losePower()
     else server.machine.kill()
     server.hasStopped = true
+  }
+
+  /** Lets time pass while a server's process does not run, as after SIGSTOP or in a long tick of the game. */
+  freeze(serverId: string, ms: number): Promise<void> {
+    this.#server(serverId).machine.process?.blockUntil(this.#time.kernel.nowUs + ms * 1_000)
+    return this.pass(ms)
   }
 
   /** Stops all nodes; after that no time passes. Idempotent. */

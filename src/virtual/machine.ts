@@ -8,6 +8,7 @@ import type { Kernel } from './kernel/kernel.js'
 import { SimulatedProcess } from './kernel/process.js'
 import type { VirtualNetwork } from './network/network.js'
 import { ProcessNetwork } from './network/process-network.js'
+import { virtualSigner } from './signer.js'
 
 export interface MachineOptions {
   readonly server: number
@@ -79,6 +80,7 @@ export class Machine {
       scheduler: new VirtualScheduler(process, this.clock, random.fork('timers')),
       network: new ProcessNetwork(process, this.network),
       disk: new ProcessDisk(process, this.disk),
+      signer: virtualSigner,
       compressor: new VirtualCompressor(process),
       machineMemory: {
         read: (name) => this.#memory.get(name),

@@ -57,15 +57,21 @@ t.test('a port that was picked is kept, and a token for this machine alone says 
   t.equal(await again.interrupt(), 0)
 })
 
-t.test('a key file that others may read raises a warning', async (t) => {
+t.test('a key file that every user may read is refused', async (t) => {
   const home = `${await temporaryDirectory(t)}/one`
   const where = await init(home, 'one')
-  for (const mode of [0o600, 0o644, 0o640]) {
-    await chmod(`${home}/mesh.key`, mode)
-    const server = new RunningHere(t, ['join', '--json', ...where])
-    await server.next()
-    t.equal(await server.interrupt(), 0)
-    t.equal(/chmod 600 .*mesh\.key/.test(server.stderr), mode !== 0o600, mode.toString(8))
+  await chmod(`${home}/mesh.key`, 0o640)
+  const server = new RunningHere(t, ['up', '--json', ...where])
+  await server.next()
+  t.equal(await server.interrupt(), 0, 'its group may')
+  for (const [name, mode] of [
+    ['mesh.key', 0o644],
+    ['mesh.key', 0o777],
+    ['server.key', 0o604],
+  ] as const) {
+    await chmod(`${home}/${name}`, mode)
+    t.match(await silo(['up', ...where]), { exitCode: 78, stderr: `chmod 600 ${home}/${name}` })
+    await chmod(`${home}/${name}`, 0o600)
   }
 })
 
@@ -74,13 +80,13 @@ t.test('a wiped server whose name is in use learns of the way back', async (t) =
   const one = await init(`${root}/one`, 'one')
   const first = new RunningHere(t, ['join', '--json', ...one])
   await first.next()
-  const { token } = JSON.parse((await silo(['invite', '--json', ...one])).stdout)
+  const { token } = JSON.parse((await silo(['invite', '--uses', '2', '--json', ...one])).stdout)
   const enter = ['join', token, '--server', 'two', '--json', '--data-dir']
   const second = new RunningHere(t, [...enter, `${root}/two`])
   await second.next()
   const wiped = new RunningHere(t, [...enter, `${root}/wiped`])
   t.equal(await wiped.exit, 77)
-  t.match(wiped.stderr, /silo-mesh release two/)
+  t.match(wiped.stderr, /silo-mesh release/)
   for (const server of [second, first]) t.equal(await server.interrupt(), 0)
 })
 

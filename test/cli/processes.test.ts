@@ -156,14 +156,14 @@ t.test('a newcomer that the mesh refuses says so to its operator', async (t) => 
   const { token } = await json(['invite', ...other])
   t.equal(await impostor.interrupt(), 0)
   // The other mesh's key, the first mesh's door.
-  const { decodeToken, encodeToken } = await import('../../src/cli/token.js')
+  const { decodeToken, encodeToken } = await import('../../src/node/trust/token.js')
   const forged = encodeToken({ ...decodeToken(token!), addresses: [String(address)] })
   await writeFile(`${root}/token`, forged)
   const stranger = new RunningHere(t, ['join', '-', '--server', 'two', '--data-dir', `${root}/two`], {
     stdin: forged,
   })
   t.equal(await stranger.exit, 77)
-  t.match(stranger.stderr, /does not let this server in/)
+  t.match(stranger.stderr, /may belong to another mesh/)
   t.notMatch(stranger.stderr, forged.slice(20, 60))
   t.match(await json(['status', ...one]), { links: 0, members: 1 })
 })

@@ -6,7 +6,7 @@ import { SiloMeshError } from '../../src/base/model/errors.js'
 import { CONFIG_KEYS, parseConfig } from '../../src/cli/config-file.js'
 import * as cliErrors from '../../src/cli/errors.js'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
-import { decodeToken, encodeToken } from '../../src/cli/token.js'
+import { decodeToken, encodeToken } from '../../src/node/trust/token.js'
 import { ROOT } from '../project.js'
 import { silo, temporaryDirectory } from './harness.js'
 
@@ -81,7 +81,7 @@ t.test('init founds once, with private files, and says what to do next', async (
   const words = ['init', '--cluster', 'sky', '--server', 'lobby-1', '--data-dir', home]
   const { exitCode, stdout } = await silo(words)
   t.equal(exitCode, 0)
-  t.match(stdout, `silo-mesh join --data-dir ${home}`)
+  t.match(stdout, `silo-mesh up --data-dir ${home}`)
   t.equal((await stat(home)).mode & 0o777, 0o700)
   for (const name of ['mesh.key', 'config.json'])
     t.equal((await stat(`${home}/${name}`)).mode & 0o777, 0o600, name)
@@ -175,7 +175,7 @@ t.test(
   'an invite token holds what it was made of, and a damaged one is refused without repeating it',
   async (t) => {
     const secret = Uint8Array.from({ length: 32 }, (_, position) => position)
-    const invitation = { clusterId: 'sky', addresses: ['ws://127.0.0.1:7001', 'ws://[::1]:7002'], secret }
+    const invitation = { cluster_id: 'sky', addresses: ['ws://127.0.0.1:7001', 'ws://[::1]:7002'], secret }
     const token = encodeToken(invitation)
     t.match(token, /^[\w.-]+$/, 'one word for every shell')
     t.strictSame(decodeToken(`${token}\n`), invitation)
@@ -190,7 +190,7 @@ t.test(
       token.replace('1', '2'),
       'x'.repeat(9_000),
     ]) {
-      t.throws(() => decodeToken(bad), { code: 'USAGE' })
+      t.throws(() => decodeToken(bad), { code: 'INVALID_ARGUMENT' })
       const home = `${await temporaryDirectory(t)}/x`
       const { exitCode, stderr } = await silo(['join', '-', '--server', 'x', '--data-dir', home], {
         stdin: bad,
@@ -211,14 +211,14 @@ t.test('a token does not take over the data directory of another mesh or server'
   const enter = (token: string, server: string) =>
     silo(['join', token, '--server', server, '--data-dir', home])
   const before = await readFile(`${home}/config.json`, 'utf8')
-  t.match(await enter(encodeToken({ clusterId: 'sea', addresses, secret }), 'x'), {
+  t.match(await enter(encodeToken({ cluster_id: 'sea', addresses, secret }), 'x'), {
     exitCode: 78,
     stderr: /another mesh/,
   })
-  t.match(await enter(encodeToken({ clusterId: 'sky', addresses, secret: new Uint8Array(32) }), 'x'), {
+  t.match(await enter(encodeToken({ cluster_id: 'sky', addresses, secret: new Uint8Array(32) }), 'x'), {
     exitCode: 78,
   })
-  t.match(await enter(encodeToken({ clusterId: 'sky', addresses, secret }), 'y'), {
+  t.match(await enter(encodeToken({ cluster_id: 'sky', addresses, secret }), 'y'), {
     exitCode: 78,
     stderr: /server x/,
   })
@@ -237,11 +237,11 @@ t.test('colours are for terminals, and NO_COLOR is obeyed', async (t) => {
 t.test('a key file that is there is used, one that is none is not overwritten', async (t) => {
   const root = await temporaryDirectory(t)
   await mkdir(`${root}/a`)
-  await writeFile(`${root}/a/mesh.key`, 'f'.repeat(64))
+  await writeFile(`${root}/a/mesh.key`, 'f'.repeat(64), { mode: 0o600 })
   t.equal((await silo(['init', '--cluster', 'c', '--server', 's', '--data-dir', `${root}/a`])).exitCode, 0)
   t.equal(await readFile(`${root}/a/mesh.key`, 'utf8'), 'f'.repeat(64))
   await mkdir(`${root}/b`)
-  await writeFile(`${root}/b/mesh.key`, 'my holiday photos')
+  await writeFile(`${root}/b/mesh.key`, 'my holiday photos', { mode: 0o600 })
   t.equal((await silo(['init', '--cluster', 'c', '--server', 's', '--data-dir', `${root}/b`])).exitCode, 77)
   t.equal(await readFile(`${root}/b/mesh.key`, 'utf8'), 'my holiday photos')
 })

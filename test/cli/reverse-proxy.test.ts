@@ -79,8 +79,7 @@ t.test('a server behind a reverse proxy with TLS and a path', { skip }, async (t
   t.comment('who does not trust the certificate says so')
   const stranger = ['join', '-', '--server', 'three', '--json', ...three!]
   const third = new Running(t, stranger, {}, `${token}\n`)
-  await third.next()
-  while (!/self-signed certificate/.test(third.stderr))
-    await new Promise((resolve) => setTimeout(resolve, 100))
+  t.equal(await third.exit, 75)
+  t.match(third.stderr, /self-signed certificate/)
   t.notMatch(first.stderr, /does not lead to this server/)
 })

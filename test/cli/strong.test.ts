@@ -302,7 +302,7 @@ t.test('a voter that is left alone recovers, and says what was given up', async 
   const root = await temporaryDirectory(t)
   const home = `${root}/one`
   await silo(['init', '--cluster', 'sky', '--server', 'one', '--listen', '127.0.0.1:0', '--data-dir', home])
-  await writeFile(`${home}/mesh.key`, Buffer.from(SECRET).toString('hex'))
+  await writeFile(`${home}/mesh.key`, Buffer.from(SECRET).toString('hex'), { mode: 0o600 })
   const text = {
     cluster_id: 'sky',
     server_id: 'one',

@@ -58,7 +58,7 @@ t.test('three servers in processes of their own, without any address', async (t)
   t.match(await silo([...init, ...home('one')]), { exitCode: 0, stderr: '' })
   let running = [new Running(t, ['join', '--json', ...home('one')])]
   t.match(await running[0]!.next(), { server_id: 'one', address: '' })
-  const invited = await silo(['invite', '--json', ...home('one')])
+  const invited = await silo(['invite', '--uses', '2', '--json', ...home('one')])
   t.notMatch(invited.stderr, /loopback/)
   const { token } = JSON.parse(invited.stdout)
   for (const name of ['two', 'three']) {

@@ -250,7 +250,7 @@ function program(): Command {
 function commandRows(command: Command, words: string): string[][] {
   return command.commands.flatMap((below) => {
     const name = `${words} ${below.name()}`
-    if (below.commands.length > 0) return commandRows(below, name)
+    if (below.commands.length > 0 && below.options.length === 0) return commandRows(below, name)
     const given = below.registeredArguments.map((argument) =>
       argument.required ? ` <${argument.name()}>` : ` [${argument.name()}]`,
     )
@@ -261,6 +261,7 @@ function commandRows(command: Command, words: string): string[][] {
         below.description(),
         options.map(({ flags }) => `\`${flags}\``).join(' '),
       ],
+      ...commandRows(below, name),
     ]
   })
 }

@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { ROOT } from '../project.js'
@@ -10,7 +10,7 @@ import { converged, TestMesh, until } from './mesh.js'
  */
 t.test('data of an older version opens, and its former replicas are folded', async (t) => {
   const mesh = new TestMesh(t)
-  cpSync(join(ROOT, 'test/node/old-data'), mesh.directory, { recursive: true })
+  copyOldData(mesh.directory)
   const a = await mesh.start('a', { formerGraceMs: 0 })
   const b = await mesh.start('b', { formerGraceMs: 0, peers: [a.address] })
   const vault = b.storage('vault')
@@ -29,7 +29,7 @@ t.test('data of an older version opens, and its former replicas are folded', asy
 /** Written when components that were named in full kept their names in the key. */
 t.test('items of an older data directory are found in every notation', async (t) => {
   const mesh = new TestMesh(t)
-  cpSync(join(ROOT, 'test/node/old-data'), mesh.directory, { recursive: true })
+  copyOldData(mesh.directory)
   const armoury = (await mesh.start('c')).storage('armoury')
   const items = [
     ['minecraft:bow{name:"x",damage:5}', 1n],
@@ -50,7 +50,7 @@ t.test('items of an older data directory are found in every notation', async (t)
 
 t.test("an item that another server holds under today's key becomes one kind again", async (t) => {
   const mesh = new TestMesh(t)
-  cpSync(join(ROOT, 'test/node/old-data'), mesh.directory, { recursive: true })
+  copyOldData(mesh.directory)
   const d = await mesh.start('d')
   d.storage('armoury').deposit('bow[damage=7]', 5)
   const c = await mesh.start('c', { peers: [d.address] })
@@ -63,3 +63,10 @@ t.test("an item that another server holds under today's key becomes one kind aga
   t.equal(d.storage('armoury').tryWithdraw(key, 5)?.kind, 'backed')
   for (const node of nodes) await until(() => node.storage('armoury').quantity(key) === 2n)
 })
+
+/** Git keeps no modes. */
+function copyOldData(to: string): void {
+  cpSync(join(ROOT, 'test/node/old-data'), to, { recursive: true })
+  for (const name of readdirSync(to, { recursive: true, encoding: 'utf8' }))
+    if (name.endsWith('.key')) chmodSync(join(to, name), 0o600)
+}

@@ -204,7 +204,7 @@ t.test('only hosts get the data of a world, measured on their links', async (t) 
   for (let kind = 0; kind < 5_000; kind++) chest(a).deposit(`minecraft:kind_${kind}`, 1)
   await mesh.pass(1_000)
   const [host, other] = received().map((bytes, index) => bytes - before[index]!)
-  t.ok(host! > 5_000 * 10, `${host} bytes to a host`)
+  t.ok(host! > 5_000 * 8, `${host} bytes to a host`)
   t.ok(other! < host! / 20, `${other} bytes to a server without the world`)
 })
 

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
 import { ROOT } from '../project.js'
+import { inShell, walkThrough } from './walk-through.js'
 
 const INSTALL_TIMEOUT_MS = 120_000
 const PROGRAM = 'node_modules/silo-mesh/bin/silo-mesh.js'
@@ -29,17 +30,10 @@ function pack(folder: string): Packed {
 }
 
 /** False: npm can reach neither its cache nor a registry. */
-function install(t: Test, folder: string, tarball: string): boolean {
+function install(t: Test, folder: string, ...given: string[]): boolean {
   writeFileSync(join(folder, 'package.json'), '{ "name": "game-server", "private": true, "type": "module" }')
-  const words = [
-    'install',
-    '--omit=optional',
-    '--ignore-scripts',
-    '--prefer-offline',
-    '--no-audit',
-    '--no-fund',
-  ]
-  const { status, stderr } = spawnSync('npm', [...words, tarball], {
+  const words = ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
+  const { status, stderr } = spawnSync('npm', [...words, ...given], {
     cwd: folder,
     timeout: INSTALL_TIMEOUT_MS,
     encoding: 'utf8',
@@ -73,7 +67,7 @@ t.test('a game server embeds the library without the packages of the command lin
     [],
     'no simulator, no source maps, no tests',
   )
-  if (!install(t, folder, join(folder, filename))) {
+  if (!install(t, folder, '--omit=optional', join(folder, filename))) {
     t.comment('npm can reach neither its cache nor a registry')
     return
   }
@@ -94,6 +88,20 @@ t.test('a game server embeds the library without the packages of the command lin
   })
   t.equal(status, 78)
   t.match(stderr, /^silo-mesh: the command line needs the package commander.*npm install commander\n$/)
+})
+
+t.test('an operator follows the README with the packed package, by addresses and over a swarm', async (t) => {
+  const folder = await temporaryDirectory(t)
+  const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  if (!install(t, folder, join(folder, pack(folder).filename), `hyperdht@${devDependencies.hyperdht}`)) {
+    t.pass('the walk-through', { skip: 'service missing: an npm registry' })
+    return
+  }
+  await walkThrough(t, `${folder}/addresses`, { init: '--listen 127.0.0.1:0', join: '' })
+  const port = 10_000 + (process.pid % 1_000) * 8
+  const dht = inShell(t, `${folder}/swarm`, `npx silo-mesh dht --host 127.0.0.1 --port ${port} --json`)
+  const address = await dht.says(/127\.0\.0\.1:\d+/)
+  await walkThrough(t, `${folder}/swarm`, { init: `--swarm --dht ${address}`, join: '--swarm' })
 })
 
 t.test('an old Node gets one sentence', async (t) => {

@@ -77,6 +77,11 @@ const status = v.object({
 const member = v.object({
   server_id: v.string(),
   status: v.string(),
+  reason: v.string(),
+  for_ms: v.number(),
+  silent_ms: nullableNumber,
+  flaps: v.number(),
+  role: v.string(),
   self: v.boolean(),
   linked: v.boolean(),
   address: v.string(),
@@ -127,6 +132,14 @@ const serverAudit = {
       overdrawn_count: v.number(),
       overdrawn: v.array(overdrawnItem),
       altered: v.array(v.object(replicaPlace)),
+      forgeries: v.array(
+        v.object({
+          ...replicaPlace,
+          state: v.picklist(['differs', 'refetched', 'unsigned']),
+          number: v.number(),
+          carriers: v.array(v.string()),
+        }),
+      ),
     }),
   ),
 }

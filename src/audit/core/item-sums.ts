@@ -1,3 +1,4 @@
+import type { ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
 import { addQuantities, subtractQuantities } from '../../state/column.js'
 import type { Generation } from '../../state/own-writes.js'
 import type { Partition } from '../../state/partition.js'
@@ -27,6 +28,7 @@ export interface ItemSums {
 /** What the books of a partition are kept with, besides its cells. */
 export interface AuditSources {
   readonly partitions: ReadonlyMap<string, Partition>
+  readonly forgeries?: () => readonly ForgeryFinding[]
   /** Own writes that wait for a number outside of the partition. */
   readonly unnumbered: (partition: Partition) => readonly Generation[]
   /** An item's undecided withdrawals, by any server. */

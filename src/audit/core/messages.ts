@@ -12,6 +12,8 @@ import { inParts } from '../../base/codec/row-parts.js'
 import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { isReplicaId, type ReplicaId } from '../../base/model/identity.js'
+import { FORGERY_STATES, type ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
+import { MAX_CARRIERS, MAX_FINDINGS } from '../../mesh/gossip/core/signed-sums.js'
 import { AUDIT_BUCKETS, type ReplicaSum } from '../../state/cell-sums.js'
 import {
   MAX_CELL_KEY_LENGTH,
@@ -128,6 +130,7 @@ export function answerToTuple(answer: AuditAnswer): WireTuple {
         overdrawnCount,
         overdrawn.map(overdrawnToWire),
         places,
+        answer.verdict.forgeries.map(forgeryToWire),
       ]
     }
     case 'buckets': {
@@ -240,6 +243,24 @@ function verdictFromWire(fields: WireTuple): OwnVerdict {
         replica: expectReplica(replica),
       }
     }),
+    forgeries: expectArray(fields[9] ?? [], MAX_FINDINGS, 'audit_answer.forgeries').map(forgeryFromWire),
+  }
+}
+
+function forgeryToWire({ carriers, number, partition, replica, state }: ForgeryFinding): WireValue {
+  return [partition, replica, number, FORGERY_STATES.indexOf(state), [...carriers]]
+}
+
+function forgeryFromWire(value: WireValue): ForgeryFinding {
+  const [partition, replica, number, state, carriers] = expectTuple(value, 5, 'audit_answer.forgery')
+  return {
+    partition: expectString(partition, MAX_PARTITION_LENGTH, 'audit_answer.partition'),
+    replica: expectReplica(replica),
+    number: expectUint(number, 'audit_answer.number'),
+    state: FORGERY_STATES[expectUint(state, 'audit_answer.state', FORGERY_STATES.length - 1)]!,
+    carriers: expectArray(carriers, MAX_CARRIERS, 'audit_answer.carriers').map((carrier) =>
+      expectString(carrier, MAX_REPLICA_LENGTH, 'audit_answer.carrier'),
+    ),
   }
 }
 

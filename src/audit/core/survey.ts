@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
 import { CellKind } from '../../state/cell.js'
 import { CellSums, type ReplicaSum } from '../../state/cell-sums.js'
 import type { Partition } from '../../state/partition.js'
@@ -30,6 +31,7 @@ export interface OwnVerdict {
   readonly overdrawn: readonly OverdrawnItem[]
   /** Replicas whose cells are not what their checksum says. */
   readonly altered: readonly Place[]
+  readonly forgeries: readonly ForgeryFinding[]
 }
 
 /**
@@ -133,7 +135,15 @@ export class Survey {
     for (const [partition, sums] of this.sums)
       for (const { replica } of sums.altered()) altered.push({ partition, replica })
     const { items, overdrawnCount, wrong, wrongCount } = this
-    return { items, wrongCount, wrong, overdrawnCount, overdrawn, altered }
+    return {
+      items,
+      wrongCount,
+      wrong,
+      overdrawnCount,
+      overdrawn,
+      altered,
+      forgeries: this.sources.forgeries?.() ?? [],
+    }
   }
 
   private lookAtItems(rows: number): void {

@@ -35,6 +35,10 @@ export const MessageType = {
   definition: 24,
   /** Asks for such texts. */
   definitionRequest: 25,
+  /** The rotated mesh secrets that the sender has. */
+  secrets: 26,
+  /** A replica's checksum at a number, signed by its server. */
+  signedSum: 27,
   /** Asks another server to go over its books, and for what it has found so far. */
   audit: 19,
   /** What it has found. */

@@ -299,6 +299,8 @@ export type RefusalReason =
   | 'cut'
   /** The server was retired. It can only begin as a new one. */
   | 'retired'
+  /** The mesh secret was rotated. The server has neither the present one nor a key that the mesh knows. */
+  | 'old-secret'
 
 /** This server or the other one refused the link during the hello. */
 export class LinkRefusedError extends SiloMeshError {

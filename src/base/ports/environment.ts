@@ -23,6 +23,8 @@ export interface Environment {
   readonly disk: Disk
   /** Compression of large frames. */
   readonly compressor: Compressor
+  /** Signatures with the key pairs of `network`. */
+  readonly signer: Signer
   /** Receives reports of what the protocols of the node do. Without a probe, reporting costs nothing. */
   readonly probe?: Probe
   /** What outlives a process, but not the machine's power. */
@@ -92,6 +94,17 @@ export interface KeyPair {
   readonly publicKey: Uint8Array
   /** 64 bytes. */
   readonly secretKey: Uint8Array
+}
+
+/** Ed25519 signatures (RFC 8032). */
+export interface Signer {
+  /** Gives 64 bytes. */
+  sign(message: Uint8Array, keyPair: KeyPair): Uint8Array
+  /** Never throws, whatever the bytes are. */
+  verify(
+    message: Uint8Array,
+    signed: { readonly signature: Uint8Array; readonly publicKey: Uint8Array },
+  ): boolean
 }
 
 /**
@@ -214,6 +227,8 @@ export interface Disk {
   lock(path: string): Promise<DiskLock>
   /** Where a directory is. Restarts, also of the machine, do not change it; a copy of the directory has another one. */
   placeOf(path: string): Promise<DirectoryPlace>
+  /** Whether every user of the machine may open a file. A key in such a file is refused. Absent: there are no other users. */
+  isOpenToOthers?(path: string): boolean
 }
 
 /** Each part is '' where it is not known; two directories differ when a part that both know differs. */

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { MAX_AUDIT_TIMEOUT_MS } from '../../admin/routes/reports.js'
 import type { Given } from '../../admin/routes.js'
+import { FORGERY_TEXTS } from '../../mesh/gossip/core/signed-sum.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { type Paint, painter, printJson, printTable } from '../../terminal/output.js'
 import { ExitCode } from '../exit-codes.js'
@@ -124,6 +125,10 @@ function explain({ server_id, differences, undecided, books }: Server): string[]
   for (const place of undecided) lines.push(`${server_id} was not compared in what ${placeOf(place)} wrote`)
   for (const place of books?.altered ?? [])
     lines.push(`${server_id}: cells of ${placeOf(place)} are not what its checksum says`)
+  for (const { carriers, state, ...place } of books?.forgeries ?? [])
+    lines.push(
+      `${server_id}: ${placeOf(place)}: ${FORGERY_TEXTS[state]}; they came by ${carriers.join(', ')}`,
+    )
   for (const item of books?.wrong ?? []) {
     const { storage: _, world: __, item: ___, in_transit: ____, ...amounts } = item
     const sums = Object.entries(amounts).map(([amount, value]) => `${amount.replace('_', ' ')} ${value}`)

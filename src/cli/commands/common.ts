@@ -29,7 +29,7 @@ export function addDataDir(command: Command, fallback: string): Command {
 
 /** Options of the commands that ask a running node. */
 export function addClientOptions(command: Command): Command {
-  return addJson(addDataDir(command, 'default: this directory, or the only one in ./data'))
+  return addJson(addDataDir(command, 'default: the nearest one, also in ./data'))
 }
 
 /** Of commands that wait for the strong group. */

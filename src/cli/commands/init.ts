@@ -1,8 +1,6 @@
 import type { Command } from 'commander'
 import { ConfigError } from '../../base/model/errors.js'
-import { writeTextFile } from '../../base/util/text-file.js'
-import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
-import { readSecretFile } from '../../mesh/membership/server-key.js'
+import { readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
 import { checkOptions } from '../../node/config.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
@@ -23,7 +21,6 @@ import { addOptionFlags, configOfFlags } from '../option-flags.js'
 import { addSwarmFlags, foundSwarm, type SwarmFlags } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
 
-export const SECRET_NAME = 'mesh.key'
 const SECRET_BYTES = 32
 const DEFAULT_LISTEN = '127.0.0.1:7001'
 
@@ -64,17 +61,13 @@ async function init(context: CommandContext, options: InitOptions): Promise<void
   const { strongKeys } = checkOptions(nodeOptions(dataDir, config))
   if ((await loadConfig(disk, dataDir)) !== undefined) {
     throw new RefusedError(
-      `${configPath(dataDir)} exists: a mesh is founded once; start this server with \`silo-mesh join\``,
+      `${configPath(dataDir)} exists: a mesh is founded once; start this server with \`silo-mesh up\``,
     )
   }
   const swarm = await foundSwarm(context, options)
   await disk.makeDirectory(dataDir)
   if (!(await hasSecret(context, dataDir))) {
-    await writeTextFile(
-      disk,
-      { directory: dataDir, name: SECRET_NAME },
-      `${Buffer.from(random.bytes(SECRET_BYTES)).toString('hex')}\n`,
-    )
+    await writeSecrets(disk, `${dataDir}/${SECRET_NAME}`, { first: random.bytes(SECRET_BYTES), rotated: [] })
   }
   // A backend needs no founder.
   if (strongKeys === 'mesh') await markFounding(disk, dataDir)
@@ -89,10 +82,12 @@ async function hasSecret(context: CommandContext, dataDir: string): Promise<bool
   if (!(await disk.list(dataDir)).includes(SECRET_NAME)) return false
   const path = `${dataDir}/${SECRET_NAME}`
   try {
-    await readSecretFile(disk, path, MIN_SECRET_BYTES)
+    await readSecrets(disk, path)
   } catch (error) {
     if (error instanceof ConfigError)
-      throw new RefusedError(`${path} exists and is no mesh key: move it away`, { cause: error })
+      throw new RefusedError(`${path} exists and cannot be used as the mesh key: mend it, or move it away`, {
+        cause: error,
+      })
     throw error
   }
   return true
@@ -121,7 +116,7 @@ function report(
   key     ${secretFile}  (the secret of the mesh: keep it, show it to nobody)
 
 Next:
-  silo-mesh join --data-dir ${dataDir}      run this server${strongKeys === 'mesh' ? '; its first start founds the strong group' : ''}
+  silo-mesh up --data-dir ${dataDir}        run this server${strongKeys === 'mesh' ? '; its first start founds the strong group' : ''}
   silo-mesh invite --data-dir ${dataDir}    while it runs: a token for the next server
 `,
   )

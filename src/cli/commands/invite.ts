@@ -1,59 +1,129 @@
-import type { Command } from 'commander'
-import type { Given } from '../../admin/routes.js'
-import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
-import { readSecretFile } from '../../mesh/membership/server-key.js'
+import { type Command, InvalidArgumentError as CommanderArgumentError, Option } from 'commander'
+import { SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
+import { readSecrets } from '../../mesh/trust/key-files.js'
+import { MAX_INVITE_USES } from '../../node/groups/invites.js'
+import { decodeToken, encodeToken } from '../../node/trust/token.js'
 import type { CommandContext } from '../../terminal/context.js'
-import { printJson } from '../../terminal/output.js'
-import { configPath, nodeOptions } from '../config-file.js'
-import { requireConfig } from '../data-directory.js'
-import { RefusedError } from '../errors.js'
-import { encodeToken, MAX_TOKEN_ADDRESSES } from '../token.js'
-import { addClientOptions, type CommonOptions, collect, withClient } from './common.js'
+import { printJson, printTable } from '../../terminal/output.js'
+import { configPath, type FileConfig, nodeOptions } from '../config-file.js'
+import { findDataDir, requireConfig } from '../data-directory.js'
+import { UsageError } from '../errors.js'
+import { describeSpan, SPAN_EXAMPLES, spanMs } from '../span.js'
+import {
+  addClientOptions,
+  addTimeout,
+  ask,
+  askAll,
+  type CommonOptions,
+  type TimedOptions,
+  wholeNumber,
+} from './common.js'
 import { TOKEN_VARIABLE } from './join.js'
 
-export function addInvite(program: Command, context: CommandContext): void {
-  const command = program.command('invite').description('Print a token that lets another server join')
-  addClientOptions(command).addHelpText(
-    'after',
-    '\nThe token holds the secret of the mesh: anyone who has it can join. It does not expire.',
-  )
-  command.action((options: CommonOptions) => invite(context, options))
+interface InviteOptions extends TimedOptions {
+  readonly role?: ServerRole
+  readonly uses?: number
+  readonly ttl?: number
 }
 
-async function invite(context: CommandContext, options: CommonOptions): Promise<void> {
-  await withClient(context, options, async (client, dataDir) => {
-    const members = await collect(client.stream('members', {}))
-    // The secret is read from its file, never asked of the node: it does not travel.
-    const config = await requireConfig(context.environment.disk, dataDir)
-    const { secretFile } = nodeOptions(dataDir, config)
-    const secret = await readSecretFile(context.environment.disk, secretFile!, MIN_SECRET_BYTES)
-    const addresses = doors(members)
-    const { backend, strong_keys: strongKeys, swarm } = config
-    if (addresses.length === 0 && !backend && !swarm) {
-      throw new RefusedError(
-        `no server of this mesh listens: set listen in ${configPath(dataDir)} and restart it`,
-      )
-    }
-    const token = encodeToken({ clusterId: config.cluster_id, addresses, secret, backend, strongKeys, swarm })
-    if (addresses.length > 0 && !backend && !swarm && addresses.every(isOnlyHere))
-      context.stderr.write(
-        `Only servers on this machine can use this token: no other machine reaches its addresses (${addresses.join(', ')}).\n` +
-          `For others, set listen and advertise in ${configPath(dataDir)} and restart this server.\n`,
-      )
-    if (options.json) printJson(context.stdout, { token, cluster_id: config.cluster_id, addresses })
-    else context.stdout.write(`${token}\n`)
-    context.stderr.write(
-      `This token holds the mesh secret: pass it on like a password. On the other server:\n` +
-        `  silo-mesh join <token> --server <name>     or, out of the process list: ${TOKEN_VARIABLE}=… silo-mesh join --server <name>\n`,
+const HELP = `
+The token holds public keys of servers and a proof, and not the mesh secret. Making and spending one needs a majority
+of the strong group. A voter may get a vote there, a member never does, and an observer only reads.
+
+Where servers meet only at a backend, the token holds the mesh secret instead, and has no limits.`
+
+const NEXT = `On the other server:
+  silo-mesh join <token> --server <name>     or, out of the process list: ${TOKEN_VARIABLE}=… silo-mesh join --server <name>
+`
+
+export function addInvite(program: Command, context: CommandContext): void {
+  const command = program
+    .command('invite')
+    .description('Print a token that lets another server join')
+    .enablePositionalOptions()
+    .addOption(new Option('--role <role>', 'what the server may do (default: voter)').choices(SERVER_ROLES))
+    .option(
+      '--uses <count>',
+      'how many servers may join with it (default: 1)',
+      wholeNumber(1, MAX_INVITE_USES),
     )
+    .option('--ttl <span>', 'its lifetime, such as 15m or 7d (default: 24h)', lifetime)
+  addTimeout(addClientOptions(command))
+    .addHelpText('after', HELP)
+    .action((options: InviteOptions) => invite(context, options))
+  const listing = command.command('list').description('List the invites, without their tokens')
+  addClientOptions(listing).action((options: CommonOptions) => list(context, options))
+  const revoking = command
+    .command('revoke')
+    .argument('<id>', 'from `silo-mesh invite list`')
+    .description('Revoke an invite')
+  addTimeout(addClientOptions(revoking)).action(async (id: string, options: TimedOptions) => {
+    const { timeoutMs } = options
+    const done = await ask(context, options, 'invite_revoke', { id, timeout_ms: timeoutMs }, timeoutMs)
+    if (options.json) printJson(context.stdout, done)
+    else context.stdout.write(`no further server joins with invite ${id}\n`)
   })
 }
 
-/** This server first, then others that are alive. */
-function doors(members: readonly Given<'members'>[]): string[] {
-  const open = members.filter(({ address, self, status }) => address !== '' && (self || status === 'alive'))
-  open.sort((left, right) => Number(right.self) - Number(left.self))
-  return open.slice(0, MAX_TOKEN_ADDRESSES).map(({ address }) => address)
+async function invite(context: CommandContext, options: InviteOptions): Promise<void> {
+  const { environment, stderr, stdout } = context
+  const { role, timeoutMs, ttl, uses } = options
+  const members = await askAll(context, options, 'members', {})
+  const dataDir = await findDataDir(options.dataDir, context)
+  const config = await requireConfig(environment.disk, dataDir)
+  const { backend, cluster_id, strong_keys, swarm } = config
+  if (backend && !swarm && members.every(({ address }) => address === ''))
+    return inviteToBackend(context, options, dataDir, config)
+  const terms = { role, uses, ttl_ms: ttl, timeout_ms: timeoutMs }
+  const made = await ask(context, options, 'invite_create', terms, timeoutMs)
+  const content = decodeToken(made.token)
+  const token = encodeToken({ ...content, backend, strong_keys })
+  const { addresses } = content
+  if (!swarm && addresses.every(isOnlyHere))
+    stderr.write(
+      `Only servers on this machine can use this token: no other machine reaches its addresses (${addresses.join(', ')}).\n` +
+        `For others, set listen and advertise in ${configPath(dataDir)} and restart this server.\n`,
+    )
+  if (options.json) printJson(stdout, { ...made, token, cluster_id, addresses })
+  else stdout.write(`${token}\n`)
+  const who = made.uses_left === 1 ? `one ${made.role}` : `${made.uses_left} ${made.role}s`
+  const within = describeSpan(made.expires_at_ms - environment.clock.wallMs())
+  stderr.write(`Invite ${made.id} lets ${who} join within ${within}. Pass it on like a password. ${NEXT}`)
+}
+
+async function inviteToBackend(
+  { environment, stderr, stdout }: CommandContext,
+  { json, role, ttl, uses }: InviteOptions,
+  dataDir: string,
+  config: FileConfig,
+): Promise<void> {
+  if ((role ?? ttl ?? uses) !== undefined)
+    throw new UsageError(
+      '--role, --ttl and --uses need a server that listens: these servers meet only at a backend',
+    )
+  const { backend, cluster_id, strong_keys } = config
+  const { first: secret } = await readSecrets(environment.disk, nodeOptions(dataDir, config).secretFile!)
+  const token = encodeToken({ cluster_id, addresses: [], secret, backend, strong_keys })
+  if (json) printJson(stdout, { token, cluster_id, addresses: [] })
+  else stdout.write(`${token}\n`)
+  stderr.write(`This token holds the mesh secret, and does not expire. Pass it on like a password. ${NEXT}`)
+}
+
+async function list(context: CommandContext, options: CommonOptions): Promise<void> {
+  const { environment, stdout } = context
+  const { invites } = await ask(context, options, 'invites', {})
+  const rows = invites.map(({ by, expires_at_ms, id, role, state, uses_left }) => {
+    const rest = state === 'open' ? describeSpan(expires_at_ms - environment.clock.wallMs()) : ''
+    return [id, state, role, String(uses_left), rest, by]
+  })
+  if (options.json) printJson(stdout, { invites })
+  else printTable(stdout, ['id', 'state', 'role', 'uses left', 'expires in', 'by'], rows)
+}
+
+function lifetime(text: string): number {
+  const ttlMs = spanMs(text)
+  if (!ttlMs) throw new CommanderArgumentError(`${SPAN_EXAMPLES} expected.`)
+  return ttlMs
 }
 
 /** Loopback and link-local addresses: on another machine they are another place. */

@@ -11,6 +11,7 @@ import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson } from '../../terminal/output.js'
 import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
+import { SPAN_EXAMPLES, spanMs } from '../span.js'
 import { addClientOptions, type CommonOptions, wholeNumber } from './common.js'
 
 interface LedgerCommandOptions extends CommonOptions {
@@ -29,7 +30,6 @@ type Entry = Given<'ledger'>
 type Gap = Extract<Entry, { type: 'gap' }>
 
 const DEFAULT_LIMIT = 100
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 /** How wide a column is unless its text is longer. */
 const WIDTHS = [10, 12, 30, 8, 20]
 
@@ -130,10 +130,11 @@ function timeOf({ time_ms: timeMs }: Entry): string {
 }
 
 function since(text: string): Since {
-  const [, count, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? []
-  if (unit !== undefined) return (nowMs) => nowMs - Number(count) * UNITS_MS[unit]!
+  const agoMs = spanMs(text)
+  if (agoMs !== undefined) return (nowMs) => nowMs - agoMs
   const timeMs = isoDateMs(text)
   if (timeMs !== undefined) return () => timeMs
-  const spans = 'a span like 90s, 15m, 2h or 7d'
-  throw new CommanderArgumentError(`${spans}, or a date like 2026-11-27 or 2026-11-27T18:00:00Z expected.`)
+  throw new CommanderArgumentError(
+    `${SPAN_EXAMPLES}, or a date like 2026-11-27 or 2026-11-27T18:00:00Z expected.`,
+  )
 }

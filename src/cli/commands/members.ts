@@ -1,7 +1,9 @@
 import type { Command } from 'commander'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable, type Tone } from '../../terminal/output.js'
+import { describeSpan } from '../span.js'
 import { addClientOptions, addTimeout, ask, askAll, type CommonOptions, type TimedOptions } from './common.js'
+import { printKey } from './key.js'
 
 const TONES: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'doubtful', dead: 'bad', left: 'dim' }
 
@@ -11,6 +13,9 @@ wrote stays locked, because it may still run. Use this only when it is gone for 
 const RETIRING = `The other servers take over what they know of them, with all rights and open withdrawals. Before that each server of
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
 retired server that comes back has to be started again. It then begins as a new one.`
+
+const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
+only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
 
 export function addMembers(program: Command, context: CommandContext): void {
   const command = program.command('members').description('List the servers of the mesh')
@@ -31,6 +36,18 @@ export function addMembers(program: Command, context: CommandContext): void {
   addTimeout(addClientOptions(retiring))
     .addHelpText('after', `\n${RETIRING}`)
     .action((servers: string[], options: TimedOptions) => retire(context, servers, options))
+  const removing = command
+    .command('remove')
+    .argument('<server...>', 'servers that are not trusted any more')
+    .description('Remove servers, and rotate the mesh secret')
+  addTimeout(addClientOptions(removing))
+    .addHelpText('after', `\n${REMOVING}`)
+    .action(async (servers: string[], { timeoutMs, ...options }: TimedOptions) => {
+      const input = { server_ids: servers, timeout_ms: timeoutMs }
+      const key = await ask(context, options, 'members_remove', input, timeoutMs)
+      if (!options.json) context.stdout.write(`removed ${servers.join(', ')}, and all invites\n`)
+      printKey(context, options, key)
+    })
   const takingOver = program
     .command('take-over')
     .description('Take over the items of a lost copy of this server')
@@ -80,13 +97,25 @@ async function members(context: CommandContext, options: CommonOptions): Promise
     return
   }
   const paint = painter(stdout, variables)
-  const rows = all.map(({ server_id, status, self, linked, address, worlds, version }) => [
+  const rows = all.map(({ server_id, status, self, linked, address, worlds, version, role, ...member }) => [
     server_id,
     self ? paint('this server', 'strong') : paint(status, TONES[status] ?? 'dim'),
     self ? '' : linked ? 'yes' : 'no',
     address === '' ? '(only dials)' : address,
     worlds.join(', '),
     version,
+    role,
+    describeSpan(member.for_ms),
+    self ? '' : String(member.flaps),
   ])
-  printTable(stdout, ['server', 'status', 'linked', 'address', 'worlds', 'version'], rows)
+  printTable(
+    stdout,
+    ['server', 'status', 'linked', 'address', 'worlds', 'version', 'role', 'for', 'flaps'],
+    rows,
+  )
+  for (const { linked, reason, self, server_id, silent_ms, status } of all) {
+    if (self || (linked && status === 'alive')) continue
+    const last = silent_ms === null ? '' : ` (last heartbeat ${describeSpan(silent_ms)} ago)`
+    stdout.write(`${server_id}: ${reason}${last}\n`)
+  }
 }

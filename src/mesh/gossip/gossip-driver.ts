@@ -1,13 +1,16 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { definitionFromTuple, definitionRequestFromTuple } from '../../state/definition-codec.js'
 import type { GroupSign } from '../../structure/group/core/group-sign.js'
 import { serverAtBackend } from '../link/backend-address.js'
+import { TRUST_PROTOCOL_VERSION } from '../link/hello.js'
 import type { InboundMessage, Link, LinkHandler } from '../link/link.js'
+import { judgeObserver } from '../trust/core/observer-rule.js'
 import { CellCheck } from './core/cell-check.js'
 import { FormerSums, formerSumsFromTuple } from './core/former-sums.js'
 import { LevelReads } from './core/level-reads.js'
@@ -24,10 +27,14 @@ import {
 import type { Peer } from './core/peer.js'
 import { positionsFromTuple, positionsRequestFromTuple } from './core/position-messages.js'
 import { Replicator, type ReplicatorPorts } from './core/replicator.js'
+import { signedSumFromTuple } from './core/signed-sum.js'
+import { SIGN_EVERY_MS, type Signatures, SignedSums } from './core/signed-sums.js'
+import { SilentLinks } from './core/silent-links.js'
 
 export interface GossipDriverOptions {
   readonly environment: Environment
   readonly ports: ReplicatorPorts
+  readonly signatures: Signatures
   readonly incarnation: Incarnation
   readonly syncIntervalMs: number
   readonly heartbeatIntervalMs: number
@@ -44,9 +51,12 @@ export interface GossipDriverOptions {
   /** A question about this server's books, or an answer to one. */
   readonly onAuditMessage: (server: string, type: number, tuple: WireTuple) => void
   readonly onStatusChange: (change: StatusChange) => void
+  /** Nothing arrives on the link to that server, or something does again. */
+  readonly onSilence: (server: string, isSilent: boolean) => void
   /** For reads at a level: who hosts a partition, and whether this server has met its mesh. */
   readonly knownServers: (partition: string) => readonly string[]
   readonly isReady: () => boolean
+  readonly isObserver: (server: string) => boolean
   /** Nobody writes as this replica any more, as far as known. */
   readonly isFormer: (replica: ReplicaId) => boolean
 }
@@ -54,6 +64,7 @@ export interface GossipDriverOptions {
 /** phi at which a server is suspected, and at which it is declared dead (Hayashibara's 10^-phi). */
 const SUSPECT_PHI = 3
 const DEAD_PHI = 8
+const LOOKS_A_HEARTBEAT = 4
 
 /** Rows of cells that are scanned in one turn of the event loop: well below a millisecond. */
 const ROWS_A_TURN = 1_000
@@ -63,8 +74,10 @@ export class GossipDriver {
   readonly replicator: Replicator
   readonly reads: LevelReads
   readonly formerSums: FormerSums
+  readonly signedSums: SignedSums
   readonly membership: Membership
   readonly time: MeshTime
+  readonly silence: SilentLinks
   private readonly timers = new Map<string, Timer>()
   private check: CellCheck | undefined
   private stopped = false
@@ -77,7 +90,16 @@ export class GossipDriver {
       () => clock.wallMs(),
       () => clock.monotonicMs(),
     )
-    this.replicator = new Replicator(ports)
+    this.silence = new SilentLinks(Math.ceil(acceptablePauseMs / heartbeatIntervalMs) + 2)
+    this.replicator = new Replicator(ports, (peer, delta) => this.signedSums.merged(peer, delta))
+    this.signedSums = new SignedSums({
+      ...options.signatures,
+      partitions: ports.partitions,
+      peers: this.replicator.peers,
+      checksums: this.replicator.checksums,
+      aliveAs: (server) =>
+        this.membership.status(server) === 'alive' ? this.membership.replicaOf(server) : undefined,
+    })
     const { acknowledgements } = this.replicator
     this.reads = new LevelReads({ ...ports, acknowledgements, knownServers, isReady })
     this.formerSums = new FormerSums({
@@ -111,6 +133,7 @@ export class GossipDriver {
       this.replicator.exchangeChecksums()
       this.formerSums.ask(true)
     })
+    this.repeat('sign', SIGN_EVERY_MS, () => this.signedSums.tick())
   }
 
   stop(): void {
@@ -130,8 +153,10 @@ export class GossipDriver {
     const { serverId } = link.remote
     const isAtBackend = serverAtBackend(link.remote.remoteAddress) !== undefined
     const peer = this.replicator.linkUp(serverId, link, isAtBackend)
+    peer.signs = link.remote.protocolVersion >= TRUST_PROTOCOL_VERSION
     this.reads.linkUp(peer)
     this.membership.linked(serverId)
+    this.silence.linkUp(serverId, link)
     this.sendHeartbeats()
     return {
       message: (message) => this.receive(peer, message),
@@ -139,11 +164,12 @@ export class GossipDriver {
     }
   }
 
-  linkDown(link: Link): void {
+  linkDown(link: Link, reason: string): void {
     const { serverId } = link.remote
     this.reads.linkDown(serverId, link)
     this.replicator.linkDown(serverId, link)
-    this.membership.linkBroken(serverId)
+    this.membership.linkBroken(serverId, reason)
+    this.silence.linkDown(serverId, link)
     this.time.linkLost(serverId)
     // The other servers now have to forward what that server used to send directly: a heartbeat informs them at once.
     if (!this.stopped) this.sendHeartbeats()
@@ -165,9 +191,25 @@ export class GossipDriver {
 
   private heartbeat(): void {
     const nowMs = this.options.environment.clock.monotonicMs()
-    this.membership.tick(nowMs, nowMs + this.options.heartbeatIntervalMs)
+    this.judge(nowMs + this.options.heartbeatIntervalMs)
+    for (const server of this.silence.beat()) this.options.onSilence(server, this.silence.isSilent(server))
     this.time.compare()
     this.sendHeartbeats()
+  }
+
+  /** While a server is late, also between two heartbeats: its death would be declared up to an interval too late. */
+  private judge(nextBeatMs: number): void {
+    const { environment, heartbeatIntervalMs } = this.options
+    const nowMs = environment.clock.monotonicMs()
+    const stepMs = heartbeatIntervalMs / LOOKS_A_HEARTBEAT
+    const looksAgain = nowMs + stepMs < nextBeatMs && this.membership.isAnyLate(nowMs)
+    this.timers.get('judge')?.cancel()
+    if (looksAgain)
+      this.timers.set(
+        'judge',
+        environment.scheduler.after(stepMs, () => this.judge(nextBeatMs)),
+      )
+    this.membership.tick(nowMs, looksAgain ? nowMs + stepMs : Math.max(nowMs, nextBeatMs))
   }
 
   /** A heartbeat now, and not only when the next one is due. */
@@ -176,13 +218,22 @@ export class GossipDriver {
     if (peers.size === 0) return
     const group = this.options.groupSign()
     const timeMs = this.time.nowMs()
-    const message = { signs: this.membership.beat(), linked: [...peers.keys()], timeMs, group }
+    // Others forward what a silent link does not bring.
+    const linked = [...peers.keys()].filter((server) => !this.silence.isSilent(server))
+    const message = { signs: this.membership.beat(), linked, timeMs, group }
     const bytes = encodeMessage(heartbeatToTuple(message))
     for (const peer of peers.values()) peer.link.sendControl(bytes)
   }
 
   private receive(peer: Peer, message: InboundMessage): boolean {
     if (this.stopped) return true
+    // The strong store here may learn its role after the link has opened.
+    peer.isObserver ||= this.options.isObserver(peer.server)
+    const verdict = peer.isObserver
+      ? judgeObserver(peer.server, message.type, () => message.decode())
+      : 'take'
+    if (verdict === 'refuse') throw new FrameError('an observer neither borrows nor changes the strong store')
+    if (verdict === 'ignore') return true
     switch (message.type) {
       case MessageType.delta:
         this.replicator.onDelta(peer, message.decode(), message.bytes)
@@ -228,6 +279,9 @@ export class GossipDriver {
       case MessageType.formerSums:
         this.formerSums.onMessage(peer, formerSumsFromTuple(message.decode()))
         return true
+      case MessageType.signedSum:
+        this.signedSums.receive(peer, signedSumFromTuple(message.decode()))
+        return true
       case MessageType.raft:
         this.options.onRaftMessage(peer.server, message.decode())
         return true
@@ -240,6 +294,10 @@ export class GossipDriver {
     const { signs, linked, timeMs, group } = heartbeatFromTuple(message.decode())
     const nowMs = this.options.environment.clock.monotonicMs()
     this.replicator.onLinked(peer, linked)
+    if (peer.isObserver) {
+      for (const sign of signs) if (sign.server === peer.server) this.membership.hear(sign, nowMs, true)
+      return
+    }
     if (this.replicator.peers.get(peer.server) === peer) this.time.heard(peer.server, timeMs)
     for (const sign of signs) this.membership.hear(sign, nowMs, sign.server === peer.server)
     if (group) this.options.onGroupSign(peer.server, group)

@@ -1,4 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Channel } from '../../base/ports/environment.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
 import { decideDuplicate, isBetter, type LinkClaim } from './duplicate-rule.js'
 import type { Hello, Refusal } from './hello.js'
 import { PROBE_TIMEOUT_MS } from './link-manager-options.js'
@@ -11,6 +13,8 @@ export interface AdmissionOptions {
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
+  /** It has the present mesh secret, or a key that the mesh knows. */
+  readonly isTrusted: (hello: Hello, channel: Channel) => boolean
   /** Open links by server id; read, never changed here. */
   readonly links: ReadonlyMap<string, OpenLink>
 }
@@ -31,10 +35,10 @@ export class Admission {
   constructor(private readonly options: AdmissionOptions) {}
 
   /** Undefined: welcome. May ping over an old link first. Never rejects. */
-  async admit(hello: Hello, publicKey: Uint8Array, claim: PendingClaim): Promise<Refusal | undefined> {
+  async admit(hello: Hello, channel: Channel, claim: PendingClaim): Promise<Refusal | undefined> {
     const newcomer: LinkClaim = { ...claim, instanceId: hello.instanceId }
     const refusal =
-      this.refusalByFacts(hello, publicKey) ?? (await this.refusalByOldLink(hello, publicKey, newcomer))
+      this.refusalByFacts(hello, channel) ?? (await this.refusalByOldLink(hello, channel, newcomer))
     if (refusal === undefined) {
       claim.instanceId = hello.instanceId
       this.pending.set(claim, hello.serverId)
@@ -48,15 +52,15 @@ export class Admission {
   }
 
   /** Once more at the moment of opening, for what has come up since `admit`; now without waiting. */
-  atOpening(hello: Hello, publicKey: Uint8Array, claim: PendingClaim): Refusal | undefined {
-    const refusal = this.refusalByFacts(hello, publicKey)
+  atOpening(hello: Hello, channel: Channel, claim: PendingClaim): Refusal | undefined {
+    const refusal = this.refusalByFacts(hello, channel)
     const old = this.options.links.get(hello.serverId)
     if (refusal !== undefined || old === undefined) return refusal
     const decision = this.decide(old, { ...claim, instanceId: hello.instanceId })
     return decision === 'replace' ? undefined : duplicate(old, hello)
   }
 
-  private refusalByFacts(hello: Hello, publicKey: Uint8Array): Refusal | undefined {
+  private refusalByFacts(hello: Hello, channel: Channel): Refusal | undefined {
     const { ownServerId, ownInstanceId, links, maxLinks } = this.options
     if (hello.instanceId === ownInstanceId) return { reason: 'self', detail: 'this is the same process' }
     if (hello.serverId === ownServerId) {
@@ -67,8 +71,13 @@ export class Admission {
         reason: 'retired',
         detail: `'${hello.serverId}' was retired; start it again, and it begins as a new server`,
       }
+    if (!this.options.isTrusted(hello, channel))
+      return {
+        reason: 'old-secret',
+        detail: `the mesh secret has changed, and the key of '${hello.serverId}' is not known: it needs a new invite`,
+      }
     const owner = this.options.nameOwner(hello.serverId)
-    if (owner !== undefined && !sameBytes(owner, publicKey)) {
+    if (owner !== undefined && !sameBytes(owner, channel.remotePublicKey)) {
       const detail = `the name '${hello.serverId}' belongs to a server with another key`
       return { reason: 'name-in-use', detail }
     }
@@ -83,7 +92,7 @@ export class Admission {
 
   private async refusalByOldLink(
     hello: Hello,
-    publicKey: Uint8Array,
+    channel: Channel,
     newcomer: LinkClaim,
   ): Promise<Refusal | undefined> {
     const { links } = this.options
@@ -97,7 +106,7 @@ export class Admission {
       if (decision === 'keep' || (await old.probe(PROBE_TIMEOUT_MS))) return duplicate(old, hello)
       old.close('no answer while a newcomer claims its place')
     }
-    return this.refusalByFacts(hello, publicKey)
+    return this.refusalByFacts(hello, channel)
   }
 
   private hasBetterPending(server: string, newcomer: LinkClaim): boolean {
@@ -120,8 +129,4 @@ function duplicate(old: OpenLink, newcomer: Hello): Refusal {
   }
   const detail = `another running server has the name '${newcomer.serverId}': was a data directory copied?`
   return { reason: 'name-in-use', detail }
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, position) => byte === right[position])
 }

@@ -1,5 +1,6 @@
 import type { RefusalReason } from '../../base/model/errors.js'
 import type { Channel, ChannelHandler, Scheduler, Timer } from '../../base/ports/environment.js'
+import { encodeJoinAnswer, type JoinAnswer, type JoinRequest } from '../trust/core/join-messages.js'
 import type { Hello, Refusal } from './hello.js'
 import { type HelloEffect, HelloExchange } from './hello-exchange.js'
 import { HELLO_TIMEOUT_MS } from './link-manager-options.js'
@@ -18,6 +19,8 @@ export interface GreetingOptions {
   readonly scheduler: Scheduler
   /** Whether a server that has proven itself may come in. Must not reject. */
   readonly admit: (hello: Hello) => Promise<Refusal | undefined>
+  /** The answer to a token. Must not reject. */
+  readonly join: (request: JoinRequest) => Promise<JoinAnswer>
   /**
    * Called once. For 'up' the channel's handler is taken over by the returned one, in the same job, so that
    * no message falls between; otherwise the channel is being closed.
@@ -87,6 +90,9 @@ export class Greeting implements ChannelHandler {
         case 'admit':
           this.options.admit(effect.hello).then((refusal) => this.run(this.exchange.admitted(refusal)))
           break
+        case 'join':
+          this.options.join(effect.request).then((answer) => this.answerJoin(answer))
+          break
         case 'up':
           this.finish({ kind: 'up', hello: effect.hello, version: effect.version })
           break
@@ -97,6 +103,14 @@ export class Greeting implements ChannelHandler {
         }
       }
     }
+  }
+
+  private answerJoin(answer: JoinAnswer): void {
+    if (this.finished) return
+    const reason = 'the token was answered'
+    this.options.channel.send(encodeJoinAnswer(answer))
+    this.finish({ kind: 'lost', reason })
+    this.options.channel.close(reason)
   }
 
   private finish(outcome: GreetingOutcome): void {

@@ -8,6 +8,7 @@ import {
   encodeHelloMessage,
   type Hello,
   type HelloMessage,
+  type JoinMessage,
   type Refusal,
 } from './hello.js'
 import { type HandshakeBinding, helloProof, proofMatches, type Role } from './proof.js'
@@ -17,6 +18,8 @@ export type HelloEffect =
   | { readonly do: 'send'; readonly message: Uint8Array }
   /** Ask whether this server may come in, and answer with `admitted`. */
   | { readonly do: 'admit'; readonly hello: Hello }
+  /** Answer a token, and close the channel. */
+  | { readonly do: 'join'; readonly request: JoinMessage['request'] }
   | { readonly do: 'up'; readonly hello: Hello; readonly version: number }
   | ({
       readonly do: 'refused'
@@ -37,7 +40,8 @@ export type HelloEffect =
  * any message either side may send a refusal, so that both log the same reason.
  */
 export class HelloExchange {
-  private state: 'awaiting-hello' | 'awaiting-admission' | 'awaiting-ready' | 'over' = 'awaiting-hello'
+  private state: 'awaiting-hello' | 'awaiting-admission' | 'awaiting-ready' | 'joining' | 'over' =
+    'awaiting-hello'
   private remote: { hello: Hello; version: number } | undefined
 
   constructor(
@@ -58,7 +62,7 @@ export class HelloExchange {
   /** A message from the other side; anything at all, since nothing is proven yet. */
   receive(bytes: Uint8Array): HelloEffect[] {
     if (this.state === 'over') return []
-    let message: HelloMessage
+    let message: HelloMessage | JoinMessage
     try {
       message = decodeHelloMessage(bytes)
     } catch (error) {
@@ -70,6 +74,10 @@ export class HelloExchange {
       return [{ do: 'refused', by: 'remote', reason: message.reason, detail: message.detail, serverId }]
     }
     if (message.kind === 'hello' && this.state === 'awaiting-hello') return this.onHello(message)
+    if (message.kind === 'join' && this.state === 'awaiting-hello' && this.role === 'acceptor') {
+      this.state = 'joining'
+      return [{ do: 'join', request: message.request }]
+    }
     if (message.kind === 'ready' && this.state === 'awaiting-ready') return this.up()
     return this.refuse('malformed-hello', `${message.kind} out of turn`)
   }

@@ -10,6 +10,8 @@ import {
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError, type RefusalReason } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { type JoinRequest, joinRequestFromTuple, KIND_JOIN } from '../trust/core/join-messages.js'
+import { generationsFromWire, generationsToWire, type OfGeneration } from '../trust/core/secrets.js'
 import { PROOF_BYTES } from './proof.js'
 
 /** What a server says of itself when a channel opens. */
@@ -23,6 +25,8 @@ export interface Hello {
   readonly instanceId: string
   readonly features: readonly string[]
   readonly listenAddress: string
+  /** Proofs of the rotated mesh secrets that it has. */
+  readonly rotationProofs?: readonly OfGeneration[]
 }
 
 /** Why a link shall not be; `detail` is for people. */
@@ -38,9 +42,17 @@ export type HelloMessage =
   /** `serverId`: who refuses; '' unless the other has proven that it belongs to the mesh. */
   | ({ readonly kind: 'refusal'; readonly serverId: string } & Refusal)
 
+/** Comes instead of a hello, from a server that has a token and no secret. */
+export interface JoinMessage {
+  readonly kind: 'join'
+  readonly request: JoinRequest
+}
+
 /** Protocol versions that this program speaks. */
 export const MIN_PROTOCOL_VERSION = 4
-export const MAX_PROTOCOL_VERSION = 4
+export const MAX_PROTOCOL_VERSION = 5
+/** From this version on servers sign their sums, and know tokens and rotated secrets. */
+export const TRUST_PROTOCOL_VERSION = 5
 
 const MAX_HELLO_MESSAGE_BYTES = 4096
 const MAX_FEATURES = 32
@@ -68,6 +80,7 @@ const REFUSAL_REASONS: ReadonlySet<string> = new Set<RefusalReason>([
   'stopping',
   'cut',
   'retired',
+  'old-secret',
 ])
 
 /** The bytes that the proof is over. Magic and versions come first in every version there will ever be. */
@@ -82,6 +95,7 @@ export function encodeHello(hello: Hello): Uint8Array {
     Uint8Array.from(Buffer.from(hello.instanceId, 'hex')),
     [...hello.features],
     hello.listenAddress,
+    ...(hello.rotationProofs?.length ? [generationsToWire(hello.rotationProofs)] : []),
   ])
 }
 
@@ -117,6 +131,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
       expectName(feature, MAX_FEATURE_LENGTH, 'feature'),
     ),
     listenAddress: expectString(fields[8], MAX_ADDRESS_LENGTH, 'listenAddress'),
+    ...(Array.isArray(fields[9]) && { rotationProofs: generationsFromWire(fields[9]) }),
   }
   if (serverOfReplica(hello.replicaId) !== hello.serverId) throw new FrameError('replicaId of another server')
   if (hello.listenAddress !== '' && !/^wss?:\/\/[\x21-\x7e]+$/.test(hello.listenAddress)) {
@@ -142,7 +157,7 @@ export function encodeHelloMessage(message: HelloMessage): Uint8Array {
 }
 
 /** @throws FrameError */
-export function decodeHelloMessage(bytes: Uint8Array): HelloMessage {
+export function decodeHelloMessage(bytes: Uint8Array): HelloMessage | JoinMessage {
   if (bytes.length > MAX_HELLO_MESSAGE_BYTES) throw new FrameError(`hello message of ${bytes.length} bytes`)
   const fields = decodeTuple(bytes)
   switch (fields[0]) {
@@ -152,6 +167,8 @@ export function decodeHelloMessage(bytes: Uint8Array): HelloMessage {
         hello: expectBytes(fields[1], MAX_HELLO_MESSAGE_BYTES, 'hello'),
         proof: expectBytesOf(fields[2], PROOF_BYTES, 'proof'),
       }
+    case KIND_JOIN:
+      return { kind: 'join', request: joinRequestFromTuple(fields) }
     case KIND_READY:
       return { kind: 'ready' }
     case KIND_REFUSAL: {

@@ -2,7 +2,10 @@ import type { RefusalReason } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { CrashLoss } from '../../base/ports/backend.js'
-import type { Environment, KeyPair, Network } from '../../base/ports/environment.js'
+import type { Channel, Environment, KeyPair, Network } from '../../base/ports/environment.js'
+import type { JoinAnswer, JoinRequest } from '../trust/core/join-messages.js'
+import type { OfGeneration } from '../trust/core/secrets.js'
+import type { Hello } from './hello.js'
 import type { Link, LinkDownReason, LinkHandler } from './link.js'
 
 export interface LinkManagerOptions {
@@ -25,6 +28,8 @@ export interface LinkManagerOptions {
   readonly features?: readonly string[]
   /** Compress large frames when the peer can too. Default true. */
   readonly compression?: boolean
+  /** The highest one that it offers. Default `MAX_PROTOCOL_VERSION`. */
+  readonly protocolVersion?: number
   /** Default `MAX_LINKS`. */
   readonly maxLinks?: number
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
@@ -33,7 +38,18 @@ export interface LinkManagerOptions {
   readonly isRetired?: (replica: ReplicaId) => boolean
   /** Ways to servers besides the network of the environment, the better ones first: in the same order on all servers. */
   readonly relays?: readonly Relay[]
+  /** Default: the mesh secret is enough, and no token is known. */
+  readonly trust?: LinkTrust
   readonly owner: LinkOwner
+}
+
+/** Rotated secrets and tokens, as the hello exchange needs them. */
+export interface LinkTrust {
+  /** For this server's hello on that channel. */
+  proofs(channel: Channel): readonly OfGeneration[]
+  admits(hello: Hello, channel: Channel): boolean
+  /** Must not reject. */
+  join(request: JoinRequest, channel: Channel): Promise<JoinAnswer>
 }
 
 /** How a server does with a backend, or with a swarm. */

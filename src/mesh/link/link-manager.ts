@@ -83,6 +83,7 @@ export class LinkManager {
       maxLinks: options.maxLinks ?? MAX_LINKS,
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
+      isTrusted: (hello, channel) => options.trust?.admits(hello, channel) ?? true,
       links: this.open,
     })
   }
@@ -210,7 +211,7 @@ export class LinkManager {
   }
 
   private greet(channel: Channel, way: Way, peer: string, report: (outcome: DialOutcome) => void): void {
-    const { environment, secret, keyPair } = this.options
+    const { environment, secret, keyPair, trust } = this.options
     // The greeting may end within its own constructor, before there is a name for it.
     const pending: { greeting?: Greeting; over: boolean } = { over: false }
     const claim = { initiatedHere: channel.initiator, way: way.place, instanceId: '' }
@@ -218,9 +219,10 @@ export class LinkManager {
       channel,
       secret,
       ownPublicKey: keyPair.publicKey,
-      hello: this.hello(this.options.replicaId()),
+      hello: { ...this.hello(this.options.replicaId()), rotationProofs: trust?.proofs(channel) ?? [] },
       scheduler: environment.scheduler,
-      admit: (hello) => this.admission.admit(hello, channel.remotePublicKey, claim),
+      admit: (hello) => this.admission.admit(hello, channel, claim),
+      join: async (request) => trust?.join(request, channel) ?? { refusal: 'unknown' },
       done: (outcome) => {
         pending.over = true
         if (pending.greeting !== undefined) this.greetings.delete(pending.greeting)
@@ -245,7 +247,7 @@ export class LinkManager {
   private hello(replica: ReplicaId): Hello {
     return {
       minVersion: MIN_PROTOCOL_VERSION,
-      maxVersion: MAX_PROTOCOL_VERSION,
+      maxVersion: this.options.protocolVersion ?? MAX_PROTOCOL_VERSION,
       clusterId: this.options.clusterId,
       serverId: this.options.serverId,
       replicaId: replica,
@@ -277,7 +279,7 @@ export class LinkManager {
     report: (outcome: DialOutcome) => void,
   ): ChannelHandler {
     const claim = { initiatedHere: channel.initiator, way: place, instanceId: hello.instanceId }
-    const refusal = this.admission.atOpening(hello, channel.remotePublicKey, claim)
+    const refusal = this.admission.atOpening(hello, channel, claim)
     const link = new OpenLink({
       channel,
       way: place,

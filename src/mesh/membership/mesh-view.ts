@@ -1,5 +1,6 @@
 import { ConflictError, NotFoundError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/gone-servers.js'
 import type { ServerView } from '../../structure/group/membership-manager.js'
@@ -8,6 +9,7 @@ import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Replicator } from '../gossip/core/replicator.js'
 import { backendAddress } from '../link/backend-address.js'
+import { type Binding, KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
 import { FormerWrites } from './former-writes.js'
 import type { MemberDirectory } from './members.js'
@@ -17,6 +19,8 @@ import type { MemberDirectory } from './members.js'
  * its cells for ever. So a day of retention lasts for thirty days of absence.
  */
 const AWAY_PACE = 1 / 30
+/** The binding of a name may be older than its member cell, so more than the last key stay released. */
+const MAX_RELEASED_KEYS = 8
 
 /** The mesh as this server sees it: what servers say of themselves, and whether they are heard. */
 export class MeshView {
@@ -27,22 +31,38 @@ export class MeshView {
     private readonly self: string,
     private readonly directory: MemberDirectory,
     private readonly membership: Membership,
-    /** The key that was given up under a name, see `releaseName`. */
+    /** The keys that were given up under a name, one after the other; see `releaseName`. */
     private readonly releasedKey: (server: string) => Uint8Array | undefined,
     /** Servers that are gone for good. */
     private readonly gone = new GoneServers(),
     knowsRetirements: () => boolean = () => true,
+    /** What the strong store says of a name. */
+    private readonly binding: (server: string) => Binding | undefined = () => undefined,
   ) {
     this.formerWrites = new FormerWrites(
       self,
       (partition) => this.knownServers(partition),
-      (server) => this.hasDeparted(server),
+      (server) => this.hasDeparted(server) || this.isObserver(server),
       knowsRetirements,
     )
   }
 
-  /** The servers that belong to the mesh, this one included; with a partition, those that host it. */
+  /** This server, and the others that count in levels; with a partition, those that host it. */
   knownServers(partition: string = SHARED_PARTITION): string[] {
+    return this.holders(partition).filter((server) => server === this.self || !this.isObserver(server))
+  }
+
+  /** A server that came with the secret and no token may do everything. */
+  roleOf(server: string): ServerRole {
+    return this.binding(server)?.role ?? 'voter'
+  }
+
+  isObserver(server: string): boolean {
+    return this.roleOf(server) === 'observer'
+  }
+
+  /** The same with observers: a cell may go only when they hold what replaces it. */
+  holders(partition: string = SHARED_PARTITION): string[] {
     const world = worldOfPartition(partition)
     const servers = [this.self]
     for (const [server, card] of this.directory.members()) {
@@ -79,12 +99,17 @@ export class MeshView {
   seen(replica: ReplicaId): SeenMesh {
     const members = new Map<string, SeenMember>()
     for (const [server, card] of this.directory.members()) {
+      if (this.isObserver(server)) continue
       const isAlive = this.isAliveAs(server, card.replica)
       members.set(server, { replica: card.replica, isAlive, memoryOnly: card.memoryOnly })
     }
     const memoryOnly = this.directory.get(this.self)?.memoryOnly ?? true
     members.set(this.self, { replica, isAlive: true, memoryOnly })
-    return { self: this.self, members, hasLeft: (server) => this.hasDeparted(server) }
+    return {
+      self: this.self,
+      members,
+      hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
+    }
   }
 
   otherServers(): string[] {
@@ -107,7 +132,9 @@ export class MeshView {
 
   /** The live servers that host a world, this one included, sorted. */
   hostsOf(world: string): string[] {
-    const hosts = [...this.directory.members()].filter(([, { worlds }]) => worlds.includes(world))
+    const hosts = [...this.directory.members()].filter(
+      ([server, { worlds }]) => worlds.includes(world) && !this.isObserver(server),
+    )
     return hosts.flatMap(([server]) => (server === this.self || this.isAlive(server) ? [server] : [])).sort()
   }
 
@@ -120,9 +147,14 @@ export class MeshView {
   }
 
   serverViews(): ServerView[] {
-    const views = [...this.directory.all()].map(([serverId, { replica, departed, memoryOnly }]) => {
-      return { serverId, replica, departed, memoryOnly, alive: this.isAliveAs(serverId, replica) }
-    })
+    const views = [...this.directory.all()].map(
+      ([serverId, { replica, departed, memoryOnly }]): ServerView => {
+        const neverVotes = this.roleOf(serverId) !== 'voter'
+        const alive = this.isAliveAs(serverId, replica)
+        const isLeaving = departed && alive && !memoryOnly && !this.gone.has(replica)
+        return { serverId, replica, departed, isLeaving, memoryOnly, neverVotes, alive }
+      },
+    )
     // Their member cells are gone, but the strong group may still count them.
     for (const [serverId, replica] of [...this.gone.retired, ...this.gone.fenced])
       if (!this.directory.get(serverId))
@@ -130,22 +162,36 @@ export class MeshView {
     return views
   }
 
-  /** The key that owns a name, unless the name is free: nobody had it, or a memory-only server that is gone. */
+  /**
+   * The key that owns a name: the one in the strong store, or else that of the member cell. Undefined: nobody had the name,
+   * or a memory-only server that is gone.
+   */
   nameOwner(serverId: string): Uint8Array | undefined {
     const card = this.directory.get(serverId)
-    if (!card || this.gone.has(card.replica) || (card.memoryOnly && !this.isAliveAs(serverId, card.replica)))
-      return undefined
-    const released = this.releasedKey(serverId)
-    const isReleased = released !== undefined && Buffer.from(released).equals(card.publicKey)
-    return isReleased ? undefined : card.publicKey
+    const isFree =
+      !card ||
+      this.gone.has(card.replica) ||
+      (card.memoryOnly && (card.departed || !this.isAliveAs(serverId, card.replica)))
+    const keys = [this.binding(serverId)?.publicKey, isFree ? undefined : card.publicKey]
+    return keys.find((key) => key && !this.isReleased(serverId, key))
   }
 
-  /** The key to give up so that another one may take the name. @throws NotFoundError, ConflictError */
-  keyToRelease(serverId: string): Uint8Array {
-    const card = this.directory.get(serverId)
-    if (!card) throw new NotFoundError(`no server named ${serverId} is known`)
+  isReleased(serverId: string, key: Uint8Array): boolean {
+    const released = this.releasedKey(serverId) ?? new Uint8Array()
+    for (let at = 0; at < released.length; at += KEY_BYTES)
+      if (sameBytes(released.subarray(at, at + KEY_BYTES), key)) return true
+    return false
+  }
+
+  /** The keys to give up so that another one may take the name. @throws NotFoundError, ConflictError */
+  keysToRelease(serverId: string): Uint8Array {
+    const keys = [this.directory.get(serverId), this.binding(serverId)].flatMap((one) =>
+      one ? [one.publicKey] : [],
+    )
+    if (keys.length === 0) throw new NotFoundError(`no server named ${serverId} is known`)
     if (this.isAlive(serverId)) throw new ConflictError(`${serverId} is alive: its name cannot be given up`)
-    return card.publicKey
+    const all = Buffer.concat([...keys, this.releasedKey(serverId) ?? new Uint8Array()])
+    return Uint8Array.from(all.subarray(0, MAX_RELEASED_KEYS * KEY_BYTES))
   }
 
   /** Addresses to stay linked to: the configured ones, those that members advertise, and those at a shared backend. */
@@ -164,7 +210,7 @@ export class MeshView {
     const replicas = new Set<ReplicaId>()
     for (const server of servers) {
       const card = this.directory.get(server)
-      if (card) replicas.add(card.replica)
+      if (card && !this.isObserver(server)) replicas.add(card.replica)
     }
     return replicas
   }
@@ -224,7 +270,7 @@ export class MeshView {
   }
 
   /** Better one with a disk: what a memory-only server has written stays behind at each of its restarts. */
-  private witness(partition: string): string | undefined {
+  witness(partition: string = SHARED_PARTITION): string | undefined {
     const live = this.knownServers(partition).filter((server) => this.isAlive(server))
     const lasting = live.filter((server) => this.directory.get(server)?.memoryOnly !== true)
     return (lasting.length > 0 ? lasting : live).sort()[0]
@@ -250,7 +296,8 @@ export function raftLinks(replicator: () => Replicator, isQuiet: (server: string
       return peer !== undefined
     },
     relayTo: (server) => {
-      for (const peer of replicator().peers.values()) if (peer.linked.has(server)) return peer.server
+      for (const peer of replicator().peers.values())
+        if (peer.linked.has(server) && !peer.isObserver) return peer.server
       return undefined
     },
   }

@@ -1,11 +1,14 @@
 import { RetirementRefusedError } from '../../base/model/membership-errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../structure/group/strong-store.js'
-import { RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'
-import { change } from '../../structure/registry/attempts.js'
+import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'
+import { change, type Plan } from '../../structure/registry/attempts.js'
 import { decodeRetirement, type Retirement } from './core/retirement.js'
 import type { MeshView } from './mesh-view.js'
 import { putEntry } from './retirements.js'
+
+/** One strong write fences them all. */
+export const MAX_RETIRED_AT_ONCE = 32
 
 export interface RetireParts {
   readonly store: StrongStore
@@ -23,34 +26,41 @@ export async function retire(
   servers: readonly string[],
   options: StrongOptions,
 ): Promise<void> {
-  const { serverId, store, view } = parts
+  const { serverId, view } = parts
   for (const server of servers) requireGone(server, serverId, view)
-  await change(parts, `retirement of ${servers.join(', ')}`, options, () => {
-    const due = servers.flatMap((server) => {
-      const stored = store.get(RETIREMENT_PREFIX + server)
-      const before = stored && decodeRetirement(stored.value)
-      const last = view.lastReplicaOf(server)
-      // Another operator was faster, or it has been over for long.
-      if (before && (last === undefined || last <= before.last)) return []
-      if (before && before.phase !== 'over')
-        throw new RetirementRefusedError(server, 'alive', `its last retirement is not over; see 'status'`)
-      if (last === undefined) throw unknown(server)
-      return [{ server, stored, entry: fencedEntry(last, serverId, before) }]
-    })
-    if (due.length === 0) return undefined
-    return {
-      comparisons: due.map(({ server, stored }) => ({
-        key: RETIREMENT_PREFIX + server,
-        target: 'mod-revision',
-        operator: '=',
-        operand: stored?.modRevision ?? 0,
-      })),
-      operations: [
-        { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
-        ...due.map(({ entry, server }) => putEntry(server, entry)),
-      ],
-    }
+  await change(parts, `retirement of ${servers.join(', ')}`, options, () => planRetirement(parts, servers))
+}
+
+/** Fences them, and frees their names. Undefined: they are retired already. @throws RetirementRefusedError */
+export function planRetirement(
+  { serverId, store, view }: RetireParts,
+  servers: readonly string[],
+): Plan | undefined {
+  const due = servers.flatMap((server) => {
+    const stored = store.get(RETIREMENT_PREFIX + server)
+    const before = stored && decodeRetirement(stored.value)
+    const last = view.lastReplicaOf(server)
+    // Another operator was faster, or it has been over for long.
+    if (before && (last === undefined || last <= before.last)) return []
+    if (before && before.phase !== 'over')
+      throw new RetirementRefusedError(server, 'alive', `its last retirement is not over; see 'status'`)
+    if (last === undefined) throw unknown(server)
+    return [{ server, stored, entry: fencedEntry(last, serverId, before) }]
   })
+  if (due.length === 0) return undefined
+  return {
+    comparisons: due.map(({ server, stored }) => ({
+      key: RETIREMENT_PREFIX + server,
+      target: 'mod-revision',
+      operator: '=',
+      operand: stored?.modRevision ?? 0,
+    })),
+    operations: [
+      { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
+      ...due.map(({ entry, server }) => putEntry(server, entry)),
+      ...due.map(({ server }) => ({ kind: 'delete', key: BINDING_PREFIX + server }) as const),
+    ],
+  }
 }
 
 function fencedEntry(last: string, by: string, before: Retirement | undefined): Retirement {

@@ -1,16 +1,17 @@
 import { checkServerId } from '../../base/model/checks.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import { releasedNameKey } from '../../mesh/membership/mesh-view.js'
-import { retire } from '../../mesh/membership/retire.js'
+import { MAX_RETIRED_AT_ONCE, retire } from '../../mesh/membership/retire.js'
+import { keepsMajority } from '../../mesh/trust/core/rules.js'
+import { remove } from '../../mesh/trust/rotation.js'
 import type { StrongOptions } from '../../structure/group/strong-store.js'
-import { membersOf } from '../describe-core.js'
+import { type MemberStatus, membersOf } from '../member-status.js'
 import type { NodeCore } from '../node-core.js'
-import type { MemberStatus } from '../status.js'
-
-/** One strong write fences them all. */
-const MAX_RETIRED_AT_ONCE = 32
+import { requireRotatable } from './keys.js'
 
 /** `node.members`: the servers of the mesh. */
 export class Members {
@@ -45,13 +46,35 @@ export class Members {
    */
   async retire(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('members.retire', options, { timeoutMs: true, signal: true })
-    if (!Array.isArray(servers) || servers.length === 0 || servers.length > MAX_RETIRED_AT_ONCE)
-      throw new InvalidArgumentError(`servers: a list of 1 to ${MAX_RETIRED_AT_ONCE} names`)
-    const core = this.#core
-    core.requireWritable()
-    const { environment, serverId, store } = core.registry.parts
-    const names = [...new Set(servers.map(checkServerId))]
-    await retire({ store, environment, serverId, view: core.view }, names, options)
+    const names = checkNames(servers)
+    this.#core.requireWritable()
+    await retire(this.#core.trust.parts, names, options)
+  }
+
+  /**
+   * Removes servers that are not trusted any more, whether they run or not. One strong write retires them, unbinds their
+   * keys, deletes all invites and rotates the mesh secret. Each member closes its links to them when it applies that write.
+   * They can return only with a new token.
+   * @throws TrustChangeRefusedError for this server, for half of the voters or more, and in a mesh with a backend;
+   *   RetirementRefusedError for an unknown name; NoQuorumError, OutcomeUnknownError
+   */
+  async remove(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('members.remove', options, { timeoutMs: true, signal: true })
+    const names = checkNames(servers)
+    const { config, strong, trust, view } = this.#core
+    this.#core.requireWritable()
+    requireRotatable(this.#core)
+    if (names.includes(config.serverId))
+      throw new TrustChangeRefusedError(
+        'a server does not remove itself: ask another one, or run `silo-mesh leave`',
+      )
+    const voters = strong.status()?.raft.configuration.voters ?? []
+    const removed = voters.filter((voter) => names.includes(serverOfReplica(voter)) || view.isFormer(voter))
+    if (voters.length > 0 && !keepsMajority(voters, removed))
+      throw new TrustChangeRefusedError(
+        `the voters are ${voters.map(serverOfReplica).join(', ')}, and no majority of them would remain. Remove fewer at once, or add servers first`,
+      )
+    await remove(trust.parts, names, options)
   }
 
   /**
@@ -59,7 +82,13 @@ export class Members {
    * back with a new key. @throws NotFoundError; ConflictError while that server is alive
    */
   releaseName(serverId: string): Receipt {
-    const key = this.#core.view.keyToRelease(checkServerId(serverId))
+    const key = this.#core.view.keysToRelease(checkServerId(serverId))
     return this.#core.state.set(releasedNameKey(serverId), key, undefined)
   }
+}
+
+function checkNames(servers: readonly string[]): string[] {
+  if (!Array.isArray(servers) || servers.length === 0 || servers.length > MAX_RETIRED_AT_ONCE)
+    throw new InvalidArgumentError(`servers: a list of 1 to ${MAX_RETIRED_AT_ONCE} names`)
+  return [...new Set(servers.map(checkServerId))]
 }

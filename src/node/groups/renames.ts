@@ -6,7 +6,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import type { Quantity } from '../../state/rights.js'
 import type { StrongOptions } from '../../structure/group/strong-store.js'
 import type { ItemRename, RenameOptions } from '../../structure/registry/renames.js'
-import { membersOf } from '../describe-core.js'
+import { membersOf } from '../member-status.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Kinds of items that are looked at in one turn of the event loop. */
@@ -63,7 +63,9 @@ export class Renames {
     const { renames } = this.#core.registry
     const former = renames.idOf(from)
     await renames.require(former, options)
-    const away = membersOf(this.#core).filter(({ status }) => status !== 'alive' && status !== 'left')
+    const away = membersOf(this.#core).filter(
+      ({ role, status }) => role !== 'observer' && status !== 'alive' && status !== 'left',
+    )
     if (away.length > 0) {
       const servers = away.map(({ serverId }) => serverId).join(', ')
       throw new ConflictError(`the rename of ${former} goes on: ${servers} may hold such items, and is away`)

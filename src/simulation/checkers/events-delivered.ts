@@ -3,7 +3,8 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/cell.js'
 import type { Partition } from '../../state/partition.js'
 import { NO_CELL } from '../../state/rows.js'
-import type { PublishedEvent, Run } from '../run/run.js'
+import type { PublishedEvent } from '../run/records.js'
+import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
 /** How long events are kept when a run does not say. */

@@ -59,6 +59,9 @@ export function settledWithdrawals(run: Run): Checker {
         const { node } = server
         if (node === undefined) continue
         const compensated = new Map<string, bigint>()
+        // A server that was retired may acknowledge a compensation that is among its unsent writes.
+        const perhapsUnsent = new Map<string, bigint>()
+        const { gone } = [...partitionsOf(node)][0]!.folds
         for (const { world, withdrawal } of provisionalsOf(node)) {
           const { id, storage, item, amount, state } = withdrawal
           outcomes.set(id, state)
@@ -67,6 +70,8 @@ export function settledWithdrawals(run: Run): Checker {
           if (state !== 'compensated' && state !== 'acknowledged') continue
           const key = `${world} ${keyOf(storage, item)}`
           compensated.set(key, (compensated.get(key) ?? 0n) + BigInt(amount))
+          if (state === 'acknowledged' && gone.isRetired(withdrawal.replica))
+            perhapsUnsent.set(key, (perhapsUnsent.get(key) ?? 0n) + BigInt(amount))
         }
         const partitions = new Map(
           [...partitionsOf(node)].map((partition) => [worldOfPartition(partition.name), partition]),
@@ -74,10 +79,11 @@ export function settledWithdrawals(run: Run): Checker {
         for (const entry of sumsOf(node)) {
           const { storage, item, quantity } = entry
           const where = `${item} in ${storage} on ${server.name}`
-          const expected = compensated.get(`${entry.world} ${keyOf(storage, item)}`) ?? 0n
+          const key = `${entry.world} ${keyOf(storage, item)}`
+          const expected = compensated.get(key) ?? 0n
           if (expected > 0n) run.checked('W3')
           const done = entry.compensated + swept.of(partitions.get(entry.world)!, storage, item)
-          if (done !== expected) {
+          if (done > expected || done < expected - (perhapsUnsent.get(key) ?? 0n)) {
             const detail = `${done} ${where} were compensated, ${expected} withdrawals say so`
             run.fail(done > expected ? 'W8' : 'W3', detail, server.number)
           }

@@ -2,7 +2,8 @@ import { MAX_CLOCK_OFFSET_MS } from '../../mesh/gossip/core/mesh-time.js'
 import { inspect } from '../../node/inspect.js'
 import { CellKind } from '../../state/cell.js'
 import { DISTURBS_TIME } from '../run/expiry-options.js'
-import type { Run, TimedValue } from '../run/run.js'
+import type { TimedValue } from '../run/records.js'
+import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
 /** In a healed mesh, a value reaches all servers within this time. */

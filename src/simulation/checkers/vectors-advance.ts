@@ -6,6 +6,10 @@ import type { Checker } from './checker.js'
 export function vectorsAdvance(run: Run): Checker {
   /** Process and partition → replica → its number when it was last looked at. */
   const seen = new Map<string, Map<string, number>>()
+  // A world that is dropped and added again is loaded from the start.
+  run.probes.on('hostingChanged', ({ partition }, server) => {
+    seen.delete(`${server} ${run.cluster.servers[server]!.generation} ${partition}`)
+  })
   return {
     invariants: ['V1'],
     observe() {

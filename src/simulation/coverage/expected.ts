@@ -51,6 +51,8 @@ export const EXPECTED = {
     auditAnswer: 'must occur',
     definition: 'must occur',
     definitionRequest: 'must occur',
+    secrets: 'must occur',
+    signedSum: 'must occur',
   } satisfies Record<LinkMessage, Expectation>,
 
   /** Sent by members of the Raft group. */
@@ -160,6 +162,8 @@ export const EXPECTED = {
 
   /** Comparisons made for an invariant (docs/invariants.md). Those that a run looks for everywhere have no line. */
   check: {
+    Y1: 'must occur',
+    Y2: 'must occur',
     A1: 'must occur',
     B1: 'must occur',
     B2: 'must occur',

@@ -19,6 +19,7 @@ import { snapshotMutants } from './snapshots.js'
 import { strongMutants } from './strong.js'
 import { surfaceMutants } from './surface.js'
 import { transferMutants } from './transfers.js'
+import { trustMutants } from './trust.js'
 import { withdrawalMutants } from './withdrawals.js'
 import { worldMutants } from './worlds.js'
 
@@ -45,5 +46,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...definitionMutants,
   ...checkpointMutants,
   ...worldMutants,
+  ...trustMutants,
   ...backendMutants,
 ]

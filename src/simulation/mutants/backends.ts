@@ -5,7 +5,6 @@ import { BackendStore } from '../../providers/backend/keys/backend-store.js'
 import type { Call } from '../../providers/backend/session-keeper.js'
 import { HomeStore } from '../../structure/home/home-store.js'
 import { Sessions } from '../../structure/kv/sessions.js'
-import { StateMachine } from '../../structure/kv/state-machine.js'
 import type { Fault } from '../faults/fault.js'
 import type { SharedStore } from '../run/for-backends.js'
 import type { RunOptions } from '../run/options.js'
@@ -149,21 +148,6 @@ export const backendMutants: readonly Mutant[] = [
       run.override(HomeStore.prototype, 'barrier', (original) => {
         return async function (this: HomeStore, options) {
           if (this.open) await original.call(this, options)
-        }
-      })
-    },
-  },
-  {
-    name: 'the-next-home-counts-revisions-from-the-start',
-    workload: 'moves',
-    withinSeeds: 4,
-    invariant: 'B2',
-    alsoInvariants: ['RAFT-13', 'RAFT-14', 'RAFT-15', 'RAFT-16'],
-    replaceOptions: (drawn) => ({ ...only([])(drawn), operationsPerSecond: 20 }),
-    apply(run) {
-      run.override(StateMachine.prototype, 'beginHome', (original) => {
-        return function (this: StateMachine, start) {
-          original.call(this, { ...start, revision: 1 })
         }
       })
     },

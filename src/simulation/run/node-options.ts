@@ -12,7 +12,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
   return {
     clusterId: 'simulated',
     serverId: run.serverId(server, generation),
-    secret: SECRET,
+    ...(run.invited.has(server) ? { secretFile: '/data/mesh.key' } : { secret: SECRET }),
     ...connections(run, server),
     worlds: worldsAtStart(options, server, generation),
     durability: options.durability[server]!,

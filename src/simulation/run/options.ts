@@ -13,6 +13,7 @@ import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
+import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
 import { forCrossings, forWorlds } from './for-worlds.js'
 import { forFreeing } from './free-sooner.js'
 import { HUNTS } from './hunts.js'
@@ -199,27 +200,6 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
   return workload === 'withdrawals' ? { ...rates, partition: Math.max(rates.partition, 4) } : rates
-}
-
-/** Few items that many want, and two storages between which they are moved. */
-function forWithdrawals(options: RunOptions, random: SeededRandom): RunOptions {
-  const places = options.places.some(({ storage }) => storage === 'bank')
-    ? options.places
-    : [...options.places, { storage: 'bank', world: undefined }]
-  return {
-    ...options,
-    places,
-    items: random.pick([1, 1, 2, 3]),
-    operationsPerSecond: random.pick([5, 10, 20]),
-    depositShare: random.pick([0.2, 0.35, 0.5]),
-    batchShare: 0,
-    ledgers: drawLedgers(random.fork('ledgers'), options.durability),
-  }
-}
-
-/** A server without a disk keeps its lines in memory: none of them survives a crash. */
-function drawLedgers(random: SeededRandom, durability: readonly DurabilityChoice[]): boolean[] {
-  return durability.map((choice) => random.chance(0.5) && choice !== 'memory')
 }
 
 /** Disks that keep what they had, yet take long for it, and messages that are faster than they are. */

@@ -1,3 +1,4 @@
+import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { MeshNodeOptions } from '../../node/config.js'
 import { MeshNode } from '../../node/mesh-node.js'
@@ -22,11 +23,12 @@ import { worldsNow } from './for-worlds.js'
 import { lastingIn, takesNewNames } from './guests.js'
 import { Holdings } from './holdings.js'
 import { labelOfFrame } from './label-of-frame.js'
-import { Ledger, type LedgerEntry } from './ledger.js'
+import { Ledger } from './ledger.js'
 import type { Named } from './named.js'
 import { nodeOptions } from './node-options.js'
 import type { Place, RunOptions } from './options.js'
 import { Probes } from './probes.js'
+import type { Heard, OpenQuestion, PublishedEvent, Repeated, TimedValue } from './records.js'
 import { type ServerStatus, statusOf } from './server-status.js'
 import { useSmallerLimits } from './smaller-limits.js'
 import { TransferAccount } from './transfer-account.js'
@@ -37,43 +39,6 @@ import { WithdrawalBook } from './withdrawal-book.js'
 const SUPERVISOR_DELAY_MS = 500
 /** The key proves the identity of a server. Without it the mesh refuses the name, so operators keep a copy. */
 const KEY_FILE = '/data/server.key'
-
-/** A request to a node that has no answer yet. */
-export interface OpenQuestion {
-  readonly what: string
-  readonly server: number
-  readonly generation: number
-  readonly atUs: number
-}
-
-/** An operation that is requested repeatedly on any server, with one id and an item of its own. */
-export interface Repeated {
-  /** When it took effect for the first time. */
-  readonly firstUs: number
-  readonly effects: number
-}
-
-/** A value of the shared state with a time to live, under a key of its own. */
-export interface TimedValue {
-  readonly key: string
-  readonly setUs: number
-  readonly timeToLiveMs: number
-  /** Set in a healed mesh: then every clock is corrected. */
-  readonly isCalm: boolean
-}
-
-export interface PublishedEvent {
-  readonly eventId: string
-  readonly origin: number
-  readonly publishedUs: number
-  readonly entry: LedgerEntry
-}
-
-/** What the subscriber of one process has received. */
-export interface Heard {
-  readonly sinceUs: number
-  readonly events: Set<string>
-}
 
 /** One simulated history: the cluster, what the harness knows of it, and the first promise that was broken. */
 export class Run {
@@ -100,6 +65,8 @@ export class Run {
   readonly timedValues: TimedValue[] = []
   /** By operation id. */
   readonly repeated = new Map<string, Repeated>()
+  /** Servers that start with the secret file that a token gave them. */
+  readonly invited = new Set<number>()
   readonly heard = new Map<string, Heard>()
   violation: Violation | undefined
   /** Why the run ended early without a verdict: it reached a documented limit of the product. */
@@ -287,6 +254,11 @@ export class Run {
    * found without having asked, as the first start after `silo-mesh init` does.
    */
   #start(server: number, generation: number, options: MeshNodeOptions): Promise<MeshNode> {
+    // It has left, and was killed before it could say so: it begins as a new server.
+    if (this.cluster.servers[server]!.machine.disk.image().has(`/data/${RETIRED_FILE}`)) {
+      this.strong.answered()
+      this.#forgot(server, undefined)
+    }
     const isRecovered = this.groupWrites.recoveries.delete(server)
     const start = isRecovered ? startRecovered : (given: MeshNodeOptions) => MeshNode.start(given)
     const { founder, founderAsks = false, secondFounder } = this.options

@@ -1,6 +1,6 @@
 import { SILENT_LINK_MS } from '../../mesh/link/open-link.js'
+import type { MemberStatus } from '../../node/member-status.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { MemberStatus } from '../../node/status.js'
 import { isUndecided } from '../../state/provisional.js'
 import { OBSERVE_EVERY_MS } from '../checkers/checker.js'
 import type { Server } from '../cluster/server.js'

@@ -57,8 +57,10 @@ export function naiveHolder(
 
 /** Whether a counter cell is part of a successor's cell, and so counts there. */
 export function isIncluded(partition: Partition, cell: CellRow, folds = naiveFolds(partition)): boolean {
-  if (folds.length === 0) return false
   const { table } = partition
   const replica = partition.replicaAt(table.replicaOf(cell))
+  // A replay removes the cells of a retired server in slices, and the cell of its fold may name the next one by then.
+  if (partition.folds.gone.isRetired(replica) && !partition.replica(replica)) return true
+  if (folds.length === 0) return false
   return naiveHolder(partition, table.entryOf(cell), replica, folds) !== replica
 }

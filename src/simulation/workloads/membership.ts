@@ -4,27 +4,17 @@ import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { counters, hasCode } from './counters.js'
 import { Hunt } from './hunt.js'
+import { awaitSecret, OperatorOfKeys, REFUSALS } from './operator-of-keys.js'
 import type { Workload } from './workload.js'
 
 const RETRY_MS = 1_000
 const RESTART_MS = 500
 const TIMEOUT_MS = 3_000
-/** The mesh cannot retire a server at this moment, or nobody may leave. */
-const REFUSALS = new Set([
-  'RETIREMENT_REFUSED',
-  'DEPARTURE_REFUSED',
-  'NO_QUORUM',
-  'OUTCOME_UNKNOWN',
-  'CONFLICT',
-  'OVERLOADED',
-  'NOT_RUNNING',
-  'ABORTED',
-  'DISK_FULL',
-  'JOURNAL_FAILED',
-  'SERVER_RETIRED',
-])
 
-/** Deposits and withdrawals as in `counters`, while servers are lost and retired, leave, and come back with their old disks. */
+/**
+ * Deposits and withdrawals as in `counters`, while servers are lost and retired, leave, and come back with their old disks.
+ * In runs with an even seed the operator also rotates the secret, removes servers, and invites them again.
+ */
 export const membership: Workload = {
   name: 'membership',
   begin(run) {
@@ -32,6 +22,7 @@ export const membership: Workload = {
     run.onRunning((server, node) => restartWhenRetired(run, server, node))
     new Retirements(run, 'membership').begin()
   },
+  finish: awaitSecret,
 }
 
 /** As its supervisor does: the next start begins as a new server. What nobody else knew is gone. */
@@ -58,6 +49,8 @@ function beginAgain(run: Run, server: Server<MeshNode>): void {
 }
 
 class Retirements extends Hunt {
+  private readonly keys = this.run.options.seed % 2 === 0 ? new OperatorOfKeys(this.run) : undefined
+
   protected play(draw: SeededRandom): void {
     const { servers } = this.run.cluster
     const [first, second, ...others] = draw.shuffle(servers) as [
@@ -66,6 +59,10 @@ class Retirements extends Hunt {
       ...Server<MeshNode>[],
     ]
     this.after(draw.integer(500, 2_500), () => {
+      if (this.keys && draw.chance(0.3)) {
+        this.rotate(first, second, draw)
+        return
+      }
       if (draw.chance(0.3)) {
         this.leave(first, draw)
         return
@@ -78,6 +75,12 @@ class Retirements extends Hunt {
       }
       this.retire(gone, draw.pick(others), draw)
     })
+  }
+
+  private rotate(at: Server<MeshNode>, away: Server<MeshNode>, draw: SeededRandom): void {
+    if (draw.chance(0.5)) this.cutOff(away)
+    this.keys?.rotate(at, () => this.after(draw.pick([1, 5, 20, 60]), () => this.fell(at)))
+    this.after(draw.integer(200, 4_000), () => this.endRound())
   }
 
   private leave(server: Server<MeshNode>, draw: SeededRandom): void {
@@ -110,7 +113,11 @@ class Retirements extends Hunt {
     else
       run.cluster.within(at, (node) => {
         const names = gone.map(({ name }) => name)
-        run.ask(at, 'retire', node.members.retire(names, { timeoutMs: TIMEOUT_MS }), (error) => {
+        const asked =
+          this.keys && draw.chance(0.3)
+            ? this.keys.remove(node, gone)
+            : node.members.retire(names, { timeoutMs: TIMEOUT_MS })
+        run.ask(at, 'retire', asked, (error) => {
           if (error === undefined) this.after(draw.integer(0, 8_000), () => this.endRound())
           else if (hasCode(error, REFUSALS)) again()
           else run.fail('O2', `retire: ${textOf(error)}`, at.number)

@@ -31,6 +31,8 @@ export interface GroupGuardOptions {
   readonly backends?: () => BackendsSign
   /** The options say that this server founds the group of its mesh when there is none. */
   readonly isFounder: boolean
+  /** This server may not write. */
+  readonly observes?: boolean
   /** How long the founder waits after all have said that there is no group. */
   readonly graceMs: number
   readonly linkedServers: () => Iterable<string>
@@ -96,6 +98,10 @@ export class GroupGuard {
     return [...this.options.linkedServers()].filter(
       (server) => !this.signs.get(server)?.backends?.places.includes(place),
     )
+  }
+
+  get peerHasBackend(): boolean {
+    return [...this.signs.values()].some(({ backends }) => backends !== undefined)
   }
 
   /** What ended groups held. */
@@ -295,7 +301,7 @@ export class GroupGuard {
 
   /** One at a time; what fails is tried again at a later look. */
   private write(write: () => Promise<unknown>): void {
-    if (this.isWriting) return
+    if (this.isWriting || this.options.observes) return
     this.isWriting = true
     const done = () => {
       this.isWriting = false

@@ -12,8 +12,12 @@ export interface ServerView {
   readonly alive: boolean
   /** Left the mesh for good. */
   readonly departed: boolean
+  /** It has departed, and still needs the group to write that. */
+  readonly isLeaving?: boolean
   /** Keeps nothing on disk. */
   readonly memoryOnly: boolean
+  /** Its role keeps it a learner. */
+  readonly neverVotes?: boolean
 }
 
 export interface MembershipPolicy {
@@ -138,7 +142,8 @@ export class MembershipManager {
     const servesAs = new Map(servers.map(({ serverId, replica }) => [serverId, replica]))
     const isObsolete = (node: ReplicaId) => {
       const now = servesAs.get(serverOfReplica(node))
-      return node !== id && ((now !== undefined && now !== node) || current.get(node)?.departed === true)
+      const { departed = false, isLeaving = false } = current.get(node) ?? {}
+      return node !== id && ((now !== undefined && now !== node) || (departed && !isLeaving))
     }
     const obsolete = [...learners, ...voters].find(isObsolete)
     return obsolete === undefined ? undefined : change('remove', obsolete)
@@ -149,12 +154,13 @@ export class MembershipManager {
     const { voters, learners } = status.configuration
     const isKept = (member: ReplicaId) => {
       const server = current.get(member)
-      return server?.memoryOnly === false && !server.departed
+      return server?.memoryOnly === false && !server.departed && !server.neverVotes
     }
     const onlyMemory = ![...voters, ...learners].some(isKept)
     return learners.filter((learner) => {
       const server = current.get(learner)
       if (!server?.alive || server.departed || (server.memoryOnly && !onlyMemory)) return false
+      if (server.neverVotes) return false
       const member = status.members.find(({ node }) => node === learner)
       return member?.active === true && member.state === 'replicate' && member.match + 64 >= status.commit
     })

@@ -1,5 +1,6 @@
 import { HomeMovingError } from '../../base/model/backend-errors.js'
 import { NoQuorumError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { ObserverError } from '../../base/model/trust-errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { Deadline, pause } from '../../base/util/deadline.js'
 import { type LoggedStore, listKeys } from '../group/logged-store.js'
@@ -25,6 +26,8 @@ const LOOK_MS = 50
  * operations wait for the next one.
  */
 export class HomeStore implements StrongStore {
+  /** This server may not write. */
+  observes = false
   private readonly hub = new WatchHub(() => this.machine)
   private store: LoggedStore | undefined
   private shown: Pick<LoggedStore, 'machine' | 'replica'>
@@ -102,10 +105,12 @@ export class HomeStore implements StrongStore {
   }
 
   transact(transaction: StrongTransaction, options?: StrongOptions): Promise<TransactionResult> {
+    if (this.observes) return Promise.reject(new ObserverError())
     return this.run(options, (store, limits) => store.transact(transaction, limits))
   }
 
   grantLease(ttlMs: number, options?: StrongOptions): Promise<number> {
+    if (this.observes) return Promise.reject(new ObserverError())
     return this.run(options, (store, limits) => store.grantLease(ttlMs, limits))
   }
 

@@ -8,6 +8,9 @@
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
  *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
+ *     trust/rotation              the last rotation of the mesh secret: see mesh/trust/core/entries.ts
+ *     trust/key/<server>          the key that owns a name, and its role
+ *     trust/invite/<id>           the terms of a token
  */
 export const GROUP_PREFIX = 'group/'
 export const GROUP_MEMBERS_KEY = `${GROUP_PREFIX}members`
@@ -17,3 +20,7 @@ export const GROUP_MOVED_KEY = `${GROUP_PREFIX}moved`
 export const RETIREMENTS_KEY = 'retired'
 export const RETIREMENT_PREFIX = `${RETIREMENTS_KEY}/`
 export const HOLDING_PREFIX = 'retired-held/'
+export const TRUST_PREFIX = 'trust/'
+export const ROTATION_KEY = `${TRUST_PREFIX}rotation`
+export const BINDING_PREFIX = `${TRUST_PREFIX}key/`
+export const INVITE_PREFIX = `${TRUST_PREFIX}invite/`

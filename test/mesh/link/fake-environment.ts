@@ -9,6 +9,7 @@ import type {
   KeyPair,
   ListenOptions,
 } from '../../../src/base/ports/environment.js'
+import { virtualSigner } from '../../../src/virtual/signer.js'
 
 /** Time by hand, randomness from a seed, and channels in memory: enough of a world for links. */
 export class FakeWorld {
@@ -73,6 +74,7 @@ export class FakeWorld {
       disk: undefined as unknown as Disk,
       machineMemory: { read: () => undefined, write: () => undefined, forget: () => undefined },
       compressor: this.compressor,
+      signer: virtualSigner,
       keepProcessAlive: () => () => undefined,
     }
   }

@@ -16,6 +16,7 @@ import {
 } from '../../../src/mesh/link/link-manager-options.js'
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { createRealNetwork } from '../../../src/platform/websocket/real-network.js'
+import { virtualSigner } from '../../../src/virtual/signer.js'
 import { FakeWorld, fakeKeyPair } from './fake-environment.js'
 
 interface Refused {
@@ -450,6 +451,7 @@ t.test('over real sockets', async (t) => {
     },
     network: createRealNetwork(),
     compressor: createRealCompressor(),
+    signer: virtualSigner,
   }
   const servers = ['a', 'b', 'c'].map((serverId) => new Server(environment, serverId))
   t.teardown(() => Promise.all(servers.map((server) => server.manager.stop())))

@@ -88,7 +88,7 @@ export class Acknowledger {
         // replicas only.
         if (!hosted?.replica(row.replica)) continue
         if (row.replica === hosted.ownReplica.replica && row.first > hosted.ownReplica.known) {
-          this.ports.ownWritesLost(row.replica, row.first, partition)
+          if (!peer.isObserver) this.ports.ownWritesLost(row.replica, row.first, partition)
           continue
         }
         if (!this.raise(message.server, partition, row.replica, row.first)) continue

@@ -11,7 +11,7 @@ import {
   repairRequestToTuple,
   rowsInParts,
 } from './messages.js'
-import { MAX_REPAIRS_WAITING, type Peer } from './peer.js'
+import { MAX_REPAIRS_WAITING, type Peer, type Topic } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 import { Repairs } from './repairs.js'
 
@@ -72,7 +72,14 @@ export class ChecksumExchange {
     }
   }
 
-  /** Requests a peer's cells of a former replica, to join them with those that are here: see `FormerSums`. */
+  /** The checksum of a replica's cells, unsigned. Undefined unless they are exactly those at that number, and unaltered. */
+  sumAt({ partition, replica }: Topic, number: number): number | undefined {
+    const state = this.ports.partitions.get(partition)?.replica(replica)
+    const isThere = state?.known === number && isExact(state) && !this.repairs.isAltered(partition, replica)
+    return isThere ? state.checksum >>> 0 : undefined
+  }
+
+  /** Requests a peer's cells of a replica, to join them with those that are here: see `FormerSums` and `SignedSums`. */
   requestCopy(peer: Peer, partition: string, replica: ReplicaId): void {
     const known = this.ports.partitions.get(partition)?.known(replica) ?? 0
     if (!this.repairs.expect(peer.server, partition, replica, known)) return
@@ -110,6 +117,7 @@ export class ChecksumExchange {
   }
 
   onRepairRequest(peer: Peer, request: RepairRequest): void {
+    if (this.ports.observes) return
     if (!this.ports.partitions.get(request.partition)?.replica(request.replica)) return
     const waiting = peer.repairs.some(
       ({ partition, replica }) => partition === request.partition && replica === request.replica,

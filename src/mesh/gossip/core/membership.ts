@@ -17,6 +17,17 @@ export interface StatusChange {
   readonly lastedMs: number
 }
 
+/** Why a server has its status, and since when. */
+export interface StatusDetail {
+  readonly reason: string
+  /** How long it has had that status. */
+  readonly forMs: number
+  /** How long ago its last heartbeat came. */
+  readonly silentMs: number
+  /** How often it was suspect or dead, and then alive again without a restart. */
+  readonly flaps: number
+}
+
 interface ServerRecord {
   sign: Heartbeat
   status: ServerStatus
@@ -25,6 +36,19 @@ interface ServerRecord {
   changedMs: number
   /** It was gone, and a new link to it has come up since. */
   isLinkedAgain: boolean
+  sinceMs: number
+  heardMs: number
+  flaps: number
+  /** Why its link closed, until its next heartbeat. */
+  linkEnd: string | undefined
+}
+
+export const REASONS: Readonly<Record<ServerStatus, string>> = {
+  alive: 'its heartbeats arrive',
+  suspect: 'its heartbeats are late',
+  dead: 'its heartbeats have stopped',
+  left: 'it stopped in good order',
+  unknown: 'no heartbeat since this server started',
 }
 
 /** A tick this much later than planned was this server's own stall. */
@@ -74,6 +98,25 @@ export class Membership {
     return server === this.own.server ? 'alive' : (this.records.get(server)?.status ?? 'unknown')
   }
 
+  /** Undefined for this server, and for one that has not been heard. */
+  detail(server: string, nowMs: number): StatusDetail | undefined {
+    const record = this.records.get(server)
+    if (!record) return undefined
+    const { flaps, heardMs, linkEnd, sinceMs, status } = record
+    const link = linkEnd === undefined || status === 'left' ? '' : `; its link closed: ${linkEnd}`
+    return { reason: REASONS[status] + link, forMs: nowMs - sinceMs, silentMs: nowMs - heardMs, flaps }
+  }
+
+  /** A server has missed a heartbeat, and is not dead yet. */
+  isAnyLate(nowMs: number): boolean {
+    for (const { history, status } of this.records.values()) {
+      const isJudged = status === 'alive' || status === 'suspect'
+      if (isJudged && history.silenceMs(nowMs) > this.options.intervalMs + this.options.acceptablePauseMs)
+        return true
+    }
+    return false
+  }
+
   /** The replica that a server was last seen to write as. */
   replicaOf(server: string): ReplicaId | undefined {
     return server === this.own.server ? this.own.replica : this.records.get(server)?.sign.replica
@@ -109,7 +152,17 @@ export class Membership {
       // One place is for this server's own sign: peers refuse a heartbeat with more than `MAX_SERVERS` signs.
       if (this.records.size >= MAX_SERVERS - 1 && !this.forgetOldest()) return
       const history = new ArrivalHistory(nowMs, this.options)
-      const added: ServerRecord = { sign, status: 'unknown', history, changedMs: nowMs, isLinkedAgain: false }
+      const added: ServerRecord = {
+        sign,
+        status: 'unknown',
+        history,
+        changedMs: nowMs,
+        isLinkedAgain: false,
+        sinceMs: nowMs,
+        heardMs: nowMs,
+        flaps: 0,
+        linkEnd: undefined,
+      }
       this.records.set(sign.server, added)
       this.move(added, 'alive', nowMs)
       return
@@ -122,6 +175,9 @@ export class Membership {
     const restarted = !isSameStart || isBack
     if (record.status === 'left' && !restarted) return
     record.isLinkedAgain = false
+    if (!restarted && record.status !== 'alive') record.flaps += 1
+    record.heardMs = nowMs
+    record.linkEnd = undefined
     record.sign = sign
     const silentMs = nowMs - record.changedMs
     record.changedMs = nowMs
@@ -131,9 +187,12 @@ export class Membership {
   }
 
   /** The link to a server broke: that says more than mere silence. */
-  linkBroken(server: string): void {
+  linkBroken(server: string, reason?: string): void {
+    const record = this.records.get(server)
+    if (!record) return
+    record.linkEnd = reason
     const lessPatienceMs = this.options.acceptablePauseMs * BROKEN_LINK_HEAD_START
-    this.records.get(server)?.history.hasten(lessPatienceMs)
+    record.history.hasten(lessPatienceMs)
   }
 
   left(server: string, nowMs: number): void {
@@ -176,6 +235,7 @@ export class Membership {
     const before = record.status
     if (before === after) return
     record.status = after
+    record.sinceMs = nowMs
     record.changedMs = nowMs
     this.onChange({ server: record.sign.server, before, after, lastedMs })
   }

@@ -43,6 +43,10 @@ export interface Repair extends Topic {
 export class Peer {
   /** Its first digest has come: before that nothing is sent, since nothing is known. */
   ready = false
+  /** It only reads: nothing that it says of other servers counts. */
+  isObserver = false
+  /** Its protocol version has signed sums. A backend has none. */
+  signs = false
   /** The link is full; `drained` clears it. */
   blocked = false
   /** This turn's share is used up; it goes on on a later one. */

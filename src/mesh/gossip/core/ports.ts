@@ -7,6 +7,8 @@ import type { DigestMessage } from './messages.js'
 /** What replication asks of the node around it. */
 export interface ReplicatorPorts {
   readonly serverId: string
+  /** This server is an observer: others would refuse what it passes on. */
+  readonly observes?: boolean
   /** The partitions hosted here, by name. */
   readonly partitions: ReadonlyMap<string, Partition>
   /** Those of all partitions. */

@@ -7,6 +7,7 @@ import { deltaFromTuple } from '../../../state/delta-codec.js'
 import { encodeDelta } from '../../../state/delta-encoder.js'
 import type { Partition, ReplicaState } from '../../../state/partition.js'
 import { isExact } from '../../../state/replica-state.js'
+import { isOwnMemberCell } from '../../trust/core/observer-rule.js'
 import { type Acknowledgements, topicKey } from './acknowledgements.js'
 import { Acknowledger } from './acknowledger.js'
 import { ChecksumExchange } from './checksum-exchange.js'
@@ -38,7 +39,10 @@ export class Replicator {
   private readonly known: KnownRows
 
   /** The partitions' content must be durable: it is what a replay has found. */
-  constructor(private readonly ports: ReplicatorPorts) {
+  constructor(
+    private readonly ports: ReplicatorPorts,
+    private readonly onMerged?: (peer: Peer, delta: Delta) => void,
+  ) {
     this.acknowledger = new Acknowledger(ports, this.peers)
     this.known = knownRows(ports.partitions)
     this.checksums = new ChecksumExchange(ports, this.peers, (peer) => this.pump(peer))
@@ -116,7 +120,7 @@ export class Replicator {
   }
 
   onAcknowledge(peer: Peer, message: AcknowledgeMessage): void {
-    this.acknowledger.receive(peer, message)
+    if (!peer.isObserver || message.server === peer.server) this.acknowledger.receive(peer, message)
   }
 
   /** @throws FrameError */
@@ -166,7 +170,7 @@ export class Replicator {
       else peer.setVector(name, rows)
       const theirs = new Map(rows.map((row) => [row.replica, row]))
       const own = theirs.get(partition.ownReplica.replica)
-      if (own && Math.max(own.first, own.second) > partition.ownReplica.known) {
+      if (own && !peer.isObserver && Math.max(own.first, own.second) > partition.ownReplica.known) {
         this.ports.ownWritesLost(own.replica, Math.max(own.first, own.second), name)
       }
       for (const state of partition.replicas()) {
@@ -176,7 +180,7 @@ export class Replicator {
     }
     peer.ready = true
     if (digest.wantsReply) this.sendDigest(peer, { afterGap: false, wantsReply: false })
-    this.ports.digestHeard(peer.server, digest)
+    if (!peer.isObserver) this.ports.digestHeard(peer.server, digest)
     this.pump(peer)
   }
 
@@ -187,6 +191,8 @@ export class Replicator {
   onDelta(peer: Peer, tuple: WireTuple, bytes: Uint8Array): void {
     const delta = deltaFromTuple(tuple)
     if (!isReplicaId(delta.replica)) throw new FrameError('delta.replica: not a replica id')
+    if (peer.isObserver && !isOwnMemberCell(peer.server, delta))
+      throw new FrameError('an observer writes only its member cell')
     peer.deltasReceived += 1
     const isStored = this.backends.get(peer.server) === peer
     const source = isStored ? (this.peers.get(serverOfReplica(delta.replica)) ?? this.randomPeer()) : peer
@@ -242,6 +248,7 @@ export class Replicator {
     if (delta.from === known && this.peers.size + this.backends.size > 1)
       this.recent.add(delta, Uint8Array.prototype.slice.call(bytes))
     this.advanced(partition, state, peer)
+    this.onMerged?.(peer, delta)
     this.ports.merged(delta.replica)
   }
 
@@ -300,6 +307,7 @@ export class Replicator {
     peer.behind.delete(key)
     // Dropped since, here or there.
     if (!partition || !peer.hosts(name)) return true
+    if (this.ports.observes && serverOfReplica(replica) !== this.ports.serverId) return true
     const from = peer.position(name, replica)
     const known = partition.known(replica)
     const recent = this.recent.find(name, replica, from, known)

@@ -1,0 +1,185 @@
+import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import type { Delta } from '../../../state/cell.js'
+import type { Partition } from '../../../state/partition.js'
+import { topicKey } from './acknowledgements.js'
+import type { ChecksumExchange } from './checksum-exchange.js'
+import type { Peer, Topic } from './peer.js'
+import {
+  encodeSignedSum,
+  type ForgeryFinding,
+  type ForgeryState,
+  type SignedSum,
+  signedBytes,
+} from './signed-sum.js'
+
+/** The keys of servers, and the log of findings. */
+export interface Signatures {
+  sign(message: Uint8Array): Uint8Array
+  /** False also while the key of that server is not known. */
+  verify(message: Uint8Array, server: string, signature: Uint8Array): boolean
+  found(finding: ForgeryFinding): void
+}
+
+export interface SignedSumsPorts extends Signatures {
+  readonly partitions: ReadonlyMap<string, Partition>
+  readonly peers: ReadonlyMap<string, Peer>
+  readonly checksums: ChecksumExchange
+  /** The replica as which a server sends heartbeats; undefined unless it is alive. */
+  aliveAs(server: string): ReplicaId | undefined
+}
+
+interface Watched extends Topic {
+  latest?: SignedSum
+  /** Others than the writer that have brought cells since the last right checksum. */
+  readonly carriers: Set<string>
+  /** The first number that another server has brought and that no signature covers. */
+  unsigned?: { readonly number: number; ticks: number } | undefined
+  /** Ticks until the next refetch; undefined while nothing differs. */
+  refetchIn?: number | undefined
+  refetches: number
+}
+
+export const SIGN_EVERY_MS = 1_000
+/** Peers get all signatures again after so many ticks: one that lacked a key or a partition has dropped some. */
+const REPEAT_TICKS = 20
+const UNSIGNED_TICKS = 3 * REPEAT_TICKS
+export const MAX_FINDINGS = 20
+export const MAX_CARRIERS = 8
+
+/**
+ * Finds cells that a server or a backend has altered on their way (invariant Y4). Each replica signs its number and checksum.
+ * A server that reaches that number compares. Message and tick in, messages out; no time, no IO.
+ */
+export class SignedSums {
+  /** A row goes with its replica or its partition. */
+  private readonly watched = new Map<string, Watched>()
+  /** By topic, the latest MAX_FINDINGS. */
+  private readonly found = new Map<string, ForgeryFinding>()
+  private ticks = 0
+
+  constructor(private readonly ports: SignedSumsPorts) {}
+
+  findings(): ForgeryFinding[] {
+    return [...this.found.values()]
+  }
+
+  /** Every SIGN_EVERY_MS. */
+  tick(): void {
+    const { aliveAs, partitions } = this.ports
+    const repeats = ++this.ticks % REPEAT_TICKS === 0
+    for (const [key, row] of this.watched) {
+      if (!partitions.get(row.partition)?.replica(row.replica)) {
+        this.watched.delete(key)
+        continue
+      }
+      const writer = aliveAs(serverOfReplica(row.replica))
+      if (repeats && row.latest && writer === row.replica) this.send(row.latest)
+      if (row.unsigned && writer !== undefined && ++row.unsigned.ticks === UNSIGNED_TICKS)
+        this.report(row, 'unsigned', row.unsigned.number)
+      if (row.refetchIn !== undefined && --row.refetchIn <= 0) this.refetch(row)
+    }
+    for (const partition of partitions.values()) this.sign(partition)
+  }
+
+  /** A delta has been merged. `peer` is a linked server or a backend. */
+  merged(peer: Peer, delta: Delta): void {
+    const { aliveAs, peers } = this.ports
+    const writer = serverOfReplica(delta.replica)
+    const row = this.rowOf(delta)
+    if (peer.server !== writer && !delta.repair) {
+      if (row.carriers.size < MAX_CARRIERS) row.carriers.add(peer.server)
+      // A writer that is gone signs no more, and a backend keeps no signatures.
+      const isOwed =
+        peers.get(peer.server) === peer &&
+        peers.get(writer)?.signs !== false &&
+        aliveAs(writer) === delta.replica
+      if (isOwed && delta.to > (row.latest?.number ?? 0)) row.unsigned ??= { number: delta.to, ticks: 0 }
+    }
+    this.compare(row)
+  }
+
+  receive(peer: Peer, sum: SignedSum): void {
+    const partition = this.ports.partitions.get(sum.partition)
+    if (!partition?.replica(sum.replica) || sum.replica === partition.ownReplica.replica) return
+    const row = this.rowOf(sum)
+    if (sum.number <= (row.latest?.number ?? 0)) return
+    const writer = serverOfReplica(sum.replica)
+    // The link itself proves what the writer says.
+    if (peer.server !== writer && !this.ports.verify(signedBytes(sum), writer, sum.signature)) return
+    row.latest = sum
+    if (row.unsigned && sum.number >= row.unsigned.number) this.signed(row)
+    this.compare(row)
+    this.send(sum, peer)
+  }
+
+  private sign({ name: partition, ownReplica: { known: number, replica } }: Partition): void {
+    const row = this.rowOf({ partition, replica })
+    const checksum = this.ports.checksums.sumAt(row, number)
+    if (number === (row.latest?.number ?? 0) || checksum === undefined || this.ports.peers.size === 0) return
+    const sum = { partition, replica, number, checksum }
+    row.latest = { ...sum, signature: this.ports.sign(signedBytes(sum)) }
+    this.send(row.latest)
+  }
+
+  /** The way that deltas take: from the writer to its peers, and from there to servers that it has no link to. */
+  private send(sum: SignedSum, source?: Peer): void {
+    const writer = serverOfReplica(sum.replica)
+    const isOwn = this.ports.partitions.get(sum.partition)?.ownReplica.replica === sum.replica
+    let bytes: Uint8Array | undefined
+    for (const peer of this.ports.peers.values()) {
+      if (peer === source || peer.server === writer || !peer.hosts(sum.partition)) continue
+      if (!peer.signs || (!isOwn && peer.linked.has(writer))) continue
+      bytes ??= encodeSignedSum(sum)
+      peer.link.sendControl(bytes)
+    }
+  }
+
+  private compare(row: Watched): void {
+    const { carriers, latest } = row
+    const here = latest && carriers.size > 0 ? this.ports.checksums.sumAt(row, latest.number) : undefined
+    if (!latest || here === undefined) return
+    if (here === latest.checksum) {
+      if (row.refetchIn !== undefined) this.report(row, 'refetched', latest.number)
+      row.refetchIn = undefined
+      row.refetches = 0
+      carriers.clear()
+    } else if (row.refetchIn === undefined) {
+      this.report(row, 'differs', latest.number)
+      this.refetch(row)
+    }
+  }
+
+  /** From the writer, or else from the servers that have brought none of it, in turn. Each pause is twice the last. */
+  private refetch(row: Watched): void {
+    const { checksums, peers } = this.ports
+    const others = [...peers.values()].filter(
+      (peer) => peer.hosts(row.partition) && !peer.isObserver && !row.carriers.has(peer.server),
+    )
+    const source = peers.get(serverOfReplica(row.replica)) ?? others[row.refetches % others.length]
+    row.refetchIn = source ? REPEAT_TICKS * 2 ** row.refetches++ : 1
+    if (source) checksums.requestCopy(source, row.partition, row.replica)
+  }
+
+  private signed(row: Watched): void {
+    const key = topicKey(row.partition, row.replica)
+    row.unsigned = undefined
+    if (this.found.get(key)?.state === 'unsigned') this.found.delete(key)
+  }
+
+  private report({ carriers, partition, replica }: Watched, state: ForgeryState, number: number): void {
+    const finding = { partition, replica, number, state, carriers: [...carriers] }
+    this.found.set(topicKey(partition, replica), finding)
+    if (this.found.size > MAX_FINDINGS) this.found.delete(this.found.keys().next().value!)
+    this.ports.found(finding)
+  }
+
+  private rowOf({ partition, replica }: Topic): Watched {
+    const key = topicKey(partition, replica)
+    let row = this.watched.get(key)
+    if (!row) {
+      row = { partition, replica, carriers: new Set(), refetches: 0 }
+      this.watched.set(key, row)
+    }
+    return row
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Notices links on which nothing arrives, as when the other machine has vanished. TCP takes far longer. It counts this
+ * server's own heartbeats and not time, so a stall of this process counts against nobody.
+ *
+ * Such a link stays open: a large frame on a slow line looks the same.
+ */
+export class SilentLinks {
+  /** By server; the end of a link removes its row. */
+  private readonly links = new Map<
+    string,
+    { readonly link: HeardLink; heardMs: number; quietBeats: number }
+  >()
+
+  constructor(private readonly beatsUntilSilent: number) {}
+
+  linkUp(server: string, link: HeardLink): void {
+    this.links.set(server, { link, heardMs: link.lastHeardMs, quietBeats: 0 })
+  }
+
+  linkDown(server: string, link: HeardLink): void {
+    if (this.links.get(server)?.link === link) this.links.delete(server)
+  }
+
+  isSilent(server: string): boolean {
+    return (this.links.get(server)?.quietBeats ?? 0) >= this.beatsUntilSilent
+  }
+
+  /** At each heartbeat of this server. Returns the servers whose link has become silent, or is so no more. */
+  beat(): string[] {
+    const changed: string[] = []
+    for (const [server, row] of this.links) {
+      const wasSilent = this.isSilent(server)
+      row.quietBeats = row.link.lastHeardMs === row.heardMs ? row.quietBeats + 1 : 0
+      row.heardMs = row.link.lastHeardMs
+      if (this.isSilent(server) !== wasSilent) changed.push(server)
+    }
+    return changed
+  }
+}
+
+interface HeardLink {
+  readonly lastHeardMs: number
+}

@@ -1,0 +1,66 @@
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { GoneServers } from '../../state/gone-servers.js'
+import { change } from '../../structure/registry/attempts.js'
+import type { MemberDirectory } from './members.js'
+import { MAX_RETIRED_AT_ONCE, planRetirement, type RetireParts } from './retire.js'
+
+export interface DepartedNamesOptions extends RetireParts {
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly logger: Logger
+  readonly directory: MemberDirectory
+  readonly gone: GoneServers
+  /** This server belongs to a strong group, and may write there. */
+  readonly canWrite: () => boolean
+}
+
+const LOOK_EVERY_MS = 10_000
+/** A name that returns sooner folds its own cells, which costs no strong write. */
+export const DEPARTED_GRACE_MS = 600_000
+
+/**
+ * Retires memory-only servers that have stopped in good order and stay away. A network that gives each match a new name
+ * would keep the cells of all of them. Such a process has said that it is gone, so no operator has to.
+ */
+export class DepartedNames {
+  /** By replica: when this server first saw it departed. Each look removes those that are retired or have returned. */
+  private sinceMs = new Map<string, number>()
+  private timer: Timer | undefined
+
+  constructor(private readonly options: DepartedNamesOptions) {}
+
+  start(): void {
+    this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => {
+      this.start()
+      this.look()
+    })
+  }
+
+  stop(): void {
+    this.timer?.cancel()
+  }
+
+  private look(): void {
+    const { canWrite, directory, environment, gone, logger, serverId, view } = this.options
+    if (!canWrite()) return
+    const nowMs = environment.clock.monotonicMs()
+    const departed = [...directory.all()].filter(
+      ([, card]) => card.departed && card.memoryOnly && !gone.has(card.replica),
+    )
+    this.sinceMs = new Map(departed.map(([, { replica }]) => [replica, this.sinceMs.get(replica) ?? nowMs]))
+    // A retirement needs a report of every member.
+    const areAllThere = view.liveServers().length === view.knownServers().length
+    if (!areAllThere || gone.fenced.size > 0 || view.witness() !== serverId) return
+    const due = departed.filter(([, { replica }]) => nowMs - this.sinceMs.get(replica)! >= DEPARTED_GRACE_MS)
+    if (due.length === 0) return
+    // Asked at each attempt: a name may have returned since.
+    const stillGone = () =>
+      due
+        .slice(0, MAX_RETIRED_AT_ONCE)
+        .flatMap(([server, { replica }]) => (view.lastReplicaOf(server) === replica ? [server] : []))
+    change(this.options, 'retirement', {}, () => planRetirement(this.options, stillGone())).catch(
+      (error: unknown) =>
+        logger.debug({ error }, 'departed servers were not retired; this server tries again'),
+    )
+  }
+}

@@ -1,0 +1,71 @@
+import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
+import type { StrongOptions } from '../../structure/group/strong-store.js'
+import { INVITE_PREFIX } from '../../structure/kv/group-keys.js'
+import { change } from '../../structure/registry/attempts.js'
+import { encodeInvite, type InviteEntry, KEY_BYTES, type ServerRole } from './core/entries.js'
+import { stateOfInvite } from './core/rules.js'
+import { fingerprintOf } from './key-ring.js'
+import type { TrustParts } from './trust-parts.js'
+import { put } from './trust-store.js'
+
+/** In the strong store. When there are so many, a new one removes those that are not open. */
+export const MAX_INVITES = 100
+const ID_BYTES = 6
+
+export interface InviteTerms {
+  readonly role: ServerRole
+  readonly uses: number
+  readonly ttlMs: number
+}
+
+/** Names an invite for people. Nobody can join with it. */
+export function inviteIdOf(fingerprint: Uint8Array): string {
+  return Buffer.from(fingerprint.subarray(0, ID_BYTES)).toString('hex')
+}
+
+/** The proof goes into the token, and nowhere else. @throws OverloadedError, and as each strong write */
+export async function createInvite(
+  parts: TrustParts,
+  { role, ttlMs, uses: usesLeft }: InviteTerms,
+  options: StrongOptions,
+): Promise<{ readonly entry: InviteEntry; readonly proof: Uint8Array }> {
+  const { entries, environment, nowMs, serverId: by } = parts
+  const proof = environment.random.bytes(KEY_BYTES)
+  const fingerprint = fingerprintOf(proof)
+  const entry = {
+    fingerprint,
+    role,
+    usesLeft,
+    expiresAtMs: Math.floor(nowMs() + ttlMs),
+    by,
+    isRevoked: false,
+  }
+  const id = inviteIdOf(fingerprint)
+  await change(parts, `invite ${id}`, options, () => {
+    const all = [...entries.invites()]
+    const over =
+      all.length < MAX_INVITES ? [] : all.filter(([, one]) => stateOfInvite(one, nowMs()) !== 'open')
+    if (all.length - over.length >= MAX_INVITES)
+      throw new OverloadedError(`${MAX_INVITES} invites are open: revoke some, or wait until they expire`)
+    const removals = over
+      .slice(0, MAX_INVITES)
+      .map(([old]) => ({ kind: 'delete', key: INVITE_PREFIX + old }) as const)
+    return { comparisons: [], operations: [...removals, put(INVITE_PREFIX + id, encodeInvite(entry))] }
+  })
+  return { entry, proof }
+}
+
+/** Idempotent. @throws NotFoundError, and as each strong write */
+export async function revokeInvite(parts: TrustParts, id: string, options: StrongOptions): Promise<void> {
+  const { entries } = parts
+  const key = INVITE_PREFIX + id
+  await change(parts, `revocation of invite ${id}`, options, () => {
+    const entry = entries.invites().get(id)
+    if (!entry) throw new NotFoundError(`there is no invite ${id}: see \`silo-mesh invite list\``)
+    if (entry.isRevoked) return undefined
+    return {
+      comparisons: [entries.unchanged(key)],
+      operations: [put(key, encodeInvite({ ...entry, isRevoked: true }))],
+    }
+  })
+}

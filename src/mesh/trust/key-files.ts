@@ -1,0 +1,89 @@
+import { ConfigError } from '../../base/model/errors.js'
+import type { Disk, Environment, KeyPair } from '../../base/ports/environment.js'
+import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
+import { MIN_SECRET_BYTES } from '../link/link-manager-options.js'
+import { KEY_BYTES } from './core/entries.js'
+import { type MeshSecrets, mergeRotated } from './core/secrets.js'
+
+export const SERVER_KEY_NAME = 'server.key'
+/** What `init` and a token give to a server. */
+export const SECRET_NAME = 'mesh.key'
+/** The node writes this one after each rotation. The file that its options name may be read-only. */
+export const ROTATED_NAME = 'mesh-rotated.key'
+const MAX_KEY_FILE_BYTES = 4096
+
+/**
+ * The key pair that identifies this server. Its file has 64 hex digits, and the first start makes it. Without a file the key
+ * is new at every start. @throws ConfigError, DiskError
+ */
+export async function loadServerKey(
+  { disk, network, random }: Environment,
+  path: string | undefined,
+): Promise<{ readonly keyPair: KeyPair; readonly isNew: boolean }> {
+  const known = path === undefined ? undefined : await readPrivate(disk, path)
+  if (known !== undefined) {
+    if (!/^[0-9a-f]{64}$/.test(known))
+      throw new ConfigError(`${path} does not hold a server key (64 hex digits)`)
+    return { keyPair: network.keyPair(bytesOf(known, 'hex')), isNew: false }
+  }
+  const seed = random.bytes(KEY_BYTES)
+  if (path !== undefined) await writePrivate(disk, path, [hexOf(seed)])
+  return { keyPair: network.keyPair(seed), isNew: true }
+}
+
+/**
+ * The first line has the first secret, as hex or base64url. Each further one has a generation and its secret.
+ * Undefined: there is no such file. @throws ConfigError, DiskError
+ */
+export async function findSecrets(disk: Disk, path: string): Promise<MeshSecrets | undefined> {
+  const [text, ...lines] = (await readPrivate(disk, path))?.split(/\s*\n/) ?? []
+  if (text === undefined) return undefined
+  const encoding = /^([0-9a-f]{2})+$/i.test(text) ? 'hex' : /^[\w-]+$/.test(text) ? 'base64url' : undefined
+  const first = encoding ? bytesOf(text, encoding) : new Uint8Array()
+  if (first.length < MIN_SECRET_BYTES)
+    throw new ConfigError(
+      `secret file ${path} must hold at least ${MIN_SECRET_BYTES} bytes as hex or base64url`,
+    )
+  const rotated = lines.map((line, index) => {
+    const [, generation, secret] = /^([1-9]\d{0,14}) ([0-9a-f]{64})$/.exec(line) ?? []
+    if (secret === undefined)
+      throw new ConfigError(`secret file ${path}: line ${index + 2} must hold a generation and 64 hex digits`)
+    return { generation: Number(generation), bytes: bytesOf(secret, 'hex') }
+  })
+  return { first, rotated: mergeRotated([], rotated) }
+}
+
+/** @throws ConfigError, DiskError */
+export async function readSecrets(disk: Disk, path: string): Promise<MeshSecrets> {
+  const secrets = await findSecrets(disk, path)
+  if (!secrets) throw new ConfigError(`secret file ${path} does not exist`)
+  return secrets
+}
+
+/** Atomic and durable. @throws DiskError */
+export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshSecrets): Promise<void> {
+  const lines = rotated.map(({ bytes, generation }) => `${generation} ${hexOf(bytes)}`)
+  return writePrivate(disk, path, [hexOf(first), ...lines])
+}
+
+async function readPrivate(disk: Disk, path: string): Promise<string | undefined> {
+  const text = await readTextFile(disk, path, MAX_KEY_FILE_BYTES)
+  if (text !== undefined && disk.isOpenToOthers?.(path))
+    throw new ConfigError(
+      `other users of this machine may read the key in ${path}. Change that: chmod 600 ${path}`,
+    )
+  return text?.trim()
+}
+
+function writePrivate(disk: Disk, path: string, lines: readonly string[]): Promise<void> {
+  const [, directory = '.', name] = /^(?:(.*)[/\\])?(.*)$/s.exec(path)!
+  return writeTextFile(disk, { directory: directory || '/', name: name! }, `${lines.join('\n')}\n`)
+}
+
+function bytesOf(text: string, encoding: 'hex' | 'base64url'): Uint8Array {
+  return Uint8Array.from(Buffer.from(text, encoding))
+}
+
+function hexOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('hex')
+}

@@ -1,0 +1,24 @@
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
+import type { StrongStore } from '../../structure/group/strong-store.js'
+import type { MemberDirectory } from '../membership/members.js'
+import type { MeshView } from '../membership/mesh-view.js'
+import type { KeyRing } from './key-ring.js'
+import type { SecretExchange } from './secret-exchange.js'
+import type { TrustStore } from './trust-store.js'
+
+/** What invites, rotations and bindings need of a node. */
+export interface TrustParts {
+  readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
+  readonly logger: Logger
+  readonly serverId: string
+  readonly publicKey: Uint8Array
+  readonly store: StrongStore
+  readonly entries: TrustStore
+  readonly ring: KeyRing
+  readonly exchange: SecretExchange
+  readonly directory: MemberDirectory
+  readonly view: MeshView
+  /** The time on which the linked servers agree, in milliseconds since the Unix epoch. */
+  readonly nowMs: () => number
+}

@@ -1,0 +1,59 @@
+import { FrameError } from '../../base/model/errors.js'
+import type { StrongStore } from '../../structure/group/strong-store.js'
+import type { Comparison, Operation } from '../../structure/kv/commands.js'
+import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../structure/kv/group-keys.js'
+import type { KeyValue } from '../../structure/kv/key-value-store.js'
+import {
+  type Binding,
+  decodeBinding,
+  decodeInvite,
+  decodeRotation,
+  type InviteEntry,
+  type Rotation,
+} from './core/entries.js'
+
+/** Bindings, the rotation and invites, as this server's copy of the strong store has them. */
+export class TrustStore {
+  /** By the stored value: an unchanged entry gives the same object, and costs no decoding for each message. */
+  private readonly decoded = new WeakMap<Uint8Array, unknown>()
+
+  constructor(private readonly store: () => Pick<StrongStore, 'get' | 'list'>) {}
+
+  binding(server: string): Binding | undefined {
+    return this.read(this.store().get(BINDING_PREFIX + server), decodeBinding)
+  }
+
+  rotation(): Rotation | undefined {
+    return this.read(this.store().get(ROTATION_KEY), decodeRotation)
+  }
+
+  /** By id. */
+  invites(): Map<string, InviteEntry> {
+    const invites = new Map<string, InviteEntry>()
+    for (const stored of this.store().list(INVITE_PREFIX)) {
+      const invite = this.read(stored, decodeInvite)
+      if (invite) invites.set(stored.key.slice(INVITE_PREFIX.length), invite)
+    }
+    return invites
+  }
+
+  /** Holds while that key is as it is now. */
+  unchanged(key: string): Comparison {
+    return { key, target: 'mod-revision', operator: '=', operand: this.store().get(key)?.modRevision ?? 0 }
+  }
+
+  /** An entry that cannot be read grants nothing. */
+  private read<Entry>(stored: KeyValue | undefined, decode: (value: Uint8Array) => Entry): Entry | undefined {
+    if (!stored) return undefined
+    try {
+      if (!this.decoded.has(stored.value)) this.decoded.set(stored.value, decode(stored.value))
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+    }
+    return this.decoded.get(stored.value) as Entry | undefined
+  }
+}
+
+export function put(key: string, value: Uint8Array): Operation {
+  return { kind: 'put', key, value, lease: 0 }
+}

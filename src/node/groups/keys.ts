@@ -1,0 +1,73 @@
+import { requireKnownOptions } from '../../base/model/options.js'
+import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
+import { TRUST_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
+import { isSecretOf } from '../../mesh/trust/key-ring.js'
+import { rotate } from '../../mesh/trust/rotation.js'
+import type { StrongOptions } from '../../structure/group/strong-store.js'
+import type { NodeCore } from '../node-core.js'
+
+/** How far the present mesh secret has spread. Observers never get it, and are in neither list. */
+export interface KeyView {
+  /** How often the secret was rotated. */
+  readonly generation: number
+  /** Servers that are known to have it. */
+  readonly have: readonly string[]
+  /** Servers that lack it, or are not linked with this one. Each gets it at its next link. */
+  readonly awaited: readonly string[]
+}
+
+/** `node.keys`: the mesh secret. No call gives the secret itself. */
+export class Keys {
+  readonly #core: NodeCore
+
+  /** @internal */
+  constructor(core: NodeCore) {
+    this.#core = core
+  }
+
+  /** As this server sees it. */
+  view(): KeyView {
+    const { entries, exchange, serverId, view } = this.#core.trust.parts
+    const rotation = entries.rotation()
+    const has = (server: string) =>
+      !rotation ||
+      (server === serverId ? exchange.hasSecret : isSecretOf(rotation, exchange.offeredBy(server)))
+    const servers = view
+      .knownServers()
+      .filter((server) => !view.isObserver(server))
+      .sort()
+    return {
+      generation: rotation?.generation ?? 0,
+      have: servers.filter(has),
+      awaited: servers.filter((server) => !has(server)),
+    }
+  }
+
+  /**
+   * Replaces the mesh secret; no link closes. From then on the former secret lets no new server in. Members get the new
+   * one by their own keys, also after an absence, and keep it in `mesh-rotated.key`. A memory-only server without a
+   * `keyFile` needs that file at its next start. If this server crashes meanwhile, another one rotates again.
+   * @throws TrustChangeRefusedError in a mesh with a backend or an older server; NoQuorumError, OutcomeUnknownError
+   */
+  async rotate(options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('keys.rotate', options, { timeoutMs: true, signal: true })
+    requireRotatable(this.#core)
+    await rotate(this.#core.trust.parts, options)
+  }
+}
+
+/** @throws TrustChangeRefusedError */
+export function requireRotatable({ config, groups, links }: NodeCore): void {
+  const older = [...links.links].flatMap(([server, { remote }]) =>
+    remote.protocolVersion < TRUST_PROTOCOL_VERSION ? [server] : [],
+  )
+  if (config.protocolVersion < TRUST_PROTOCOL_VERSION) older.splice(0, older.length, config.serverId)
+  if (older.length > 0)
+    throw new TrustChangeRefusedError(
+      `upgrade ${older.join(', ')} first: before protocol version ${TRUST_PROTOCOL_VERSION} a server ignores rotations`,
+    )
+  if (config.backend || groups.peerHasBackend)
+    throw new TrustChangeRefusedError(
+      'this mesh has a backend, which a new mesh secret would not protect. Change the password of the backend, and retire the server: see docs/security.md',
+    )
+}

@@ -1,0 +1,81 @@
+import * as v from 'valibot'
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { hashString } from '../../base/util/text-hash.js'
+import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
+
+export const MAX_TOKEN_LENGTH = 8192
+/** Servers in a token: a new server learns the others from the first that answers. */
+export const MAX_TOKEN_ADDRESSES = 8
+const PREFIX = 'silo-mesh-1'
+const CHECKSUM_SEED = 0x5110
+
+const bytes = v.pipe(
+  v.string(),
+  v.regex(/^[\w-]+$/),
+  v.transform((text): Uint8Array => Uint8Array.from(Buffer.from(text, 'base64url'))),
+  v.minLength(MIN_SECRET_BYTES),
+)
+
+const schema = v.strictObject({
+  cluster_id: v.string(),
+  addresses: v.pipe(v.array(v.string()), v.maxLength(MAX_TOKEN_ADDRESSES)),
+  /** Public keys of servers of the mesh. Only such a server gets to see the proof. */
+  server_keys: v.optional(v.pipe(v.array(bytes), v.maxLength(MAX_TOKEN_ADDRESSES))),
+  /** The strong store has its hash, with lifetime, uses and role. */
+  proof: v.optional(bytes),
+  /** Instead of a proof, where servers meet only at a backend: no encrypted channel could bring it. */
+  secret: v.optional(bytes),
+  /** As config.json has it, so without a password. The CLI checks it with the whole configuration. */
+  backend: v.optional(v.record(v.string(), v.unknown())),
+  strong_keys: v.optional(v.picklist(['backend', 'mesh'])),
+  swarm: v.optional(v.strictObject({ topic: v.string(), dht: v.array(v.string()) })),
+})
+
+/** What a token says. */
+export type TokenContent = v.InferOutput<typeof schema>
+
+/** `silo-mesh-1.<base64url of JSON>.<checksum>`: one word for shells, the version first. */
+export function encodeToken(content: TokenContent): string {
+  const asText = (value?: Uint8Array) => value && Buffer.from(value).toString('base64url')
+  const { proof, secret, server_keys: keys } = content
+  const text = JSON.stringify({
+    ...content,
+    proof: asText(proof),
+    secret: asText(secret),
+    server_keys: keys?.map(asText),
+  })
+  const body = Buffer.from(text).toString('base64url')
+  return `${PREFIX}.${body}.${checksum(body)}`
+}
+
+/** @throws InvalidArgumentError; its message never repeats the token */
+export function decodeToken(text: string): TokenContent {
+  const [prefix, body = '', sum, ...rest] = text.trim().split('.')
+  if (text.length > MAX_TOKEN_LENGTH || prefix !== PREFIX) {
+    throw new InvalidArgumentError(
+      `that is no invite token: one begins with ${PREFIX}. and comes from \`silo-mesh invite\``,
+    )
+  }
+  // The checksum catches a copy that lost its end. The mesh catches a forgery.
+  if (rest.length > 0 || sum !== checksum(body))
+    throw new InvalidArgumentError('the invite token is damaged, perhaps cut off while copying')
+  const result = v.safeParse(schema, parseBody(body))
+  if (!result.success || (result.output.proof === undefined) === (result.output.secret === undefined))
+    throw new InvalidArgumentError('the invite token has parts that this version does not know')
+  const { addresses, backend, swarm } = result.output
+  if (addresses.length === 0 && !backend && !swarm)
+    throw new InvalidArgumentError('the invite token names no server')
+  return result.output
+}
+
+function parseBody(body: string): unknown {
+  try {
+    return JSON.parse(Buffer.from(body, 'base64url').toString('utf8'))
+  } catch {
+    return undefined
+  }
+}
+
+function checksum(body: string): string {
+  return (hashString(CHECKSUM_SEED, body) >>> 0).toString(16).padStart(8, '0')
+}
