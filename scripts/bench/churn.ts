@@ -5,7 +5,12 @@ import type { Benchmark } from './benchmark.js'
 import { rounded } from './report.js'
 import { digestBytes, diskBytes, stateBytes } from './sizes.js'
 
-const LIVES = Number(process.env.SILO_BENCH_LIVES ?? 5_000)
+/**
+ * A member is away for the first half of each round. Nothing is dropped meanwhile, and each join loads all replicas. So one
+ * absence of 2,500 lives would take hours to play.
+ */
+const LIVES_A_ROUND = 200
+const LIVES = Math.ceil(Number(process.env.SILO_BENCH_LIVES ?? 5_000) / LIVES_A_ROUND) * LIVES_A_ROUND
 const NAMES = Math.ceil(LIVES * 0.24)
 /** Joins that are timed. The same number runs before, so that all code is compiled. */
 const TIMED_LIVES = 40
@@ -30,11 +35,13 @@ export const churn: Benchmark = {
     await mesh.pass(STEP_MS)
     await joinCpuMs(mesh)
     const before = await measure(mesh, a)
-    mesh.crash('c')
     for (let life = 0; life < LIVES; life++) {
-      if (life === Math.floor(LIVES / 2)) await mesh.start('c', OPTIONS)
+      if (life % LIVES_A_ROUND === 0) mesh.crash('c')
+      if (life % LIVES_A_ROUND === LIVES_A_ROUND / 2) await mesh.start('c', OPTIONS)
       await live(mesh, `match-${Math.floor((life * NAMES) / LIVES)}`)
-      if (life % 250 === 249) report.line(`${life + 1} lives, ${replicasOf(a)} replicas`)
+      if ((life + 1) % LIVES_A_ROUND > 0) continue
+      report.line(`${life + 1} lives, ${replicasOf(a)} replicas`)
+      await idle(mesh, a)
     }
     const after = await measure(mesh, a)
     const { kind } = await mesh.passUntil(
@@ -78,11 +85,15 @@ async function joinCpuMs(mesh: TestMesh): Promise<number> {
   return rounded(times.sort((left, right) => left - right)[TIMED_LIVES / 2]!, 1)
 }
 
-async function measure(mesh: TestMesh, node: MeshNode): Promise<Record<string, number>> {
+async function idle(mesh: TestMesh, node: MeshNode): Promise<void> {
   for (let passedMs = 0; replicasOf(node) > 3 || node.status().retiring.length > 0; passedMs += STEP_MS) {
     if (passedMs > IDLE_WITHIN_MS) throw new Error(`${replicasOf(node)} replicas are left`)
     await mesh.pass(STEP_MS)
   }
+}
+
+async function measure(mesh: TestMesh, node: MeshNode): Promise<Record<string, number>> {
+  await idle(mesh, node)
   // What the journal holds of the past goes with a snapshot, and the next write begins one.
   const undo = snapshotSooner(1)
   node.storage('vault').deposit(ITEMS[1]!, 1)

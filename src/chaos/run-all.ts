@@ -2,15 +2,18 @@ import { basename, dirname, join } from 'node:path'
 import { AbortedError } from '../base/model/errors.js'
 import { readTextFile, writeTextFile } from '../base/util/text-file.js'
 import type { CommandContext } from '../terminal/context.js'
-import { HistoryError, parseHistory } from './core/history/history.js'
+import { type Figures, figuresOf } from './core/figures.js'
+import { type History, HistoryError, parseHistory } from './core/history/history.js'
 import { judge } from './core/judge/judge.js'
 import { runScenario } from './harness/run-scenario.js'
+import type { StageOptions } from './harness/stage.js'
 import { ChaosInputError } from './input-error.js'
 import { ProcessFailure } from './processes/forked-program.js'
 import { printVerdict } from './report/print-verdict.js'
 import { writeReport } from './report/write-report.js'
 import { SCENARIOS } from './scenarios/all.js'
 import { findScenario } from './scenarios/find-scenario.js'
+import type { Scenario } from './script.js'
 
 const MAX_HISTORY_BYTES = 512 * 1024 * 1024
 
@@ -34,14 +37,15 @@ export interface Summary {
   /** The worst of all. */
   readonly verdict: RunSummary['verdict']
   readonly runs: readonly RunSummary[]
+  /** Of `--all`: the scenarios that do not fit the options, each with the reason. */
+  readonly skipped?: readonly string[]
 }
 
-export interface RunAllOptions {
+export interface RunAllOptions extends StageOptions {
   /** Default: all that come with the package. */
   readonly names: readonly string[] | undefined
-  readonly servers: number
-  readonly seconds: number
-  readonly seed: number
+  /** This process has a network namespace of its own. */
+  readonly namespace?: boolean
   readonly out: string
 }
 
@@ -50,39 +54,56 @@ export async function runAll(context: CommandContext, options: RunAllOptions): P
   const { names, out, seed } = options
   const { disk } = context.environment
   const scenarios = names ? await Promise.all(names.map(findScenario)) : SCENARIOS
+  const skipped = scenarios.flatMap((scenario) => whyUnfit(scenario, options) ?? [])
+  if (names && skipped.length > 0) throw new ChaosInputError(skipped.join('; '))
+  for (const reason of skipped) context.stderr.write(`skipped: ${reason}\n`)
   await disk.makeDirectory(out)
   const runs: RunSummary[] = []
-  for (const scenario of scenarios) {
+  for (const scenario of scenarios.filter((each) => !whyUnfit(each, options))) {
     context.stderr.write(`${scenario.name}: ${scenario.title}\n`)
     try {
       const text = await runScenario(context, scenario, options)
-      const name = `${scenario.name}-${seed}.jsonl`
+      const name = `${scenario.name}-${options.backend ? `${options.backend}-` : ''}${seed}.jsonl`
       await writeTextFile(disk, { directory: out, name }, text)
-      runs.push(await summarize(context, text, `${out}/${name}`))
+      runs.push(await summarize(context, parseHistory(text), `${out}/${name}`))
     } catch (error) {
       if (error instanceof AbortedError || !(error instanceof ProcessFailure)) throw error
       context.stderr.write(`  could not be played: ${error.message}\n`)
       runs.push(notPlayed(scenario.name, error))
     }
   }
-  return { verdict: worst(runs), runs }
+  return { verdict: worst(runs), runs, skipped }
 }
 
 /** Judges a history that was written before. @throws ChaosInputError */
 export async function reportOn(context: CommandContext, path: string): Promise<Summary> {
-  const text = await readTextFile(context.environment.disk, path, MAX_HISTORY_BYTES)
+  const runs = [await summarize(context, await readHistory(context, path), path)]
+  return { verdict: worst(runs), runs }
+}
+
+/** @throws ChaosInputError */
+export async function readFigures(context: CommandContext, path: string): Promise<Figures> {
+  return figuresOf(await readHistory(context, path))
+}
+
+async function readHistory({ environment }: CommandContext, path: string): Promise<History> {
+  const text = await readTextFile(environment.disk, path, MAX_HISTORY_BYTES)
   if (text === undefined) throw new ChaosInputError(`there is no file ${path}`)
   try {
-    const runs = [await summarize(context, text, path)]
-    return { verdict: worst(runs), runs }
+    return parseHistory(text)
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error
     throw new ChaosInputError(`${path}: ${error.message}`, { cause: error })
   }
 }
 
-async function summarize(context: CommandContext, text: string, path: string): Promise<RunSummary> {
-  const history = parseHistory(text)
+/** Undefined: it fits. */
+function whyUnfit({ name, needs }: Scenario, options: RunAllOptions): string | undefined {
+  if (needs === 'links') return options.backend ? `${name} needs links, and no --backend` : undefined
+  return needs && !options[needs] ? `${name} needs --${needs}` : undefined
+}
+
+async function summarize(context: CommandContext, history: History, path: string): Promise<RunSummary> {
   const { verdict, checks } = judge(history)
   const directory = dirname(path)
   const name = `${basename(path, '.jsonl')}.html`

@@ -20,7 +20,7 @@ export interface Chaos {
   halves(): readonly [readonly string[], readonly string[]]
   /** One of them, drawn by the seed. */
   pick<Value>(values: readonly Value[]): Value
-  /** Nothing passes between these servers and those. */
+  /** Nothing passes between these servers and those. A backend is on the side of the first. */
   split(some: readonly string[], others: readonly string[]): Fault
   /** Nothing that these servers send arrives at those; what those send arrives. */
   cutOneWay(from: readonly string[], to: readonly string[]): Fault
@@ -42,6 +42,32 @@ export interface Chaos {
   restoreDisk(server: string): Fault
   /** The wall clock of the server is wrong by so much. */
   setClock(server: string, offsetMs: number): Fault
+  /** The connections of these servers are reset, and each new one waits for up to two seconds. */
+  reorder(servers: readonly string[]): Fault
+  /** The kernel drops this share of all packets, such as 0.05. It needs `--namespace`. */
+  dropPackets(share: number): Fault
+  /** Their games block the event loop, and leave it five short turns a second. */
+  slowTicks(servers: readonly string[]): Fault
+  /** Each write takes 150 ms longer. */
+  slowDisks(servers: readonly string[]): Fault
+  /** Each write fails halfway, as when a quota is used up. */
+  fillDisks(servers: readonly string[]): Fault
+  /** SIGKILL when half of a write has reached the disk; mended by starting the server. */
+  tearWrite(server: string): Fault
+  /** SIGKILL, and a byte of its journal is inverted; mended as a lost disk, when the server has refused to start. */
+  flipByte(server: string): Fault
+  /** SIGKILL, and the others retire it; mended by starting a new server under its name. It needs a majority. */
+  retire(server: string): Fault
+  /** A copy of the running server works with those others, which are cut off from the rest. Once for each server. */
+  clone(server: string, others: readonly string[]): Fault
+  /** The server stops, and starts with the present protocol version. */
+  upgrade(server: string): Fault
+  /** The server stops, and starts with the protocol version before: see `--previous`. */
+  downgrade(server: string): Fault
+  /** SIGKILL for the server of `--backend`; mended by starting it. */
+  killBackend(): Fault
+  /** SIGSTOP for the server of `--backend`. */
+  freezeBackend(): Fault
 }
 
 /** A chaos script. A module of your own has one as its default export, for `silo-mesh chaos run ./mine.ts`. */
@@ -50,6 +76,10 @@ export interface Scenario {
   readonly name: string
   /** What happens, in a few words. */
   readonly title: string
+  /** 'links': no `--backend`. The other two name their option. `--all` skips a scenario that does not fit. */
+  readonly needs?: 'links' | 'backend' | 'namespace'
+  /** True: all servers start with the protocol version before. */
+  readonly startsPrevious?: boolean
   /** Does it. The mesh runs and its clients work when it is called. */
   run(chaos: Chaos): Promise<void>
 }

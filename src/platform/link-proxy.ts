@@ -13,6 +13,8 @@ interface Moving {
 export class Lane {
   /** Of each piece of data. Order is kept, as TCP keeps it. */
   delayMs: () => number = () => 0
+  /** Before a new connection goes on: so a later one may overtake it. */
+  connectDelayMs: () => number = () => 0
   bytesPerSecond = Number.POSITIVE_INFINITY
   /** What has had to wait because the lane was cut. */
   heldBytes = 0
@@ -98,6 +100,12 @@ export class LinkProxy implements Moving {
 
   private accept(socket: Socket): void {
     this.keep(socket)
+    const delayMs = this.there.connectDelayMs()
+    if (delayMs > 0) setTimeout(() => this.enqueue(socket), delayMs).unref()
+    else this.enqueue(socket)
+  }
+
+  private enqueue(socket: Socket): void {
     this.waiting.add(socket)
     for (const lane of [this.there, this.back]) if (lane.isCut) lane.heldConnections += 1
     this.move()

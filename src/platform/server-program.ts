@@ -57,6 +57,26 @@ export class ServerProgram {
     }
   }
 
+  /** Its process, and those that it has started: PostgreSQL has one for each connection. */
+  async processes(): Promise<number[]> {
+    const pid = this.child?.pid
+    if (pid === undefined) return []
+    // Without a match pgrep fails.
+    const children = await runProgram('pgrep', ['-P', String(pid)]).catch(() => '')
+    return [pid, ...children.split('\n').filter(Boolean).map(Number)]
+  }
+
+  /** To all its processes. */
+  async signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): Promise<void> {
+    for (const pid of await this.processes()) {
+      try {
+        process.kill(pid, name)
+      } catch {
+        // It has ended meanwhile.
+      }
+    }
+  }
+
   /** SIGKILL. Resolves when the process is gone. */
   async kill(): Promise<void> {
     const { child } = this

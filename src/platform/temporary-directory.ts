@@ -60,3 +60,16 @@ export async function giveDirectoryTo(path: string, { uid, gid }: SystemUser): P
   await fs.promises.chown(path, uid, gid)
   await fs.promises.chmod(dirname(path), 0o711)
 }
+
+/** Inverts one byte in the middle of what a file holds. Zeros at its end are reserved space. Returns the offset. */
+export async function flipMiddleByte(path: string): Promise<number> {
+  const bytes = await fs.promises.readFile(path)
+  const offset =
+    Math.max(
+      0,
+      bytes.findLastIndex((byte) => byte !== 0),
+    ) >> 1
+  bytes[offset]! ^= 0xff
+  await fs.promises.writeFile(path, bytes)
+  return offset
+}

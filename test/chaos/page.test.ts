@@ -18,19 +18,23 @@ const TITLE = 'the report opens in a browser, asks nobody for anything, and show
 
 t.test(TITLE, { skip: withoutChromium }, async (t) => {
   const directory = await temporaryDirectory(t)
-  const history = example({ quantities: { '<b>gold</b>': 5 } })
+  const lines = [100, 500].map((at) => ({ type: 'raft', server: 's1', at, term: 1, commit: at }) as const)
+  const history = example({ lines, quantities: { '<b>gold</b>': 5 } })
   const name = 'run.html'
   await writeReport(createRealEnvironment().disk, { directory, name }, history, judge(history))
   const path = join(directory, name)
   t.notMatch(readFileSync(path, 'utf8'), /<b>gold/, 'names are text')
+  t.equal(readFileSync(join(directory, 'run.svg'), 'utf8').match(/<polyline/g)?.length, 3)
+  t.equal(readFileSync(join(directory, 'run.png')).toString('latin1', 1, 4), 'PNG')
   const browser = await chromium.launch({ executablePath: executablePath! })
   t.teardown(() => browser.close())
   for (const colorScheme of ['light', 'dark'] as const) {
     for (const [size, viewport] of Object.entries(SIZES)) {
       const { page, complaints } = await open(browser, path, { colorScheme, viewport })
       t.match(await page.locator('#verdict').textContent(), /^Failed.*5 of vault\/<b>gold/)
-      t.equal(await page.locator('.lane canvas').count(), history.run.servers.length + 1)
-      for (const server of history.run.servers)
+      t.equal(await page.locator('.lane canvas').count(), history.run.servers.length + 3)
+      t.same(await page.locator('#ledger td').allTextContents(), ['825', '0', '825', '825', '825', '825'])
+      for (const server of [...history.run.servers, 'term', 'commit'])
         t.ok(await page.locator('.lane h3', { hasText: server }).isVisible(), `${server} has a lane`)
       const overflow = await page.evaluate('document.documentElement.scrollWidth - innerWidth')
       t.ok(Number(overflow) <= 0, `${size}: no scrolling to the side`)

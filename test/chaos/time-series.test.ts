@@ -7,7 +7,7 @@ t.test('operations are counted by server, outcome and time', async (t) => {
   const { times, servers, median, slowest } = timeSeriesOf(example({ operations: [refused] }))
   t.equal(times.length, median.length)
   t.equal(times[1], 0.1, 'seconds')
-  t.equal(servers[0]!.ok[0], 100, 'one in 10 ms')
+  t.equal(servers[0]!.ok[0], 250, 'one in 4 ms')
   t.same(
     servers.map(({ failed }) => failed[5]),
     [0, 10, 0],
@@ -20,9 +20,9 @@ t.test('what was accepted during a fault', async (t) => {
   const refused = { type: 'publish', id: 's2-x', server: 's2', start: 500, outcome: 'failed' } as const
   t.same(acceptedDuringFaults(example({ operations: [refused] })), [
     [
-      { ok: 61, all: 61 },
-      { ok: 61, all: 62 },
-      { ok: 61, all: 61 },
+      { ok: 151, all: 151 },
+      { ok: 151, all: 152 },
+      { ok: 151, all: 151 },
     ],
   ])
 })

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { formatHistory } from '../../src/chaos/core/history/history.js'
 import { SCENARIOS } from '../../src/chaos/scenarios/all.js'
+import { example } from '../chaos/judge/example.js'
 import { silo, temporaryDirectory } from './harness.js'
 
 t.test('the scenarios are listed', async (t) => {
@@ -35,6 +37,23 @@ t.test('what cannot be played is refused before anything starts', async (t) => {
   t.match(await refusal('run', 'halves', '--all'), [64, /or give --all/])
   t.match(await refusal('run', 'halves', '--servers', '1'), [64, /a whole number from 2 to 15/])
   t.match(await refusal('report', join(directory, 'none.jsonl')), [2, /there is no file/])
+  t.match(await refusal('run', 'lost-backend'), [2, /lost-backend needs --backend/])
+  t.match(await refusal('run', 'bridge', '--backend', 'redis'), [2, /bridge needs links/])
   const cut = file('cut.jsonl', '{"type":"run"}\n{"type":"depo')
   t.match(await refusal('report', cut), [2, /cut\.jsonl: line 2 is no line of a history/])
+})
+
+t.test('two runs are compared', async (t) => {
+  const directory = await temporaryDirectory(t)
+  const paths = [example(), example({ quantities: { gold: 1 } })].map(
+    ({ faults, operations, reads, run }, index) => {
+      const path = join(directory, `${index}.jsonl`)
+      const slower = operations.map((each) => ({ ...each, end: each.end! + 5 * index }))
+      writeFileSync(path, formatHistory([run, ...faults, ...slower, ...reads]))
+      return path
+    },
+  )
+  const { stdout } = await silo(['chaos', 'compare', ...paths])
+  t.match(stdout, /verdict\W+pass\W+fail/)
+  t.match(stdout, /deposit_p50_ms\W+5\W+10\W+2\.00/)
 })

@@ -118,6 +118,7 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   '@valibot/to-json-schema': /^admin\//,
   commander: /^cli\//,
   pino: /^terminal\//,
+  '@resvg/resvg-js': /^chaos\/report\//,
   ora: /^chaos\//,
   'cli-table3': /^terminal\//,
 }

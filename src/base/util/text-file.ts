@@ -24,7 +24,7 @@ export async function readTextFile(disk: Disk, path: string, maxBytes: number): 
 export async function writeTextFile(
   disk: Disk,
   { directory, name }: { readonly directory: string; readonly name: string },
-  text: string,
+  text: string | Uint8Array,
 ): Promise<void> {
   const temporary = `${directory}/${name}.tmp`
   await disk.remove(temporary).catch((error: unknown) => {

@@ -1,6 +1,7 @@
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Environment } from '../../base/ports/environment.js'
+import { copyTree } from '../../platform/temporary-directory.js'
 import { ForkedProgram, type ProcessFailure } from '../processes/forked-program.js'
 import type { Methods, Progress, StartParams } from '../servers/messages.js'
 
@@ -9,7 +10,7 @@ const MODULE = fileURLToPath(new URL(`../servers/server-process${extname(import.
 export interface ChaosServerOptions {
   readonly environment: Environment
   readonly params: Omit<StartParams, 'routes' | 'found' | 'isToRepeat'>
-  readonly routes: () => StartParams['routes']
+  readonly ways: () => Pick<StartParams, 'routes' | 'backend'>
   /** Gets the id of each process as soon as it runs, so that it can be ended whatever happens. */
   readonly onLaunch: (pid: number) => Promise<void>
   readonly onUnexpectedEnd: (error: ProcessFailure) => void
@@ -20,6 +21,10 @@ export class ChaosServer {
   /** Where it listens; undefined while it does not. */
   port: number | undefined
   isFrozen = false
+  /** Its clients wait for a full disk. */
+  isStalled = false
+  /** See `StartParams`; it counts from the next start. */
+  previous: string | undefined
   /** When it last gave a sign of life, by the clock of the environment. */
   lastNewsMs = 0
   private operationsBefore = 0
@@ -57,12 +62,41 @@ export class ChaosServer {
   }
 
   async start({ found = false, isToRepeat = true } = {}): Promise<void> {
-    const { params, routes, onLaunch } = this.options
+    const { params, ways, onLaunch } = this.options
     this.program.launch()
     const { pid } = this.program
     if (pid !== undefined) await onLaunch(pid)
-    const { port } = await this.call('start', { ...params, routes: routes(), found, isToRepeat })
+    const { port } = await this.call('start', {
+      ...params,
+      ...ways(),
+      previous: this.previous,
+      found,
+      isToRepeat,
+    })
     this.port = port
+  }
+
+  /** Starts it again, with its clients. */
+  async resume({ isToRepeat = true } = {}): Promise<void> {
+    await this.start({ isToRepeat })
+    await this.call('play', undefined)
+  }
+
+  /** Properly, as for an update. */
+  async stop(): Promise<void> {
+    await this.call('rest', undefined)
+    await this.call('stop', undefined)
+    await this.kill()
+  }
+
+  /** A copy of one moment, as that of a volume. */
+  async copyTo(path: string): Promise<void> {
+    this.freeze()
+    try {
+      await copyTree(this.dataDir, path)
+    } finally {
+      this.thaw()
+    }
   }
 
   /** SIGKILL, in the middle of whatever it does; resolves when the process is gone. */

@@ -28,7 +28,7 @@ export async function finish(stage: Stage): Promise<Ending> {
     if (!areEqual(await all((server) => server.call('state', undefined)))) return false
     reads = await all((server) => read(stage, server))
     // Followers learn within a heartbeat of the leader what is committed.
-    return new Set(reads.map(({ quantities, anchors }) => JSON.stringify([quantities, anchors]))).size === 1
+    return new Set(reads.map(({ at: _, server: __, ...shown }) => JSON.stringify(shown))).size === 1
   })
   const converged = stage.now()
   if (!hasConverged) reads = await all((server) => read(stage, server))
@@ -41,15 +41,15 @@ export async function finish(stage: Stage): Promise<Ending> {
 
 /** In a fixed order: servers hold the same in different ones. */
 async function read(stage: Stage, server: ChaosServer): Promise<FinalRead> {
-  const { quantities, anchors } = await server.call('read', undefined)
+  const { quantities, ...shown } = await server.call('read', undefined)
   const rows = [...quantities].sort((left, right) => (left.join() < right.join() ? -1 : 1))
-  return { type: 'read', server: server.id, at: stage.now(), quantities: rows, anchors: [...anchors].sort() }
+  return { type: 'read', server: server.id, at: stage.now(), quantities: rows, ...shown }
 }
 
 /** What the clients of all servers have written down, by time. */
 export async function collectLogs(stage: Stage): Promise<HistoryLine[]> {
   const logs = await Promise.all(
-    [...stage.servers.values()].map(async ({ witnessLog }) => {
+    [...stage.servers.values(), ...stage.clones].map(async ({ witnessLog }) => {
       const text = await readTextFile(stage.environment.disk, witnessLog, MAX_LOG_BYTES)
       // Without its witness nothing can be judged.
       if (text === undefined) throw new ProcessFailure(`${witnessLog} is gone: somebody else has removed it`)

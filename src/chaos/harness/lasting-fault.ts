@@ -8,6 +8,7 @@ export interface Deed {
   readonly servers: readonly string[]
   readonly down?: readonly string[]
   readonly lostDisk?: readonly string[]
+  readonly cloned?: string
   /** Does it, and gives the way back, which says what was seen of the fault. */
   begin(): Promise<() => Promise<readonly string[]>>
 }
@@ -28,7 +29,7 @@ export class LastingFault implements Fault {
 
   async begin(): Promise<() => Promise<void>> {
     const { stage, lasting, deed } = this
-    const { title, servers, down = [], lostDisk = [] } = deed
+    const { title, servers, down = [], lostDisk = [], cloned } = deed
     stage.progress.begin(title)
     const start = stage.now()
     const mend = await stage.orEnd(deed.begin())
@@ -37,7 +38,17 @@ export class LastingFault implements Fault {
       ending ??= (async () => {
         lasting.delete(end)
         const effects = await stage.orEnd(mend())
-        stage.faults.push({ type: 'fault', title, start, end: stage.now(), servers, down, lostDisk, effects })
+        stage.faults.push({
+          type: 'fault',
+          title,
+          start,
+          end: stage.now(),
+          servers,
+          down,
+          lostDisk,
+          ...(cloned && { cloned }),
+          effects,
+        })
         stage.progress.done()
       })()
       return ending

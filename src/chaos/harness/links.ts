@@ -5,33 +5,30 @@ import { Lane, LinkProxy } from '../../platform/link-proxy.js'
 const TYPICAL_DELAY_MS = 0.5
 const MOST_DELAY_MS = 40
 
-/** Every way from one server to another, each through a proxy of its own. */
+/** Its name among those of the servers. */
+export const BACKEND = 'the backend'
+
+/** Every way from one server to another or to the backend, each through a proxy of its own. */
 export class Links {
   private readonly lanes = new Map<string, Lane>()
   private readonly proxies: (readonly [from: string, to: string, proxy: LinkProxy])[] = []
 
-  static async open(
-    servers: readonly string[],
-    portOf: (server: string) => number | undefined,
-    seed: number,
-  ): Promise<Links> {
-    const links = new Links()
-    for (const [from, to] of links.pairs(servers, servers)) {
-      const lane = new Lane()
-      const random = new SeededRandom(seed).fork(`${from} to ${to}`)
-      lane.delayMs = () => random.delay(TYPICAL_DELAY_MS * 10, MOST_DELAY_MS * 10) / 10
-      links.lanes.set(`${from} ${to}`, lane)
+  constructor(
+    private readonly portOf: (name: string) => number | undefined,
+    private readonly seed: number,
+  ) {}
+
+  /** Lets each of these dial each of those. */
+  async open(some: readonly string[], others: readonly string[]): Promise<void> {
+    for (const [from, to] of this.pairs(some, others)) {
+      const proxy = await LinkProxy.open(this.lane(from, to), this.lane(to, from), () => this.portOf(to))
+      this.proxies.push([from, to, proxy])
     }
-    for (const [from, to] of links.pairs(servers, servers)) {
-      const proxy = await LinkProxy.open(links.lane(from, to), links.lane(to, from), () => portOf(to))
-      links.proxies.push([from, to, proxy])
-    }
-    return links
   }
 
   /** What the servers advertise leads nowhere but through the proxies. */
   static advertised(server: string): string {
-    return `ws://${server}.invalid:1`
+    return `ws://${server.replaceAll(' ', '-')}.invalid:1`
   }
 
   /** For one server: where to dial instead of what the others advertise. */
@@ -59,7 +56,15 @@ export class Links {
   }
 
   private lane(from: string, to: string): Lane {
-    return this.lanes.get(`${from} ${to}`)!
+    const key = `${from} to ${to}`
+    let lane = this.lanes.get(key)
+    if (!lane) {
+      const random = new SeededRandom(this.seed).fork(key)
+      lane = new Lane()
+      lane.delayMs = () => random.delay(TYPICAL_DELAY_MS * 10, MOST_DELAY_MS * 10) / 10
+      this.lanes.set(key, lane)
+    }
+    return lane
   }
 
   private pairs(from: readonly string[], to: readonly string[]): [string, string][] {

@@ -13,7 +13,7 @@ import { Stage, type StageOptions } from './stage.js'
 /** Plays a scenario on real processes. Gives the text of its history. @throws ProcessFailure, AbortedError on Ctrl-C */
 export async function runScenario(
   context: CommandContext,
-  { name, title, run }: Scenario,
+  { name, title, run, startsPrevious }: Scenario,
   options: StageOptions,
 ): Promise<string> {
   const { environment, stderr } = context
@@ -25,6 +25,7 @@ export async function runScenario(
   const stage = new Stage(environment, directory, options, progress, signal)
   try {
     progress.begin(`${options.servers} servers start`)
+    if (startsPrevious) for (const server of stage.servers.values()) server.previous = options.previous ?? ''
     await stage.open()
     progress.done()
     const chaos = new MeshChaos(stage)
@@ -41,6 +42,7 @@ export async function runScenario(
       seed,
       servers: chaos.servers,
       seconds,
+      ...(options.backend && { backend: options.backend }),
       ...times,
     } as const
     return formatHistory([facts, ...stage.faults, ...(await collectLogs(stage)), ...reads])

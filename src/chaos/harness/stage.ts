@@ -7,16 +7,19 @@ import type { Fault } from '../core/history/records.js'
 import { MIN_OPERATIONS } from '../core/judge/evidence.js'
 import { ProcessFailure } from '../processes/forked-program.js'
 import type { ProgressReport } from '../processes/progress.js'
+import { ChaosBackend } from './chaos-backend.js'
 import { ChaosServer } from './chaos-server.js'
-import { Links } from './links.js'
+import { BACKEND, Links } from './links.js'
 import type { RunDirectory } from './run-directory.js'
 
 const CLUSTER = 'chaos'
 const SECRET_BYTES = 32
 const LOOK_MS = 50
 const DETAIL_MS = 100
-/** Of each server, in a whole run: twice what the judge asks for. */
-const OPERATIONS_A_RUN = 2 * MIN_OPERATIONS
+/** Of each server in a step. More than the judge asks for: some have begun before the step. */
+const OPERATIONS_A_STEP = 1.5 * MIN_OPERATIONS
+/** Steps that are shorter than this share need fewer. */
+const WHOLE_STEP = 0.1
 /** What takes longer on a machine with other work is stuck. */
 export const PATIENCE_MS = 60_000
 
@@ -25,6 +28,10 @@ export interface StageOptions {
   /** How long the clients work. */
   readonly seconds: number
   readonly seed: number
+  /** Type of a backend that the servers share instead of links. */
+  readonly backend?: string
+  /** Directory of a built package that speaks the protocol version before. */
+  readonly previous?: string
 }
 
 /** The servers of a run with the links between them, and what has gone wrong so far. */
@@ -32,7 +39,10 @@ export class Stage {
   readonly servers: ReadonlyMap<string, ChaosServer>
   readonly faults: Fault[] = []
   readonly originMs = machineMs()
-  private links: Links | undefined
+  readonly clones: ChaosServer[] = []
+  readonly network: Links
+  backend: ChaosBackend | undefined
+  private readonly secret: string
   private readonly ended = new AbortController()
 
   constructor(
@@ -42,35 +52,55 @@ export class Stage {
     readonly progress: ProgressReport,
     interrupted: AbortSignal,
   ) {
-    const end = (reason: Error) => {
-      if (!this.ended.signal.aborted) this.ended.abort(reason)
-    }
-    onAbort(interrupted, () => end(new AbortedError('the run was interrupted')))
-    const secret = Buffer.from(environment.random.bytes(SECRET_BYTES)).toString('hex')
+    onAbort(interrupted, () => this.end(new AbortedError('the run was interrupted')))
+    this.secret = Buffer.from(environment.random.bytes(SECRET_BYTES)).toString('hex')
     const names = Array.from({ length: options.servers }, (_, index) => `s${index + 1}`)
-    const create = (serverId: string) =>
-      new ChaosServer({
-        environment,
-        params: {
-          clusterId: CLUSTER,
-          serverId,
-          secret,
-          dataDir: `${directory.path}/${serverId}`,
-          witnessLog: `${directory.path}/${serverId}.log`,
-          originMs: this.originMs,
-          advertise: Links.advertised(serverId),
-          seed: options.seed,
-        },
-        routes: () => this.network.routesOf(serverId),
-        onLaunch: (pid) => directory.add(pid),
-        onUnexpectedEnd: end,
-      })
-    this.servers = new Map(names.map((name) => [name, create(name)]))
+    this.servers = new Map(names.map((name) => [name, this.create(name, name)]))
+    this.network = new Links(
+      (name) => (name === BACKEND ? this.backend : this.server(name))?.port,
+      options.seed,
+    )
   }
 
-  get network(): Links {
-    if (!this.links) throw new Error('the links are not open')
-    return this.links
+  /** A second process for that server, which reaches only those others. Not started yet. */
+  async addClone(serverId: string, others: readonly string[]): Promise<ChaosServer> {
+    if (this.clones.some(({ id }) => id === serverId))
+      throw new ProcessFailure(`${serverId} has been cloned before`)
+    const name = `clone-${serverId}`
+    await this.network.open([name], others)
+    this.clones.push(this.create(serverId, name))
+    return this.clones.at(-1)!
+  }
+
+  private create(serverId: string, name: string): ChaosServer {
+    const { directory, environment, options, originMs, secret } = this
+    return new ChaosServer({
+      environment,
+      params: {
+        clusterId: CLUSTER,
+        serverId,
+        secret,
+        dataDir: `${directory.path}/${name}`,
+        witnessLog: `${directory.path}/${name}.log`,
+        originMs,
+        advertise: Links.advertised(serverId),
+        seed: options.seed,
+        isClone: name !== serverId,
+      },
+      ways: () => {
+        const routes = this.network.routesOf(name)
+        return {
+          routes,
+          ...(this.backend && { backend: this.backend.settingsBy(routes[Links.advertised(BACKEND)]!) }),
+        }
+      },
+      onLaunch: (pid) => directory.add(pid),
+      onUnexpectedEnd: (error) => this.end(error),
+    })
+  }
+
+  private end(reason: Error): void {
+    if (!this.ended.signal.aborted) this.ended.abort(reason)
   }
 
   /** Of the servers that can answer. */
@@ -98,18 +128,21 @@ export class Stage {
   /** Starts all servers, and their clients once all are linked. */
   async open(): Promise<void> {
     const names = [...this.servers.keys()]
-    const portOf = (name: string) => this.server(name).port
-    this.links = await Links.open(names, portOf, this.options.seed)
+    const { backend } = this.options
+    if (backend) this.backend = await ChaosBackend.make(this.environment, this.directory, backend)
+    await this.backend?.start()
+    await this.network.open(names, backend ? [BACKEND] : names)
     const [first, ...others] = [...this.servers.values()]
     await this.orEnd(first!.start({ found: true }))
     await this.orEnd(Promise.all(others.map((server) => server.start())))
-    const voters = Math.min(names.length, 5) - ((Math.min(names.length, 5) + 1) % 2)
+    const voters = backend ? 0 : Math.min(names.length, 5) - ((Math.min(names.length, 5) + 1) % 2)
     await this.until('all servers linked, with enough voters', async () => {
       const states = await Promise.all(this.awake.map((server) => server.call('state', undefined)))
       return states.every(
         (state) => state.linked.length === names.length - 1 && state.voters.length >= voters,
       )
     })
+    await this.orEnd(first!.call('setUp', undefined))
     await this.orEnd(Promise.all(this.awake.map((server) => server.call('play', undefined))))
   }
 
@@ -134,9 +167,12 @@ export class Stage {
    */
   async play(share: number): Promise<void> {
     const startMs = machineMs()
-    const goals = this.awake.map((server) => ({ server, goal: server.operations + share * OPERATIONS_A_RUN }))
+    const needed = Math.min(1, share / WHOLE_STEP) * OPERATIONS_A_STEP
+    const goals = this.awake.map((server) => ({ server, goal: server.operations + needed }))
     const isEnough = () =>
-      goals.every(({ server, goal }) => server.operations >= goal || !this.awake.includes(server))
+      goals.every(
+        ({ server, goal }) => server.operations >= goal || server.isStalled || !this.awake.includes(server),
+      )
     const untilMs = startMs + share * this.options.seconds * 1000
     while (machineMs() < untilMs || !(isEnough() || machineMs() > untilMs + PATIENCE_MS)) {
       await this.pause(DETAIL_MS)
@@ -146,8 +182,8 @@ export class Stage {
 
   /** Whatever still runs, dies. */
   async tearDown(): Promise<void> {
-    await Promise.all([...this.servers.values()].map((server) => server.kill()))
-    this.links?.close()
+    await Promise.all([...this.servers.values(), ...this.clones, this.backend].map((each) => each?.kill()))
+    this.network.close()
   }
 
   /** The work's result, unless the run is interrupted or a server dies unasked before. */

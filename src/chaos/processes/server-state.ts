@@ -3,6 +3,10 @@ import type { MeshNode } from '../../node/mesh-node.js'
 /** What a game server says of its node. */
 export interface ServerState {
   readonly linked: readonly string[]
+  readonly replica: string
+  /** Of the shared partition. */
+  readonly vector: Readonly<Record<string, number>>
+  readonly takesWrites: boolean
   readonly numberingHeld: boolean
   readonly settled: boolean
   /** Equal on two servers when their vectors and their state are. */
@@ -14,7 +18,7 @@ export interface ServerState {
 }
 
 export function describeState(node: MeshNode): ServerState {
-  const { numberingHeld, partitions } = node.status()
+  const { journal, numberingHeld, partitions, replica } = node.status()
   const raft = node.raft.view()
   const facts = partitions.map(({ partition, versionVector, checksum }) => {
     const rows = Object.entries(versionVector).sort(([left], [right]) => (left < right ? -1 : 1))
@@ -22,6 +26,9 @@ export function describeState(node: MeshNode): ServerState {
   })
   return {
     linked: node.members.list().flatMap(({ linked, serverId }) => (linked ? [serverId] : [])),
+    replica,
+    vector: partitions[0]!.versionVector,
+    takesWrites: journal === 'ok',
     numberingHeld,
     settled: partitions.every(({ complete }) => complete),
     fingerprint: JSON.stringify(facts),

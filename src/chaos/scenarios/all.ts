@@ -1,25 +1,45 @@
 import type { Scenario } from '../script.js'
+import { bridge } from './bridge.js'
+import { clone } from './clone.js'
+import { damagedJournal } from './damaged-journal.js'
 import { flappingLink } from './flapping-link.js'
 import { frozenLeader } from './frozen-leader.js'
 import { halves } from './halves.js'
 import { leaderKills } from './leader-kills.js'
+import { lostBackend } from './lost-backend.js'
 import { lostDisk } from './lost-disk.js'
+import { minority } from './minority.js'
 import { oneWay } from './one-way.js'
+import { packetLoss } from './packet-loss.js'
 import { powerOff } from './power-off.js'
 import { random } from './random.js'
 import { restoredBackup } from './restored-backup.js'
+import { retiredInSplit } from './retired-in-split.js'
 import { rollingRestart } from './rolling-restart.js'
+import { rollingUpgrade } from './rolling-upgrade.js'
+import { slowDisks } from './slow-disks.js'
+import { slowTicks } from './slow-ticks.js'
 
 /** The scenarios that come with the package. A new one takes a file in this folder, and a row here. */
 export const SCENARIOS: readonly Scenario[] = [
   halves,
+  minority,
+  bridge,
   oneWay,
   flappingLink,
+  packetLoss,
   leaderKills,
   frozenLeader,
   rollingRestart,
+  rollingUpgrade,
   powerOff,
   lostDisk,
   restoredBackup,
+  retiredInSplit,
+  clone,
+  slowDisks,
+  damagedJournal,
+  slowTicks,
+  lostBackend,
   random,
 ]

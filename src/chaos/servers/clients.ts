@@ -2,7 +2,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import { uuidV7 } from '../../base/util/uuid.js'
-import type { Operation } from '../core/history/records.js'
+import { MOVED_FROM, type Operation } from '../core/history/records.js'
 import type { Operations } from './operations.js'
 
 /** Between two operations of one client. */
@@ -14,6 +14,7 @@ const VAULT = 'vault'
 /** Each thing in it is put in once, and never taken out: what is missing names its deposit. */
 const MUSEUM = 'museum'
 const LOCKS = ['market', 'auction']
+export const STATE_KEYS = ['weather', 'motd']
 const MOST = 16
 
 /** An operation before anybody has made it. */
@@ -25,6 +26,9 @@ export class Clients {
   private isResting = true
   private working: Promise<unknown> = Promise.resolve()
   private readonly anchors: string[] = []
+  private transfer: string | undefined
+  /** The deposit that the cashier takes out next. */
+  private paid: string | undefined
   private readonly random: SeededRandom
 
   constructor(
@@ -32,6 +36,8 @@ export class Clients {
     private readonly operations: Operations,
     private readonly options: {
       readonly server: string
+      /** It runs on a copy of the server's directory, and only deposits. */
+      readonly isClone: boolean
       readonly seed: number
       /** Of an earlier process. */
       readonly lastNumber: number
@@ -51,7 +57,18 @@ export class Clients {
     const players = Array.from({ length: PLAYERS }, (_, player) =>
       this.work(`player-${player + 1}`, (random) => this.playerWish(random)),
     )
-    this.working = Promise.all([...players, this.work('builder', (random) => this.builderWish(random))])
+    const others = this.options.isClone
+      ? []
+      : [
+          this.work('builder', (random) => this.builderWish(random)),
+          this.work('clerk', (random) => ({
+            type: random.pick(['write-key', 'read-key'] as const),
+            key: random.pick(['anchor', 'transfer'] as const),
+          })),
+          this.work('game', (random) => this.gameWish(random)),
+          this.work('cashier', () => this.cashierWish()),
+        ]
+    this.working = Promise.all([...players, ...others])
     // `rest` reports its failure, and is always called.
     this.working.catch(() => undefined)
   }
@@ -66,21 +83,53 @@ export class Clients {
     const random = this.random.fork(client)
     while (!this.isResting) {
       const { server, now } = this.options
-      const id = `${server}-${++this.number}`
+      this.number += 1
+      const { id } = this
       const made = { ...wish(random), id, server, client, start: now(), outcome: 'unknown' } as Operation
       await this.operations.perform(made)
       await pause(this.environment.scheduler, random.delay(THINK_MS, MAX_THINK_MS))
     }
   }
 
+  /** Of the operation that is being drawn. */
+  private get id(): string {
+    return `${this.options.isClone ? 'clone-' : ''}${this.options.server}-${this.number}`
+  }
+
+  private cashierWish(): Wish {
+    const coins = { storage: 'purse', item: `coin:${this.options.server}` }
+    const within = this.paid
+    this.paid = within === undefined ? this.id : undefined
+    return within === undefined
+      ? { type: 'deposit', ...coins, amount: 2 }
+      : { type: 'withdraw', ...coins, amount: 1, mode: 'optimistic', within }
+  }
+
+  private gameWish(random: SeededRandom): Wish {
+    return random.pick<Wish>([
+      { type: 'publish' },
+      { type: 'set-state', key: random.pick(STATE_KEYS) },
+      { type: 'get-state', key: random.pick(STATE_KEYS) },
+      { type: 'deposit', storage: MOVED_FROM, item: `parcel:${this.id}`, amount: 1 },
+      { type: 'checkpoint', storage: 'barrel', item: `saved:${this.id}`, amount: 3 },
+    ])
+  }
+
   private playerWish(random: SeededRandom): Wish {
     const item = random.pick(ITEMS)
     const amount = random.integer(1, MOST)
     const kind = random.uniform()
-    if (kind < 0.4) return { type: 'deposit', storage: VAULT, item, amount }
-    if (kind < 0.5) {
-      const relic = `relic:${this.options.server}_${this.number}`
-      return { type: 'deposit', storage: MUSEUM, item: relic, amount: 1, majority: random.chance(0.3) }
+    const { isClone } = this.options
+    if (kind < 0.4 && !isClone) return { type: 'deposit', storage: VAULT, item, amount }
+    if (kind < 0.5 || isClone) {
+      const relic = `relic:${this.id}`
+      return {
+        type: 'deposit',
+        storage: MUSEUM,
+        item: relic,
+        amount: 1,
+        majority: !isClone && random.chance(0.3),
+      }
     }
     if (kind < 0.75) return { type: 'withdraw', storage: VAULT, item, amount, mode: 'optimistic' }
     if (kind < 0.85) return { type: 'withdraw', storage: VAULT, item, amount, mode: 'backed' }
@@ -96,7 +145,13 @@ export class Clients {
   private builderWish(random: SeededRandom): Wish {
     const kind = random.uniform()
     if (kind < 0.4) return { type: 'lock', lock: random.pick(LOCKS) }
-    if (kind < 0.6) return { type: 'publish' }
+    if (kind < 0.55) {
+      const former = this.transfer
+      this.transfer = former ? undefined : uuidV7(this.environment)
+      return former
+        ? { type: 'delete-transfer', transfer: former }
+        : { type: 'create-transfer', transfer: this.transfer! }
+    }
     if (kind < 0.9 || this.anchors.length === 0) {
       const anchor = uuidV7(this.environment)
       this.anchors.push(anchor)

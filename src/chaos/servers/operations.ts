@@ -1,18 +1,20 @@
-import {
-  InsufficientQuantityError,
-  InsufficientRightsError,
-  NotFoundError,
-  SiloMeshError,
-} from '../../base/model/errors.js'
+import type { SiloMeshError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Withdrawal } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { AnchorChange, Batch, Deposit, LockUse, Operation, Outcome } from '../core/history/records.js'
+import type {
+  Batch,
+  Checkpoint,
+  Deposit,
+  LockUse,
+  Operation,
+  Outcome,
+  StateUse,
+} from '../core/history/records.js'
+import { changeAnchor, changeTransfer, STRONG_TIMEOUT_MS, useKey } from './structure-operations.js'
 import type { Witness } from './witness.js'
 
-/** During a cut a client tries something else soon. */
-const STRONG_TIMEOUT_MS = 4_000
 const RIGHTS_TIMEOUT_MS = 500
 const MAJORITY_TIMEOUT_MS = 2_000
 const HOLD_MS = 10
@@ -34,16 +36,21 @@ export class Operations {
   /** Resolves when it has ended. One that an earlier process has begun is made again, by the same id. */
   async perform(operation: Operation, { isRepeated = false } = {}): Promise<void> {
     const { id } = operation
-    if (!isRepeated) await this.witness.write(operation)
+    if (!isRepeated) await this.witness.write({ ...operation, ownStart: this.environment.clock.wallMs() })
     let known: Known
     try {
       known = { outcome: 'ok', ...(await this.make(operation)) }
     } catch (error) {
-      if (!(error instanceof SiloMeshError)) throw error
+      if (!isRefusal(error)) throw error
       known = { outcome: outcomeOf(error, operation, isRepeated), error: error.code }
     }
     this.count += 1
-    await this.witness.write({ id, end: this.witness.now(), ...known })
+    await this.witness.write({
+      id,
+      end: this.witness.now(),
+      ownEnd: this.environment.clock.wallMs(),
+      ...known,
+    })
   }
 
   /** Resolves when every provisional withdrawal is settled. */
@@ -63,7 +70,18 @@ export class Operations {
         return this.lock(operation)
       case 'create-anchor':
       case 'delete-anchor':
-        return this.changeAnchor(operation)
+        return changeAnchor(this.node, operation).then(() => ({}))
+      case 'create-transfer':
+      case 'delete-transfer':
+        return changeTransfer(this.node, operation).then(() => ({}))
+      case 'write-key':
+      case 'read-key':
+        return useKey(this.node, operation)
+      case 'set-state':
+      case 'get-state':
+        return this.useState(operation)
+      case 'checkpoint':
+        return this.checkpoint(operation)
       case 'publish':
         return this.publish(operation.id)
     }
@@ -77,7 +95,7 @@ export class Operations {
       await receipt.reached('QUORUM', { timeoutMs: MAJORITY_TIMEOUT_MS })
       return { majority: true }
     } catch (error) {
-      if (!(error instanceof SiloMeshError)) throw error
+      if (!isRefusal(error)) throw error
       // It is durable here all the same.
       return { majority: false }
     }
@@ -86,16 +104,19 @@ export class Operations {
   private async withdraw(operation: Operation & { readonly type: 'withdraw' }): Promise<Known> {
     const { id, storage, item, amount, mode } = operation
     const options = { operationId: id, mode, timeoutMs: RIGHTS_TIMEOUT_MS }
+    const isHeld = operation.within !== undefined && this.node.status().numberingHeld
     const taken = await this.node.storage(storage).withdraw(item, amount, options)
     await taken.durable
     if (taken.kind === 'backed') return { backed: true }
     this.settleLater(id, taken)
-    return { backed: false, withdrawal: taken.id }
+    return { backed: false, withdrawal: taken.id, ...(isHeld && { numberingHeld: true }) }
   }
 
   /** The client goes on meanwhile: during a cut it may take as long as the cut. */
   private settleLater(id: string, taken: Withdrawal): void {
-    this.track(taken.settled.then((settled) => this.witness.write({ id, settled })))
+    this.track(
+      taken.settled.then((settled) => this.witness.write({ id, settled, settledAt: this.witness.now() })),
+    )
   }
 
   /** `settled` waits for it, and reports its failure. */
@@ -132,40 +153,60 @@ export class Operations {
       )
       return known
     } catch (error) {
-      if (!(error instanceof SiloMeshError)) throw error
+      if (!isRefusal(error)) throw error
       return { ...known, outcome: 'failed', error: error.code }
     }
   }
 
-  private async changeAnchor({ type, anchor, id }: AnchorChange): Promise<Known> {
-    const { anchors } = this.node
-    const options = { timeoutMs: STRONG_TIMEOUT_MS }
-    if (type === 'delete-anchor') await anchors.delete(anchor, options)
-    else {
-      // Ids are like `s2-17`: no two anchors are at one place.
-      const [, server, number] = /(\d+)-(\d+)$/.exec(id)!
-      const position = { x: Number(number), y: 64, z: Number(server) }
-      await anchors.create({ id: anchor, storage: 'vault', world: 'overworld', position }, options)
-    }
+  private async useState({ id, key, type }: StateUse): Promise<Known> {
+    if (type === 'get-state') return { value: readState(this.node, key) }
+    await this.node.state.set(key, Buffer.from(id)).durable
     return {}
+  }
+
+  /** After a crash the mark in the witness log is the one of the loaded save. */
+  private async checkpoint({ amount, id, item, mark: loaded, storage }: Checkpoint): Promise<Known> {
+    const { checkpoints } = this.node
+    const scope = { world: `world-${id}` }
+    const { durable, mark } =
+      loaded === undefined ? checkpoints.begin(scope) : { durable: undefined, mark: loaded }
+    if (durable) {
+      await durable
+      await this.witness.write({ id, mark })
+      checkpoints.commit(mark)
+      await this.node.storage(storage).deposit(item, amount, { scope }).durable
+    }
+    const { remaining } = await checkpoints.reconcile({ scope, mark }, 'undo')
+    return { undone: remaining.length === 0 }
   }
 
   private async publish(id: string): Promise<Known> {
     const { receipt } = this.node.events.publish({ type: EVENT_TYPE, entityType: 'operation', entityId: id })
     await receipt.durable
-    return {}
+    // A write that waits for its number may get it from a later replica.
+    const { numberingHeld, replica } = this.node.status()
+    return numberingHeld ? {} : { replica }
   }
 }
 
 export const EVENT_TYPE = 'custom:chaos'
+
+export function readState(node: MeshNode, key: string): string {
+  return Buffer.from(node.state.get(key) ?? []).toString()
+}
+
+/** Not by its class: the node may be of another build. */
+function isRefusal(error: unknown): error is SiloMeshError {
+  return error instanceof Error && 'retryable' in error && 'indeterminate' in error
+}
 
 /** What an error says of an operation: of a repeated one, whether the first attempt has happened. */
 export function outcomeOf(error: SiloMeshError, { type }: Operation, isRepeated: boolean): Outcome {
   if (error.indeterminate) return 'unknown'
   if (!isRepeated) return 'failed'
   // It was deleted the first time, and nobody learned of it.
-  if (type === 'delete-anchor' && error instanceof NotFoundError) return 'ok'
+  if (type.startsWith('delete-') && error.code === 'NOT_FOUND') return 'ok'
   // Only who counts items has looked for the id before. Others, such as NoQuorumError, speak of this attempt alone.
-  const isRefused = error instanceof InsufficientQuantityError || error instanceof InsufficientRightsError
+  const isRefused = error.code === 'INSUFFICIENT_QUANTITY' || error.code === 'INSUFFICIENT_RIGHTS'
   return isRefused ? 'failed' : 'unknown'
 }

@@ -1,5 +1,7 @@
 import { readTextFile } from '../../base/util/text-file.js'
 import { MeshNode } from '../../node/mesh-node.js'
+import { NODE_OPTIONS } from '../../node/node-options.js'
+import { loadModule } from '../../platform/load-module.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { processContext } from '../../terminal/context.js'
@@ -9,15 +11,22 @@ import { readWitnessLog } from '../core/history/witness-log.js'
 import type { Handlers } from '../processes/calls.js'
 import { serveCalls } from '../processes/serve-calls.js'
 import { describeState, everyId } from '../processes/server-state.js'
-import { Clients } from './clients.js'
+import { Clients, STATE_KEYS } from './clients.js'
+import { FaultyDisk } from './faulty-disk.js'
 import type { Methods, Progress, StartParams } from './messages.js'
-import { EVENT_TYPE, Operations } from './operations.js'
+import { EVENT_TYPE, Operations, readState } from './operations.js'
 import { type RoutedEnvironment, routedEnvironment } from './routed-environment.js'
+import { SlowTicks } from './slow-ticks.js'
+import { setUp } from './structure-operations.js'
 import { Witness } from './witness.js'
 
 /** A process of its own that the harness forks: a game server with an embedded node, and the clients of that server. */
 const PROGRESS_INTERVAL_MS = 200
 const MAX_LOG_BYTES = 512 * 1024 * 1024
+
+const real = createRealEnvironment()
+const faulty = new FaultyDisk(real)
+const slowTicks = new SlowTicks(real.scheduler)
 
 let running:
   | {
@@ -33,8 +42,9 @@ const handlers: Handlers<Methods> = {
   start: async (params) => {
     await start(params)
     reportProgress()
-    return { port: required().environment.port()! }
+    return { port: required().environment.port() }
   },
+  setUp: () => setUp(required().node),
   play: async () => required().clients.play(),
   rest: async () => {
     const { node, clients } = required()
@@ -50,22 +60,48 @@ const handlers: Handlers<Methods> = {
       .flatMap(({ id }) =>
         [...node.storage(id).items()].map(({ item, quantity }) => [id, item, quantity.toString()] as const),
       )
-    return { quantities, anchors: await everyId(node.anchors) }
+    const state = Object.fromEntries(STATE_KEYS.map((key) => [key, readState(node, key)]))
+    return {
+      quantities,
+      state,
+      anchors: await everyId(node.anchors),
+      transfers: await everyId(node.transfers),
+    }
   },
   clock: async ({ offsetMs }) => required().environment.setClockOffset(offsetMs),
+  disk: async (condition) => faulty.set(condition),
+  tear: () => faulty.tear(),
+  slowTicks: async (isSlow) => slowTicks.set(isSlow),
+  retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
+  takeOver: () => succeeds(required().node.members.takeOver()),
   stop: async () => required().node.stop(),
 }
 
 async function start(params: StartParams): Promise<void> {
-  const { serverId: server, originMs, witnessLog, seed, isToRepeat } = params
-  const environment = routedEnvironment(createRealEnvironment(), params.routes)
+  const { serverId: server, originMs, witnessLog, seed, isToRepeat, isClone = false } = params
+  const environment = routedEnvironment({ ...real, disk: faulty.disk }, params.routes)
   const now = () => Math.round((machineMs() - originMs) * 10) / 10
   const before = readWitnessLog((await readTextFile(environment.disk, witnessLog, MAX_LOG_BYTES)) ?? '')
-  const witness = await Witness.open(environment.disk, witnessLog, now)
+  const witness = await Witness.open(real.disk, witnessLog, now)
   const node = await startNode(params, environment)
   await witness.write({ type: 'start', server, at: now() })
   const operations = new Operations(environment, node, witness)
   const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
+  if (!isClone) observe(node, witness, events)
+  const own = before.filter(isOperation)
+  const lastNumber = own.reduce(
+    (last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))),
+    0,
+  )
+  const clients = new Clients(environment, operations, { server, isClone, seed, lastNumber, now })
+  running = { environment, node, operations, clients, events }
+  if (isToRepeat) for (const operation of own.filter(isUnfinished)) repeat(operation)
+}
+
+/** Writes down what the node reports by itself. */
+function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
+  const { now } = witness
+  const server = node.identity.serverId
   node.events.listen({
     name: 'witness',
     types: [EVENT_TYPE],
@@ -83,14 +119,13 @@ async function start(params: StartParams): Promise<void> {
   node.on('leader', ({ serverId = '' }) =>
     witness.write({ type: 'leader', server, at: now(), subject: serverId }),
   )
-  const own = before.filter(isOperation)
-  const lastNumber = own.reduce(
-    (last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))),
-    0,
-  )
-  const clients = new Clients(environment, operations, { server, seed, lastNumber, now })
-  running = { environment, node, operations, clients, events }
-  if (isToRepeat) for (const operation of own.filter(isUnfinished)) repeat(operation)
+  const sample = async () => {
+    const view = node.raft.view()
+    if (view?.groupId)
+      await witness.write({ type: 'raft', server, at: now(), term: view.term, commit: view.commitIndex })
+    real.scheduler.after(PROGRESS_INTERVAL_MS, sample)
+  }
+  void sample()
 }
 
 /** So it becomes known whether it had happened. */
@@ -100,29 +135,39 @@ function repeat(operation: Operation): void {
 }
 
 async function startNode(params: StartParams, environment: RoutedEnvironment): Promise<MeshNode> {
-  const { clusterId, serverId, secret, dataDir, advertise, routes, found } = params
-  return MeshNode.start({
+  const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend, previous } = params
+  const build = previous
+    ? ((await loadModule(`${previous}/dist/src/index.js`)).MeshNode as typeof MeshNode)
+    : MeshNode
+  return build.start({
     clusterId,
     serverId,
     secret: Uint8Array.from(Buffer.from(secret, 'hex')),
     dataDir,
-    listen: { host: '127.0.0.1', port: 0 },
-    advertise,
-    peers: Object.keys(routes),
-    found,
+    ...(backend
+      ? { backend }
+      : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
+    ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,
     logger: await createLogger(processContext(), 'error', 'text'),
   })
+}
+
+function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  )
 }
 
 function isOperation(line: HistoryLine): line is Operation {
   return 'id' in line
 }
 
-/** A lock is gone with its holder, and an event has no id of the caller's. */
+/** A lock is gone with its holder. Events and keys have no id of the caller's, so a repetition would be another write. */
 function isUnfinished(operation: Operation): boolean {
   const { type, outcome } = operation
-  if (type === 'lock' || type === 'publish') return false
+  if (type === 'lock' || type === 'publish' || 'key' in operation) return false
   const isOpen = type === 'withdraw' && operation.withdrawal !== undefined && operation.settled === undefined
   return outcome === 'unknown' || isOpen
 }

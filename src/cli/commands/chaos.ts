@@ -1,4 +1,6 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { ChaosInputError } from '../../chaos/input-error.js'
+import { isInOwnNamespace, rerunInNamespace } from '../../platform/network-namespace.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { UsageError } from '../errors.js'
@@ -11,6 +13,9 @@ interface RunCommandOptions extends CommonOptions {
   readonly seconds: number
   readonly seed: number
   readonly out: string
+  readonly backend?: string
+  readonly previous?: string
+  readonly namespace?: boolean
 }
 
 const MIN_SERVERS = 2
@@ -27,6 +32,7 @@ export function addChaos(
   const chaos = program.command('chaos').description('Run real servers with faults; judge the history')
   addRun(chaos, context, setExitCode)
   addList(chaos, context)
+  addCompare(chaos, context)
   addReport(chaos, context, setExitCode)
 }
 
@@ -40,6 +46,19 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
     .option('--seconds <n>', 'how long the clients work', wholeNumber(MIN_SECONDS, MAX_SECONDS), 60)
     .option('--seed <n>', 'who does what, and what goes wrong where', wholeNumber(0, 2 ** 31), 1)
     .option('--out <directory>', 'for histories and reports', DEFAULT_OUT)
+    .addOption(
+      new Option('--backend <type>', 'start a private one, and use it instead of links').choices([
+        'redis',
+        'postgres',
+        'mariadb',
+        'nats',
+      ]),
+    )
+    .option(
+      '--previous <directory>',
+      'a built package for upgrades to start from (default: this one, limited to the protocol before)',
+    )
+    .option('--namespace', 'run in a network namespace, where the kernel can drop packets (Linux)')
   addJson(command).addHelpText(
     'after',
     `
@@ -50,12 +69,27 @@ verdict comes from this history alone. Exit code 0: all is well. 1: something is
   )
   command.action(async (names: string[], { all = false, json = false, ...options }: RunCommandOptions) => {
     if (all === names.length > 0) throw new UsageError('name one or more scenarios, or give --all')
+    if (options.namespace && !isInOwnNamespace()) return setExitCode(await inNamespace(context))
     // Whole servers, which no other command needs.
     const { runAll } = await import('../../chaos/run-all.js')
     const summary = await runAll(context, { names: all ? undefined : names, ...options })
     if (json) printJson(context.stdout, { ...summary })
     setExitCode(EXIT_CODES[summary.verdict])
   })
+}
+
+async function inNamespace(context: CommandContext): Promise<number> {
+  const { release, signal } = context.interruption()
+  try {
+    return await rerunInNamespace(signal)
+  } catch (cause) {
+    throw new ChaosInputError(
+      '--namespace needs Linux with unshare, ip and iptables, and root or user namespaces',
+      { cause },
+    )
+  } finally {
+    release()
+  }
 }
 
 const EXIT_CODES = { pass: ExitCode.ok, fail: ExitCode.failed, unknown: ExitCode.unknown } as const
@@ -84,5 +118,25 @@ function addReport(chaos: Command, context: CommandContext, setExitCode: (code: 
     const summary = await reportOn(context, path)
     if (json) printJson(context.stdout, { ...summary })
     setExitCode(EXIT_CODES[summary.verdict])
+  })
+}
+
+function addCompare(chaos: Command, context: CommandContext): void {
+  const command = chaos
+    .command('compare')
+    .argument('<first>', 'a .jsonl file that `chaos run` has written')
+    .argument('<second>', 'another one')
+    .description('Compare the figures of two runs')
+  addJson(command).action(async (firstPath: string, secondPath: string, { json }: CommonOptions) => {
+    const { readFigures } = await import('../../chaos/run-all.js')
+    const [first, second] = [await readFigures(context, firstPath), await readFigures(context, secondPath)]
+    const rows = Object.entries(first).map(([name, one]) => {
+      const other = second[name]
+      const ratio =
+        typeof one === 'number' && typeof other === 'number' && one > 0 ? (other / one).toFixed(2) : ''
+      return [name, String(one ?? ''), String(other ?? ''), ratio]
+    })
+    if (json) printJson(context.stdout, { first, second })
+    else printTable(context.stdout, ['', 'first', 'second', 'second / first'], rows)
   })
 }

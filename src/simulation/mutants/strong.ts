@@ -1,6 +1,7 @@
 import { Locks } from '../../structure/group/locks.js'
 import type { RaftTransport } from '../../structure/group/raft-transport.js'
 import { StrongGroup, type StrongGroupOptions } from '../../structure/group/strong-group.js'
+import { HomeStore } from '../../structure/home/home-store.js'
 import type { RaftOptions } from '../../structure/raft/options.js'
 import { joining } from '../../structure/raft/raft-node.js'
 import type { NodeId } from '../../structure/raft/types.js'
@@ -91,8 +92,8 @@ const deletionWithoutALook: Mutant = {
   withinSeeds: 30,
   workload: 'strong',
   apply(run) {
-    run.override(StrongGroup.prototype, 'list', (original) => {
-      return function (this: StrongGroup, prefix, part) {
+    run.override(HomeStore.prototype, 'list', (original) => {
+      return function (this: HomeStore, prefix, part) {
         return prefix.startsWith('transfer-at/') ? [] : original.call(this, prefix, part)
       }
     })

@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import type { CoverageCounts } from '../coverage/coverage.js'
 import { drawFaults, NO_FAULTS } from '../faults/draw-faults.js'
+import { FIRST_SEEDS } from '../mutants/first-seeds.js'
 import type { Mutant } from '../mutants/mutant.js'
 import { drawRunOptions, type RunOptions } from './options.js'
 import { simulate } from './simulate.js'
@@ -44,8 +45,8 @@ const MOST_SERVERS_OF_A_MUTANT = 5
 
 /** How many seeds it took to catch a mutant, `undefined` when it survived all it was given. */
 export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> {
-  const { invariant, alsoInvariants = [], withinSeeds } = mutant
-  for (let seed = 1, runs = 0; runs < withinSeeds; seed++) {
+  const { invariant, alsoInvariants = [], name, withinSeeds } = mutant
+  for (let seed = FIRST_SEEDS[name] ?? 1, runs = 0; runs < withinSeeds; seed++) {
     const options = optionsFor(mutant, seed)
     if (options.names.length > MOST_SERVERS_OF_A_MUTANT) continue
     runs++
@@ -55,7 +56,7 @@ export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> 
   return undefined
 }
 
-function optionsFor(mutant: Mutant, seed: number): RunOptions {
+export function optionsFor(mutant: Mutant, seed: number): RunOptions {
   const { weather, workload = 'mixed' } = mutant
   const drawn = drawRunOptions(seed, workload)
   const options = { ...drawn, ...mutant.replaceOptions?.(drawn) }

@@ -1,9 +1,9 @@
 import { formatHistory, type History, parseHistory } from '../../../src/chaos/core/history/history.js'
-import type { HistoryLine, Operation } from '../../../src/chaos/core/history/records.js'
+import type { FinalRead, HistoryLine, Operation } from '../../../src/chaos/core/history/records.js'
 
 const SERVERS = ['s1', 's2', 's3']
-const STEP_MS = 10
-const PER_SERVER = 110
+const STEP_MS = 4
+const PER_SERVER = 275
 export const FAULT = { start: 200, end: 800 }
 /** Put in by every server in each step, and never taken out. */
 export const BREAD_EACH = 1
@@ -20,6 +20,8 @@ export interface Planted {
   readonly quantities?: Readonly<Record<string, number>>
   /** The same of one server alone. */
   readonly quantitiesOfS3?: Readonly<Record<string, number>>
+  /** Storage, item and quantity outside of the vault. */
+  readonly elsewhere?: FinalRead['quantities']
   readonly anchors?: readonly string[]
   readonly effects?: readonly string[]
 }
@@ -45,7 +47,7 @@ export function example(planted: Planted = {}): History {
   const read = (server: string): HistoryLine => {
     const shown = { bread: bread.length, ...quantities, ...(server === 's3' && planted.quantitiesOfS3) }
     const rows = Object.entries(shown).map(([item, quantity]) => ['vault', item, String(quantity)] as const)
-    return { type: 'read', server, at: 2_000, quantities: rows, anchors }
+    return { type: 'read', server, at: 2_000, quantities: [...rows, ...(planted.elsewhere ?? [])], anchors }
   }
   const fault = { servers: ['s1'], down: [], lostDisk: [], effects, ...FAULT }
   return parseHistory(

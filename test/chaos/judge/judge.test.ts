@@ -47,6 +47,11 @@ t.test('a run in which all is well passes', async (t) => {
       ...VAULT,
     },
     { type: 'create-anchor', id: 's1-d', anchor: 'a' },
+    // A write without an answer takes effect late, and a read at the same time sees the value before.
+    { type: 'write-key', id: 's1-g', key: 'anchor', outcome: 'unknown' },
+    { type: 'write-key', id: 's2-h', key: 'anchor', version: 2, start: 200, end: 210 },
+    { type: 'read-key', id: 's3-i', key: 'anchor', version: 1, value: '', start: 205, end: 220 },
+    { type: 'read-key', id: 's3-j', key: 'anchor', version: 3, value: 's1-g', start: 300, end: 310 },
     { type: 'lock', id: 's1-e', lock: 'l', token: 1, held: [101, 105] },
     { type: 'lock', id: 's1-f', lock: 'l', token: 2, held: [106, 109] },
   ] as const
@@ -65,6 +70,125 @@ const DEFECTS: readonly (readonly [
   names: readonly string[],
   planted: Planted,
 ])[] = [
+  [
+    'a stale linearizable read',
+    'strong keys are linearizable',
+    ['s1-new (write-key', 's2-read (read-key'],
+    {
+      operations: [
+        { type: 'write-key', id: 's1-old', key: 'anchor', version: 1 },
+        { type: 'write-key', id: 's1-new', key: 'anchor', version: 2, start: 120, end: 130 },
+        { type: 'read-key', id: 's2-read', key: 'anchor', version: 1, value: 's1-old', start: 131, end: 140 },
+      ],
+    },
+  ],
+  [
+    'a read of a write that had not begun',
+    'strong keys are linearizable',
+    ['s2-read (', 's1-late ('],
+    {
+      operations: [
+        { type: 'read-key', id: 's2-read', key: 'transfer', version: 1, value: 's1-late' },
+        { type: 'write-key', id: 's1-late', key: 'transfer', outcome: 'unknown', start: 200, end: 300 },
+      ],
+    },
+  ],
+  [
+    'two writes with one version',
+    'strong keys are linearizable',
+    ['s1-a (', 's2-b ('],
+    {
+      operations: [
+        { type: 'write-key', id: 's1-a', key: 'anchor', version: 7 },
+        { type: 'write-key', id: 's2-b', key: 'anchor', version: 7 },
+      ],
+    },
+  ],
+  [
+    'a refused write that is read',
+    'strong keys are linearizable',
+    ['s1-a (', 's2-b ('],
+    {
+      operations: [
+        { type: 'write-key', id: 's1-a', key: 'anchor', outcome: 'failed' },
+        { type: 'read-key', id: 's2-b', key: 'anchor', version: 7, value: 's1-a' },
+      ],
+    },
+  ],
+  [
+    'a deleted transfer that is back',
+    'nothing acknowledged is lost',
+    ['s1-b (delete-transfer'],
+    {
+      anchors: ['t'],
+      operations: [
+        { type: 'create-transfer', id: 's1-a', transfer: 't' },
+        { type: 'delete-transfer', id: 's1-b', transfer: 't' },
+      ],
+    },
+  ],
+  [
+    'an event out of order',
+    'events of a replica come in order',
+    ['s1-a (publish', 's1-b (publish'],
+    {
+      operations: [
+        { type: 'publish', id: 's1-a', replica: 's1@1' },
+        { type: 'publish', id: 's1-b', replica: 's1@1', start: 120, end: 130 },
+      ],
+      lines: ['s1', 's2', 's3'].flatMap((server) =>
+        ['s1-b', 's1-a'].map((subject) => ({ type: 'event', server, at: 200, subject }) as const),
+      ),
+    },
+  ],
+  [
+    'a move done twice',
+    'each move once',
+    ['s1-parcel (deposit'],
+    {
+      operations: [{ type: 'deposit', id: 's1-parcel', storage: 'hopper', item: 'parcel', amount: 1 }],
+      elsewhere: [
+        ['hopper', 'parcel', '-1'],
+        ['chest', 'parcel', '2'],
+      ],
+    },
+  ],
+  [
+    'an undo that has not happened',
+    'conservation',
+    ['s1-save (checkpoint'],
+    {
+      operations: [{ type: 'checkpoint', id: 's1-save', item: 'gem', amount: 3, undone: true, ...VAULT }],
+      quantities: { gem: 3 },
+    },
+  ],
+  [
+    'state that nobody wrote',
+    'shared state has only written values',
+    ['s1-get (get-state'],
+    {
+      operations: [{ type: 'get-state', id: 's1-get', key: 'motd', value: 's9-1' }],
+    },
+  ],
+  [
+    'a refused withdrawal within rights',
+    'withdrawals within rights are accepted',
+    ['s1-take (withdraw'],
+    {
+      operations: [
+        {
+          type: 'withdraw',
+          id: 's1-take',
+          item: 'bread',
+          amount: 1,
+          mode: 'backed',
+          within: 's1-0',
+          outcome: 'failed',
+          ...VAULT,
+        },
+      ],
+    },
+  ],
   [
     'a lost deposit',
     'nothing acknowledged is lost',
@@ -354,7 +478,7 @@ t.test('a run that shows nothing is unknown', async (t) => {
   t.match(findings({ effects: [] }), { verdict: 'unknown', text: /no effect was seen while s1 is cut off/ })
   const history = example()
   const quiet = { ...history, operations: history.operations.filter(({ server }) => server !== 's2') }
-  const reads = history.reads.map((read) => ({ ...read, quantities: [['vault', 'bread', '220']] as const }))
+  const reads = history.reads.map((read) => ({ ...read, quantities: [['vault', 'bread', '550']] as const }))
   t.equal(judge({ ...quiet, reads }).verdict, 'unknown', 's2 has done nothing')
   t.equal(judge({ ...history, faults: [] }).verdict, 'unknown', 'nothing went wrong')
   t.ok(FAULT.end > FAULT.start)

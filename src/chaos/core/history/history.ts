@@ -1,4 +1,13 @@
-import type { Fault, FinalRead, HistoryLine, Notice, Operation, RunFacts, Start } from './records.js'
+import type {
+  Fault,
+  FinalRead,
+  HistoryLine,
+  Notice,
+  Operation,
+  RaftSample,
+  RunFacts,
+  Start,
+} from './records.js'
 
 /** A line with its number in the file, from 1. */
 export type Numbered<Line> = Line & { readonly line: number }
@@ -7,6 +16,7 @@ export interface History {
   readonly run: RunFacts
   readonly operations: readonly Numbered<Operation>[]
   readonly notices: readonly Numbered<Notice>[]
+  readonly raft: readonly RaftSample[]
   readonly starts: readonly Start[]
   readonly faults: readonly Numbered<Fault>[]
   readonly reads: readonly Numbered<FinalRead>[]
@@ -24,6 +34,13 @@ const OPERATIONS: readonly string[] = [
   'lock',
   'create-anchor',
   'delete-anchor',
+  'create-transfer',
+  'delete-transfer',
+  'write-key',
+  'read-key',
+  'set-state',
+  'get-state',
+  'checkpoint',
   'publish',
 ] satisfies Operation['type'][]
 
@@ -46,6 +63,7 @@ export function parseHistory(text: string): History {
     run,
     operations: ofType<Operation>(...OPERATIONS),
     notices: ofType<Notice>('compensation', 'event', 'leader'),
+    raft: ofType<RaftSample>('raft'),
     starts: ofType<Start>('start'),
     faults: ofType<Fault>('fault'),
     reads: ofType<FinalRead>('read'),

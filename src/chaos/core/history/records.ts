@@ -15,6 +15,9 @@ interface Attempt {
   readonly start: number
   /** Absent when nothing is known of its end. */
   readonly end?: number
+  /** The same by the wall clock of its server, which may be wrong: milliseconds since the Unix epoch. */
+  readonly ownStart?: number
+  readonly ownEnd?: number
   readonly outcome: Outcome
   /** Code of the error with which it failed. */
   readonly error?: string
@@ -41,6 +44,11 @@ export interface Withdrawal extends Attempt, ItemAmount {
   /** Name of a provisional withdrawal. */
   readonly withdrawal?: string
   readonly settled?: 'confirmed' | 'compensated'
+  readonly settledAt?: number
+  /** Id of the deposit that gave its server the rights. Nobody else takes that item. */
+  readonly within?: string
+  /** Its server had yet to learn from its peers that it is no older copy. Until then it spends no rights. */
+  readonly numberingHeld?: boolean
 }
 
 /** All of it happens, or nothing. A negative amount is taken out. */
@@ -63,12 +71,56 @@ export interface AnchorChange extends Attempt {
   readonly anchor: string
 }
 
+export interface TransferChange extends Attempt {
+  readonly type: 'create-transfer' | 'delete-transfer'
+  readonly transfer: string
+}
+
+/** Transfers move each item of the first storage into the second. */
+export const MOVED_FROM = 'hopper'
+export const MOVED_TO = 'chest'
+
+/** A linearizable operation on an anchor or a transfer that all clients share. A write stores its own id. */
+export interface KeyUse extends Attempt {
+  readonly type: 'write-key' | 'read-key'
+  readonly key: 'anchor' | 'transfer'
+  /** Id of the write that it has read; '' before the first. */
+  readonly value?: string
+  readonly version?: number
+}
+
+/** The same on shared state, where the last writer wins. */
+export interface StateUse extends Attempt {
+  readonly type: 'set-state' | 'get-state'
+  readonly key: string
+  readonly value?: string
+}
+
+/** A world is saved, a chest of it puts items in, and the world goes back to its save. */
+export interface Checkpoint extends Attempt, ItemAmount {
+  readonly type: 'checkpoint'
+  readonly mark?: string
+  /** Nothing of the deposit remains, as its server says. */
+  readonly undone?: boolean
+}
+
 /** An event that all servers shall get. */
 export interface Publication extends Attempt {
   readonly type: 'publish'
+  readonly replica?: string
 }
 
-export type Operation = Deposit | Withdrawal | Batch | LockUse | AnchorChange | Publication
+export type Operation =
+  | Deposit
+  | Withdrawal
+  | Batch
+  | LockUse
+  | AnchorChange
+  | TransferChange
+  | KeyUse
+  | StateUse
+  | Checkpoint
+  | Publication
 
 /**
  * What a server got to know. The subject is the withdrawal that was taken back, the publication of an event, or the leader of
@@ -79,6 +131,15 @@ export interface Notice {
   readonly server: string
   readonly at: number
   readonly subject: string
+}
+
+/** How far a member of the strong group is. */
+export interface RaftSample {
+  readonly type: 'raft'
+  readonly server: string
+  readonly at: number
+  readonly term: number
+  readonly commit: number
 }
 
 /** A process began to serve. */
@@ -99,6 +160,8 @@ export interface Fault {
   readonly down: readonly string[]
   /** Of these, the ones that have lost what only their disk held. */
   readonly lostDisk: readonly string[]
+  /** The server whose name a second process had. */
+  readonly cloned?: string
   /** What the harness has seen of it. Empty: perhaps it has disturbed nobody. */
   readonly effects: readonly string[]
 }
@@ -111,6 +174,8 @@ export interface FinalRead {
   /** Storage, item, quantity as a decimal text. */
   readonly quantities: readonly (readonly [string, string, string])[]
   readonly anchors: readonly string[]
+  readonly transfers?: readonly string[]
+  readonly state?: Readonly<Record<string, string>>
 }
 
 /** The first line. */
@@ -121,10 +186,12 @@ export interface RunFacts {
   readonly seed: number
   readonly servers: readonly string[]
   readonly seconds: number
+  /** Absent: the servers have links. */
+  readonly backend?: string
   /** When the clients had ended and everything was healed. */
   readonly rested?: number
   /** When all servers showed the same; absent when they did not. */
   readonly converged?: number
 }
 
-export type HistoryLine = RunFacts | Operation | Notice | Start | Fault | FinalRead
+export type HistoryLine = RunFacts | Operation | Notice | RaftSample | Start | Fault | FinalRead

@@ -1,5 +1,5 @@
 import type { Numbered } from '../history/history.js'
-import type { Deposit, Fault } from '../history/records.js'
+import type { Deposit, Fault, Withdrawal } from '../history/records.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
 /** Whether a fault let the server not work at some moment of that time. */
@@ -29,4 +29,25 @@ export const availability: Check = ({ faults, operations }) => {
     findings.push({ text, lines: [line, ...linesOf(refused)] })
   }
   return failIfAny('deposits are accepted during faults', checked, findings)
+}
+
+/** A server that can work accepts each withdrawal to which it has the rights, and never takes it back. */
+export const withinRights: Check = ({ faults, operations }) => {
+  // A server that meets its clone has no rights until it is clear which of the two goes on.
+  const withClones = faults.map((fault) => (fault.cloned ? { ...fault, down: [fault.cloned] } : fault))
+  const byId = new Map(operations.map((each) => [each.id, each]))
+  const due = operations.filter((each): each is Numbered<Withdrawal> => {
+    const deposit = each.type === 'withdraw' && each.within !== undefined ? byId.get(each.within) : undefined
+    return deposit?.outcome === 'ok' && !isDown(withClones, each.server, deposit.start, each.end)
+  })
+  const refused = due.filter(
+    ({ backed, numberingHeld, outcome, settled }) =>
+      outcome !== 'ok' || settled === 'compensated' || !(backed || numberingHeld),
+  )
+  const text = `${refused.length} withdrawals within rights were refused, or not final: ${named(refused)}`
+  return failIfAny(
+    'withdrawals within rights are accepted',
+    due.length,
+    refused.length > 0 ? [{ text, lines: linesOf(refused) }] : [],
+  )
 }

@@ -3,6 +3,7 @@ import type { Operation, Withdrawal } from '../history/records.js'
 import { keyOf } from './books.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 import { addTo } from './groups.js'
+import { lostDisks } from './lost-disks.js'
 
 interface Event {
   readonly at: number
@@ -14,7 +15,10 @@ interface Event {
  * A backed withdrawal is final. So at no moment have backed withdrawals taken more than had been put in, whatever the
  * servers could see of each other.
  */
-export const backedWithdrawals: Check = ({ operations }) => {
+export const backedWithdrawals: Check = (history) => {
+  const { operations } = history
+  // The rights of a withdrawal that is gone with its disk are there again.
+  const mayBeLost = lostDisks(history)
   const items = new Map<string, Event[]>()
   const enter = (key: string, event: Event) => addTo(items, key, event)
   const backed: Numbered<Withdrawal>[] = []
@@ -27,12 +31,12 @@ export const backedWithdrawals: Check = ({ operations }) => {
       for (const change of operation.changes) {
         // Put in as soon as it began, taken out only when that is known.
         if (change.amount > 0) enter(keyOf(change), { at: start, amount: change.amount, operation })
-        else if (operation.outcome === 'ok')
+        else if (operation.outcome === 'ok' && !mayBeLost(operation))
           enter(keyOf(change), { at: end, amount: change.amount, operation })
       }
     } else if (operation.type === 'withdraw' && operation.backed && operation.outcome === 'ok') {
       backed.push(operation)
-      enter(keyOf(operation), { at: end, amount: -operation.amount, operation })
+      if (!mayBeLost(operation)) enter(keyOf(operation), { at: end, amount: -operation.amount, operation })
     }
   }
   const takenBack = backed.filter(({ settled }) => settled === 'compensated')

@@ -1,5 +1,5 @@
 import type { History, Numbered } from '../history/history.js'
-import type { ItemAmount, Operation } from '../history/records.js'
+import { type FinalRead, type ItemAmount, MOVED_FROM, MOVED_TO, type Operation } from '../history/records.js'
 import { lostDisks } from './lost-disks.js'
 
 /** What the history says of one item in one storage. */
@@ -18,12 +18,23 @@ export function keyOf({ storage, item }: Pick<ItemAmount, 'storage' | 'item'>): 
   return `${storage}\n${item}`
 }
 
+/** What a server shows, by `keyOf`. Items that a transfer has moved count where they were put in. */
+export function shownBy({ quantities }: Pick<FinalRead, 'quantities'>): Map<string, number> {
+  const shown = new Map<string, number>()
+  for (const [storage, item, text] of quantities) {
+    const key = keyOf({ storage: storage === MOVED_TO ? MOVED_FROM : storage, item })
+    shown.set(key, (shown.get(key) ?? 0) + Number(text))
+  }
+  return shown
+}
+
 export function bookItems(history: History): Map<string, ItemBook> {
   const books = new Map<string, ItemBook>()
   const mayBeLost = lostDisks(history)
   for (const operation of history.operations) {
     const certainty = certaintyOf(operation)
-    if (certainty === 'no') continue
+    // A compensation may be gone with its disk, while others have the withdrawal.
+    if (certainty === 'no' && (operation.outcome === 'failed' || !mayBeLost(operation))) continue
     const isCertain = certainty === 'yes' && !mayBeLost(operation)
     for (const { storage, item, amount } of changesOf(operation)) {
       const key = keyOf({ storage, item })
@@ -41,11 +52,15 @@ export function bookItems(history: History): Map<string, ItemBook> {
 function changesOf(operation: Operation): readonly ItemAmount[] {
   if (operation.type === 'deposit') return [operation]
   if (operation.type === 'withdraw') return [{ ...operation, amount: -operation.amount }]
+  if (operation.type === 'checkpoint')
+    return operation.undone ? [operation, { ...operation, amount: -operation.amount }] : [operation]
   return operation.type === 'batch' ? operation.changes : []
 }
 
 /** Whether it has changed quantities for good. */
 function certaintyOf(operation: Operation): 'yes' | 'no' | 'perhaps' {
+  // It has several steps, and any of them may have been the last.
+  if (operation.type === 'checkpoint') return operation.undone ? 'yes' : 'perhaps'
   if (operation.outcome === 'failed') return 'no'
   if (operation.outcome === 'unknown') return 'perhaps'
   if (operation.type !== 'withdraw' || operation.backed) return 'yes'

@@ -1,4 +1,4 @@
-import { bookItems, type ItemBook, keyOf } from './books.js'
+import { bookItems, type ItemBook, shownBy } from './books.js'
 import { type Check, type CheckResult, type Finding, failIfAny, linesOf, MAX_NAMED, named } from './check.js'
 
 /** Per item: the quantity at the end is what was put in, less what was taken out. */
@@ -6,7 +6,7 @@ export const conservation: Check = (history): CheckResult => {
   const books = bookItems(history)
   const findings: Finding[] = []
   for (const { server, quantities, line } of history.reads) {
-    const shown = new Map(quantities.map(([storage, item, text]) => [keyOf({ storage, item }), Number(text)]))
+    const shown = shownBy({ quantities })
     for (const [key, book] of books) {
       const quantity = shown.get(key) ?? 0
       const isLost = quantity < book.least && book.isWithdrawn

@@ -3,14 +3,18 @@ import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 /** After everything was healed all servers show the same. */
 export const convergence: Check = ({ run, reads, operations }) => {
   const findings: Finding[] = []
-  const [first, ...others] = reads.map(({ server, line, quantities, anchors }) => ({
-    server,
-    line,
-    shown: new Map([
-      ...quantities.map(([storage, item, quantity]) => [`${storage}/${item}`, quantity] as const),
-      ...anchors.map((anchor) => [`anchor ${anchor}`, 'there'] as const),
-    ]),
-  }))
+  const [first, ...others] = reads.map(
+    ({ server, line, quantities, anchors, transfers = [], state = {} }) => ({
+      server,
+      line,
+      shown: new Map([
+        ...quantities.map(([storage, item, quantity]) => [`${storage}/${item}`, quantity] as const),
+        ...anchors.map((anchor) => [`anchor ${anchor}`, 'there'] as const),
+        ...transfers.map((transfer) => [`transfer ${transfer}`, 'there'] as const),
+        ...Object.entries(state).map(([key, value]) => [`state ${key}`, value] as const),
+      ]),
+    }),
+  )
   for (const other of others) {
     const keys = new Set([...first!.shown.keys(), ...other.shown.keys()])
     const differing = [...keys].filter((key) => first!.shown.get(key) !== other.shown.get(key))

@@ -1,24 +1,24 @@
 import type { History, Numbered } from '../history/history.js'
-import type { AnchorChange, FinalRead } from '../history/records.js'
-import { bookItems, type ItemBook, keyOf } from './books.js'
+import type { AnchorChange, FinalRead, TransferChange } from '../history/records.js'
+import { bookItems, type ItemBook, keyOf, shownBy } from './books.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
 /** What was acknowledged, and what nobody has taken out or deleted since, is there at the end. */
 export const durability: Check = (history) => {
   const kept = [...bookItems(history).values()].filter(({ isWithdrawn }) => !isWithdrawn)
-  const anchors = anchorsToKeep(history)
+  const entities = lastChanges(history)
   const findings = history.reads.flatMap((read) => [
     ...missingItems(read, kept),
-    ...missingAnchors(read, anchors),
+    ...wrongEntities(read, entities),
   ])
-  return failIfAny('nothing acknowledged is lost', kept.length + anchors.length, findings)
+  return failIfAny('nothing acknowledged is lost', kept.length + entities.length, findings)
 }
 
 function missingItems(
   { server, quantities, line }: Numbered<FinalRead>,
   kept: readonly ItemBook[],
 ): Finding[] {
-  const shown = new Map(quantities.map(([storage, item, text]) => [keyOf({ storage, item }), Number(text)]))
+  const shown = shownBy({ quantities })
   return kept.flatMap((book) => {
     const quantity = shown.get(keyOf(book)) ?? 0
     if (quantity >= book.least) return []
@@ -28,26 +28,39 @@ function missingItems(
   })
 }
 
-function missingAnchors(
-  { server, anchors, line }: Numbered<FinalRead>,
-  kept: readonly Numbered<AnchorChange>[],
+type EntityChange = Numbered<AnchorChange | TransferChange>
+
+function wrongEntities(
+  { server, anchors, transfers = [], line }: Numbered<FinalRead>,
+  last: readonly EntityChange[],
 ): Finding[] {
-  const shown = new Set(anchors)
-  const missing = kept.filter(({ anchor }) => !shown.has(anchor))
-  if (missing.length === 0) return []
-  return [{ text: `${server} lacks the anchors of ${named(missing)}`, lines: [line, ...linesOf(missing)] }]
+  const shown = new Set([...anchors, ...transfers])
+  const wrong = last.filter((change) => shown.has(entityOf(change)) === isDeletion(change))
+  if (wrong.length === 0) return []
+  return [{ text: `${server} does not show what ${named(wrong)} did`, lines: [line, ...linesOf(wrong)] }]
 }
 
-function anchorsToKeep({ operations }: History): Numbered<AnchorChange>[] {
-  const changes = operations.filter(
-    (each): each is Numbered<AnchorChange> => each.type === 'create-anchor' || each.type === 'delete-anchor',
-  )
+/** Acknowledged deletions, and acknowledged creations that no deletion may have followed. */
+function lastChanges({ operations }: History): EntityChange[] {
+  const changes = operations.filter((each): each is EntityChange => 'anchor' in each || 'transfer' in each)
   const deleted = new Set(
-    changes.flatMap(({ type, outcome, anchor }) =>
-      type === 'delete-anchor' && outcome !== 'failed' ? [anchor] : [],
-    ),
+    changes.filter((each) => isDeletion(each) && each.outcome !== 'failed').map(entityOf),
+  )
+  // A client repeats a creation without an answer, perhaps after the deletion.
+  const created = new Set(
+    changes.filter((each) => !isDeletion(each) && each.outcome === 'ok' && !each.error).map(entityOf),
   )
   return changes.filter(
-    ({ type, outcome, anchor }) => type === 'create-anchor' && outcome === 'ok' && !deleted.has(anchor),
+    (each) =>
+      each.outcome === 'ok' &&
+      (isDeletion(each) ? created.has(entityOf(each)) : !deleted.has(entityOf(each))),
   )
+}
+
+function entityOf(change: EntityChange): string {
+  return 'anchor' in change ? change.anchor : change.transfer
+}
+
+function isDeletion({ type }: EntityChange): boolean {
+  return type.startsWith('delete-')
 }

@@ -1,14 +1,18 @@
 import type { History } from '../history/history.js'
-import { availability } from './availability.js'
+import { availability, withinRights } from './availability.js'
 import { backedWithdrawals } from './backed-withdrawals.js'
 import type { Check, CheckResult } from './check.js'
 import { compensations } from './compensations.js'
 import { conservation } from './conservation.js'
 import { convergence } from './convergence.js'
 import { durability } from './durability.js'
+import { eventOrder } from './event-order.js'
 import { events } from './events.js'
 import { evidence } from './evidence.js'
 import { locks } from './locks.js'
+import { moves } from './moves.js'
+import { sharedState } from './shared-state.js'
+import { strongKeys } from './strong-keys.js'
 
 export interface Verdict {
   /** 'unknown': nothing is wrong, and the run is too weak to say that all is well. */
@@ -22,9 +26,14 @@ const CHECKS: readonly Check[] = [
   durability,
   backedWithdrawals,
   compensations,
+  moves,
+  strongKeys,
   locks,
+  sharedState,
   events,
+  eventOrder,
   availability,
+  withinRights,
   evidence,
 ]
 

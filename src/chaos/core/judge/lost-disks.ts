@@ -9,13 +9,21 @@ export function lostDisks({ faults, operations }: History): (operation: Operatio
   const losses = faults.flatMap(({ start, end, lostDisk }) =>
     lostDisk.map((server) => {
       const safe = operations.filter(
-        (each) => each.type === 'deposit' && each.server === server && each.majority && each.start < start,
+        (each) =>
+          each.type === 'deposit' &&
+          each.server === server &&
+          each.majority &&
+          each.outcome === 'ok' &&
+          each.start < start,
       )
       return { server, end, safeUntil: safe.reduce((last, each) => Math.max(last, each.start), 0) }
     }),
   )
-  return ({ server, start, end }) =>
-    losses.some(
+  return (operation) => {
+    const { server, start } = operation
+    const end = (operation.type === 'withdraw' && operation.settledAt) || operation.end
+    return losses.some(
       (loss) => loss.server === server && start <= loss.end && (end === undefined || end >= loss.safeUntil),
     )
+  }
 }

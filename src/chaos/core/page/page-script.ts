@@ -58,9 +58,9 @@ function create(place, series, values, server, height, most) {
   const axis = { stroke: colour('faint'), grid: { stroke: colour('line'), width: 1 }, ticks: { show: false }, font: '11px system-ui, sans-serif' }
   const options = {
     width: place.clientWidth, height, legend: { show: last },
-    padding: [last ? 10 : 4, 4, last ? 0 : 4, 0],
+    padding: [last ? 10 : 4, 16, last ? 0 : 4, 0],
     cursor: { sync: { key: 'run' }, drag: { x: true, y: false, setScale: false }, points: { size: 5 } },
-    scales: { x: { time: false, min: shown[0], max: shown[1], range: () => shown }, y: last ? { distr: 3, log: 10 } : { range: [0, most * 1.2] } },
+    scales: { x: { time: false, min: shown[0], max: shown[1], range: () => shown }, y: most === undefined ? { distr: 3, log: 10 } : { range: [0, most * 1.2] } },
     axes: [
       { ...axis, show: last, size: 26, values: (_, ticks) => ticks.map((tick) => tick + ' s') },
       { ...axis, size: 44, space: 20, values: (_, ticks) => ticks.map((tick) => tick === null ? '' : String(tick)) },
@@ -85,6 +85,8 @@ function build() {
   const kinds = [line('ok', 'ok', true), line('failed', 'failed'), line('unknown', 'unknown')]
   const most = Math.max(1, ...data.rates.flatMap((rates) => rates.flat()))
   charts = data.servers.map((name, index) => create(places[index], kinds, data.rates[index], name, 64, most))
+  const members = data.servers.map((label, index) => ({ label, width: 1.5, points: { show: false }, stroke: 'hsl(' + (210 + (360 * index) / data.servers.length) + ' 65% 48%)' }))
+  for (const values of data.raft) charts.push(create(places[charts.length], members, values, undefined, 110, Math.max(2, ...values.flat())))
   const latency = [line('median ms', 'median'), line('99 of 100 within ms', 'slowest')]
   charts.push(create(places[places.length - 1], latency, data.latency, undefined, 180))
   show(shown[0], shown[1])

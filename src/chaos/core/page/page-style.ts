@@ -37,7 +37,7 @@ button:hover { border-color: var(--ink) }
 aside { width: 380px; max-height: 92vh; overflow: auto }
 ol, ul { margin: 0; padding-left: 24px }
 li { overflow-wrap: anywhere }
-aside ol button { width: 100%; text-align: left; border: 0; background: none; padding: 1px 4px; font-size: 12px }
+aside ol button { vertical-align: top; width: 100%; text-align: left; border: 0; background: none; padding: 1px 4px; font-size: 12px }
 .checks { list-style: none; padding: 0 }
 .checks li { margin-bottom: 4px }
 .checks ul { font-size: 12px }
@@ -45,8 +45,8 @@ b.pass, b.fail, b.unknown { background: none; border: 0 }
 b.pass { color: var(--ok) } b.fail { color: var(--unknown) } b.unknown { color: var(--failed) } b.none { color: var(--faint) }
 .scroll { overflow-x: auto }
 table { border-collapse: collapse; font-size: 12px; font-variant-numeric: tabular-nums }
-th, td { border-bottom: 1px solid var(--line); padding: 2px 10px 2px 0; text-align: right; vertical-align: top; white-space: nowrap }
-th:first-child { text-align: left; font-weight: 400; white-space: normal; min-width: 160px }
+.scroll th, .scroll td { border-bottom: 1px solid var(--line); padding: 2px 10px 2px 0; text-align: right; vertical-align: top; white-space: nowrap }
+.scroll th:first-child { text-align: left; font-weight: 400; white-space: normal; min-width: 160px }
 .u-legend { font-size: 12px }
 @media (max-width: 900px) { main { flex-direction: column; padding: 12px } aside { width: auto; max-height: none } header { padding: 12px } }
 `

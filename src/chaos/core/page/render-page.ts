@@ -1,9 +1,11 @@
 import type { History } from '../history/history.js'
 import type { CheckResult } from '../judge/check.js'
 import type { Verdict } from '../judge/judge.js'
+import { escapeHtml } from './escape-html.js'
+import { ledgerOf } from './ledger.js'
 import { PAGE_SCRIPT } from './page-script.js'
 import { PAGE_STYLE } from './page-style.js'
-import { acceptedDuringFaults, leadershipsOf, timeSeriesOf } from './time-series.js'
+import { acceptedDuringFaults, leadershipsOf, raftSeriesOf, timeSeriesOf } from './time-series.js'
 
 /** The library that draws, as text. */
 export interface Plotter {
@@ -54,11 +56,14 @@ export function renderPage(history: History, { verdict, checks }: Verdict, plott
 </nav>
 <h2>Operations a second, by server</h2>
 ${run.servers.map((server) => lane(server, `operations a second on ${server}`)).join('\n')}
+${history.raft.length > 0 ? `<h2>Strong group</h2>${lane('term', 'Raft term of each server')}${lane('commit', 'commit index of each server')}` : ''}
 <h2>Latency</h2>
 ${lane('ms', 'latency of successful operations over time')}
 <p class="help">Drag over a chart: zoom. A fault in the list shows its time.</p>
 <h2>Accepted during faults</h2>
-<div class="scroll">${acceptedTable(history)}</div>
+<div class="scroll" tabindex="0">${acceptedTable(history)}</div>
+<h2>Conservation ledger</h2>
+<div class="scroll" id="ledger" tabindex="0">${ledgerTable(history)}</div>
 </section>
 <aside>
 <h2>Checks</h2>
@@ -80,6 +85,7 @@ function factsOf({ run, operations, faults }: History): Record<string, string> {
   const isEqual = rested !== undefined && converged !== undefined
   return {
     servers: String(run.servers.length),
+    over: run.backend ?? 'links',
     seed: String(run.seed),
     operations: operations.length.toLocaleString('en'),
     accepted: accepted.toLocaleString('en'),
@@ -110,6 +116,18 @@ function acceptedTable(history: History): string {
   return `<table><tr><th scope="col">while</th>${head.join('')}</tr>${rows.join('\n')}</table>`
 }
 
+function ledgerTable(history: History): string {
+  const rows = ledgerOf(history).map(({ least, most, name, putIn, shown, takenOut }) => {
+    const ends = shown.map((count) =>
+      count < least || count > most ? `<b class="fail">${count} (wrong)</b>` : count,
+    )
+    const cells = [putIn, takenOut, least === most ? least : `${least} to ${most}`, ...ends]
+    return `<tr><th scope="row">${escapeHtml(name)}</th>${cells.map((cell) => `<td>${cell}</td>`).join('')}</tr>`
+  })
+  const head = ['items', 'put in', 'taken out', 'must be', ...history.reads.map(({ server }) => server)]
+  return `<table><tr>${head.map((name) => `<th scope="col">${escapeHtml(name)}</th>`).join('')}</tr>${rows.join('\n')}</table>`
+}
+
 function dataOf(history: History): string {
   const { run, faults } = history
   const { times, servers, median, slowest } = timeSeriesOf(history)
@@ -117,6 +135,10 @@ function dataOf(history: History): string {
     times,
     servers: run.servers,
     rates: servers.map(({ ok, failed, unknown }) => [ok, failed, unknown]),
+    raft:
+      history.raft.length > 0
+        ? [raftSeriesOf(history, times, 'term'), raftSeriesOf(history, times, 'commit')]
+        : [],
     latency: [median, slowest],
     marks: [run.rested, run.converged].flatMap((time) => (time === undefined ? [] : [time / 1000])),
     leaders: leadershipsOf(history).map(({ server, start, end }) => [server, start / 1000, end / 1000]),
@@ -133,12 +155,4 @@ function dataOf(history: History): string {
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`
-}
-
-function escapeHtml(text: string): string {
-  return text
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;')
-    .replaceAll('>', '&gt;')
-    .replaceAll('"', '&quot;')
 }

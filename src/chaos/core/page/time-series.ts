@@ -86,3 +86,23 @@ export function acceptedDuringFaults({ run, faults, operations }: History): read
     })
   })
 }
+
+/** A member that has given no sample for so long is down or frozen. */
+const SAMPLE_LASTS_MS = 1_000
+
+/** Term or commit index of each server at those times, which are in seconds. */
+export function raftSeriesOf(
+  { raft, run }: History,
+  times: readonly number[],
+  field: 'term' | 'commit',
+): (number | null)[][] {
+  return run.servers.map((server) => {
+    const samples = raft.filter((sample) => sample.server === server)
+    let next = 0
+    return times.map((time) => {
+      while (next < samples.length && samples[next]!.at <= time * 1000) next += 1
+      const sample = samples[next - 1]
+      return sample && time * 1000 - sample.at < SAMPLE_LASTS_MS ? sample[field] : null
+    })
+  })
+}

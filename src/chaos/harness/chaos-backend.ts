@@ -1,0 +1,73 @@
+import type { Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import type { BackendSettings } from '../../node/backends/backend-settings.js'
+import type { ServerProgram } from '../../platform/server-program.js'
+import { PRIVATE_BACKENDS } from '../backends/private-backend.js'
+import { ChaosInputError } from '../input-error.js'
+import { ProcessFailure } from '../processes/forked-program.js'
+import type { RunDirectory } from './run-directory.js'
+
+/** PostgreSQL does not start while processes of its former start are left. */
+const START_ATTEMPTS = 5
+const RETRY_MS = 500
+
+/** A server of a backend that belongs to one run. */
+export class ChaosBackend {
+  private constructor(
+    private readonly environment: Environment,
+    private readonly directory: RunDirectory,
+    private readonly settings: BackendSettings,
+    private readonly program: ServerProgram,
+  ) {}
+
+  /** Not started yet. @throws ChaosInputError when its programs are missing */
+  static async make(environment: Environment, directory: RunDirectory, type: string): Promise<ChaosBackend> {
+    const path = `${directory.path}/backend`
+    await environment.disk.makeDirectory(path)
+    const { program, settings } = await PRIVATE_BACKENDS[type]!(path).catch((cause: Error) => {
+      throw new ChaosInputError(`--backend ${type}: ${cause.message}`, { cause })
+    })
+    return new ChaosBackend(environment, directory, settings, program!)
+  }
+
+  get port(): number {
+    return Number(new URL(String(this.settings.url)).port)
+  }
+
+  /** For a server that reaches it through that proxy. */
+  settingsBy(proxy: string): BackendSettings {
+    const url = new URL(String(this.settings.url))
+    url.port = new URL(proxy).port
+    return { ...this.settings, url: url.href }
+  }
+
+  /** @throws ProcessFailure, as when its port is taken */
+  async start(attempts = START_ATTEMPTS): Promise<void> {
+    try {
+      await this.program.start()
+    } catch (error) {
+      if (attempts <= 1) throw new ProcessFailure((error as Error).message)
+      await pause(this.environment.scheduler, RETRY_MS)
+      return this.start(attempts - 1)
+    }
+    await this.record()
+  }
+
+  async freeze(): Promise<void> {
+    await this.record()
+    await this.program.signal('SIGSTOP')
+  }
+
+  thaw(): Promise<void> {
+    return this.program.signal('SIGCONT')
+  }
+
+  async kill(): Promise<void> {
+    await this.program.signal('SIGKILL')
+    await this.program.kill()
+  }
+
+  private async record(): Promise<void> {
+    for (const pid of await this.program.processes()) await this.directory.add(pid)
+  }
+}

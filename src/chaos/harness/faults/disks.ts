@@ -1,0 +1,145 @@
+import { copyTree, emptyDirectory, flipMiddleByte } from '../../../platform/temporary-directory.js'
+import { ProcessFailure } from '../../processes/forked-program.js'
+import type { DiskCondition } from '../../servers/faulty-disk.js'
+import type { ChaosServer } from '../chaos-server.js'
+import type { Deed } from '../lasting-fault.js'
+import type { Stage } from '../stage.js'
+import { split } from './network.js'
+import { onRunning } from './processes.js'
+import { list, seen, sum } from './words.js'
+
+/** Without it a server has lost its name as well. */
+const KEY_FILE = 'server.key'
+
+export function loseDisk(stage: Stage, name: string): Deed {
+  return changeDisk(stage, `${name} has lost its disk`, name, wipe)
+}
+
+export function restoreDisk(stage: Stage, name: string, backup: string | undefined): Deed {
+  if (backup === undefined) throw new ProcessFailure(`there is no backup of ${name}: call backUp before`)
+  return changeDisk(stage, `the disk of ${name} is put back from a backup`, name, async ({ dataDir }) => {
+    await copyTree(backup, dataDir)
+    return ['an older state']
+  })
+}
+
+/** The server must refuse to start. Its operator then does what the message says, and empties the directory. */
+export function flipByte(stage: Stage, name: string): Deed {
+  return changeDisk(stage, `a byte in the journal of ${name} is flipped`, name, async (server) => {
+    const file = (await stage.environment.disk.list(server.dataDir)).findLast((each) =>
+      each.startsWith('journal-'),
+    )
+    const offset = await flipMiddleByte(`${server.dataDir}/${file}`)
+    const refusal = await server.start({ isToRepeat: false }).then(() => '', String)
+    await server.kill()
+    return refusal.includes('JournalDamaged')
+      ? [`byte ${offset} was noticed at the start`, ...(await wipe(server))]
+      : []
+  })
+}
+
+/** Each server that runs is asked in turn, since only one on the side of the majority can do it. */
+export function retire(stage: Stage, name: string): Deed {
+  return changeDisk(stage, `${name} is lost and retired`, name, async (server) => {
+    await stage.until(`the retirement of ${name}`, async () =>
+      (await Promise.all(stage.awake.map((other) => other.call('retire', name)))).includes(true),
+    )
+    return wipe(server)
+  })
+}
+
+export function tearWrite(stage: Stage, name: string): Deed {
+  const server = stage.server(name)
+  const begin = async () => {
+    const bytes = await server.call('tear', undefined)
+    await server.kill()
+    return async () => {
+      await server.resume()
+      return seen(bytes, 'bytes of a write reached the disk')
+    }
+  }
+  return { title: `${name} dies in the middle of a write`, servers: [name], down: [name], begin }
+}
+
+export function troubleDisks(stage: Stage, servers: readonly string[], condition: 'slow' | 'full'): Deed {
+  const set = (to: DiskCondition) =>
+    onRunning(stage, servers, (server) => {
+      server.isStalled = to === 'full'
+      return server.call('disk', to)
+    })
+  const begin = async () => {
+    await set(condition)
+    return async () => {
+      const writes = sum(await set('good'))
+      await stage.until('a journal that takes writes', async () =>
+        (await onRunning(stage, servers, (server) => server.call('state', undefined))).every(
+          ({ takesWrites }) => takesWrites,
+        ),
+      )
+      return seen(writes, `writes met a ${condition} disk`)
+    }
+  }
+  return {
+    title: `the disk of ${list(servers)} is ${condition}`,
+    servers,
+    down: condition === 'full' ? servers : [],
+    begin,
+  }
+}
+
+/** The original and its clone meet different halves. The clone stops before the network heals, and the original takes over. */
+export function clone(stage: Stage, name: string, others: readonly string[]): Deed {
+  const original = stage.server(name)
+  const servers = [...stage.servers.keys()]
+  const begin = async () => {
+    const twin = await stage.addClone(name, others)
+    await original.copyTo(twin.dataDir)
+    const heal = await split(
+      stage,
+      servers.filter((each) => !others.includes(each)),
+      others,
+    ).begin()
+    await twin.resume()
+    return async () => {
+      await twin.call('rest', undefined)
+      await stage.until('the deposits of the clone in its half', async () => {
+        const { numberingHeld, replica, vector } = await twin.call('state', undefined)
+        const other = await stage.server(others[0]!).call('state', undefined)
+        return !numberingHeld && vector[replica] !== undefined && other.vector[replica] === vector[replica]
+      })
+      const { replica } = await twin.call('state', undefined)
+      await twin.stop()
+      await heal()
+      await stage.until(
+        'the take-over by the original',
+        async () =>
+          (await original.call('state', undefined)).replica > replica && original.call('takeOver', undefined),
+      )
+      return seen(twin.operations, 'deposits through the clone')
+    }
+  }
+  return { title: `a clone of ${name} runs with ${list(others)}`, servers, cloned: name, begin }
+}
+
+async function wipe({ dataDir }: ChaosServer): Promise<string[]> {
+  return seen(await emptyDirectory(dataDir, [KEY_FILE]), 'files were lost')
+}
+
+function changeDisk(
+  stage: Stage,
+  title: string,
+  name: string,
+  change: (server: ChaosServer) => Promise<string[]>,
+): Deed {
+  const server = stage.server(name)
+  const begin = async () => {
+    await server.kill()
+    const effects = await change(server)
+    return async () => {
+      await server.resume({ isToRepeat: false })
+      return effects
+    }
+  }
+  const servers = [name]
+  return { title, servers, down: servers, lostDisk: servers, begin }
+}

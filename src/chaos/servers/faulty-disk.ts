@@ -1,0 +1,65 @@
+import { DiskFullError } from '../../base/model/errors.js'
+import type { AppendFile, Disk, Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+
+/** 'full': a quota, which needs no mount and so no root. */
+export type DiskCondition = 'good' | 'slow' | 'full'
+
+const SLOW_WRITE_MS = 150
+
+/** The real disk of a server, whose writes can be late, refused or cut short. */
+export class FaultyDisk {
+  readonly disk: Disk
+  private condition: DiskCondition = 'good'
+  private affected = 0
+  private onTorn: ((bytes: number) => void) | undefined
+
+  constructor(private readonly real: Environment) {
+    this.disk = replacing(real.disk, {
+      openAppend: async (path) => {
+        const file = await real.disk.openAppend(path)
+        return replacing(file, { append: (...write) => this.append(file, ...write) })
+      },
+    })
+  }
+
+  /** Returns how many writes the former condition has met. */
+  set(condition: DiskCondition): number {
+    const { affected } = this
+    this.condition = condition
+    this.affected = 0
+    return affected
+  }
+
+  /** Half of the next write reaches the file, and that write never ends. Resolves with those bytes. */
+  tear(): Promise<number> {
+    return new Promise((resolve) => {
+      this.onTorn = resolve
+    })
+  }
+
+  private async append(
+    file: AppendFile,
+    ...[chunks, options]: Parameters<AppendFile['append']>
+  ): Promise<void> {
+    const { condition, onTorn } = this
+    if (condition !== 'good') this.affected += 1
+    if (condition === 'slow') await pause(this.real.scheduler, SLOW_WRITE_MS)
+    if (condition !== 'full' && !onTorn) return file.append(chunks, options)
+    const whole = Buffer.concat(chunks)
+    const half = whole.subarray(0, whole.length >> 1)
+    await file.append([half], options)
+    if (!onTorn) throw new DiskFullError('the quota of this server is used up')
+    onTorn(half.length)
+    await new Promise(() => undefined)
+  }
+}
+
+function replacing<Target extends object>(target: Target, methods: Partial<Target>): Target {
+  return new Proxy(target, {
+    get: (_, name) => {
+      const value = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name)
+      return typeof value === 'function' ? value.bind(target) : value
+    },
+  })
+}
