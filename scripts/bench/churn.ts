@@ -71,6 +71,8 @@ async function live(mesh: TestMesh, serverId: string): Promise<void> {
   node.storage('vault').deposit(ITEMS[0]!, 1)
   await mesh.pass(500)
   await mesh.passUntil(node.stop())
+  // Its process ends, and takes its memory along.
+  mesh.crash(serverId)
 }
 
 /** The median of a whole life, on all servers together. */

@@ -14,8 +14,6 @@ const QUORUM_MS = 5_000
 const HELD_MS = 10_000
 /** How long it votes on, until the strong group counts without it. */
 const UNCOUNTED_MS = 10_000
-/** Another leader would have been heard by then. */
-const SILENT_ELECTIONS = 3
 const LOOK_EVERY_MS = 20
 
 /** Before anything has changed. @throws DepartureRefusedError */
@@ -82,7 +80,7 @@ function isHeld({ durables, gossip, links, view }: NodeCore): boolean {
  * cell says that it has left, and an operator may retire it.
  */
 export async function leaveMesh(core: NodeCore): Promise<void> {
-  const { config, durables, environment, registry, strong } = core
+  const { config, durables, environment, registry } = core
   const { clock, scheduler } = environment
   const until = async (isDone: () => boolean, forMs: number) => {
     const untilMs = clock.monotonicMs() + forMs
@@ -93,6 +91,14 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
   await durables.committer.whenIdle()
   if (!(await until(() => isHeld(core), HELD_MS)))
     config.logger.warn({}, 'this server leaves, and no other one is known to hold all that it wrote')
+  // Its peers refuse it once it is fenced. A group that still needed its vote would be lost for good.
+  if (!(await until(() => givesUpVote(core), UNCOUNTED_MS))) {
+    config.logger.warn(
+      {},
+      'this server stops, but it still has a vote: start it again, and leave when the strong group has a leader',
+    )
+    return
+  }
   const { serverId } = config
   const before = core.retirements.get(serverId)?.last ?? ''
   const entry = { last: replica, by: serverId, phase: 'fenced', before, shares: [] } as const
@@ -120,16 +126,15 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
       'this server leaves, but the strong group did not take it: retire it on another one',
     )
   }
-  // The entry that removes a follower does not reach it any more: the leader only falls silent.
-  let heardMs = clock.monotonicMs()
-  await until(() => {
-    const raft = strong.status()?.raft
-    if (!raft?.configuration.voters.includes(replica)) return true
-    if (raft.leader !== undefined) heardMs = clock.monotonicMs()
-    const { voters } = raft.configuration
-    const heir = raft.members.find(({ active, node }) => active && node !== replica && voters.includes(node))
-    // A leader does not remove itself.
-    if (raft.role === 'leader' && heir) strong.handLeadershipTo(heir.node)
-    return clock.monotonicMs() - heardMs > SILENT_ELECTIONS * config.raft.electionMs
-  }, UNCOUNTED_MS)
+}
+
+/** Whether the strong group counts without this server. A leader does not demote itself, so it hands over first. */
+function givesUpVote({ durables, strong }: NodeCore): boolean {
+  const { replica } = durables.incarnation
+  const raft = strong.status()?.raft
+  if (!raft?.configuration.voters.includes(replica)) return true
+  const { voters } = raft.configuration
+  const heir = raft.members.find(({ active, node }) => active && node !== replica && voters.includes(node))
+  if (raft.role === 'leader' && heir) strong.handLeadershipTo(heir.node)
+  return false
 }

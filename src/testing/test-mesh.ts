@@ -58,7 +58,7 @@ export class TestMesh implements AsyncDisposable {
   async start(serverId: string, options: TestNodeOptions = {}): Promise<MeshNode> {
     const server = this.#servers.get(serverId) ?? this.#addServer(serverId)
     if (server.node && !server.hasStopped) throw new InvalidArgumentError(`server ${serverId} runs already`)
-    const isFirst = this.#servers.size === 1 && server.node === undefined
+    const isFirst = this.#servers.size === 1 && !server.hasStopped
     server.machine.kill()
     const { environment } = server.machine.start()
     const peers = [...this.#servers.values()].flatMap(({ node, hasStopped }) =>
@@ -80,6 +80,7 @@ export class TestMesh implements AsyncDisposable {
     server.hasStopped = false
     node.on('stopped', () => {
       server.hasStopped = true
+      server.node = undefined
     })
     return node
   }

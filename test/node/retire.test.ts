@@ -198,3 +198,31 @@ t.test('one server takes over others, one after the other', async (t) => {
     for (const node of [a, b]) t.equal(node.storage('vault').quantity(DIRT), 30n, name)
   }
 })
+
+t.test('the strong group outlives a voter that dies at any moment of its departure', async (t) => {
+  for (const afterMs of [20, 60, 150, 300, 600]) {
+    await using mesh = new TestMesh()
+    const a = await mesh.start('a', { found: 'without-asking' })
+    const b = await mesh.start('b')
+    await mesh.pass(3_000)
+    a.stop({ depart: true }).catch(() => undefined)
+    await mesh.pass(afterMs)
+    mesh.crash('a')
+    await mesh.start('a')
+    await mesh.pass(15_000)
+    await t.resolves(mesh.passUntil(b.anchors.list({ linearizable: true })), `${afterMs} ms`)
+  }
+})
+
+t.test('a retirement that waits for a majority does not fence the voter that brings it back', async (t) => {
+  await using mesh = new TestMesh()
+  await mesh.start('a', { found: 'without-asking' })
+  const b = await mesh.start('b')
+  await mesh.pass(3_000)
+  mesh.crash('a')
+  await mesh.pass(6_000)
+  const outcome = b.members.retire(['a'], { timeoutMs: 30_000 }).catch((error: unknown) => error)
+  await mesh.start('a')
+  t.match(await mesh.passUntil(outcome), { code: 'RETIREMENT_REFUSED' })
+  await t.resolves(mesh.passUntil(b.anchors.list({ linearizable: true })))
+})

@@ -25,10 +25,17 @@ export async function retire(
   parts: RetireParts,
   servers: readonly string[],
   options: StrongOptions,
+  requireMajority: () => void,
 ): Promise<void> {
-  const { serverId, view } = parts
+  const { serverId, store, view } = parts
   for (const server of servers) requireGone(server, serverId, view)
-  await change(parts, `retirement of ${servers.join(', ')}`, options, () => planRetirement(parts, servers))
+  // Without a majority the write would wait in a log, and fence the very voters whose return lets it commit.
+  await store.barrier(options)
+  await change(parts, `retirement of ${servers.join(', ')}`, options, () => {
+    for (const server of servers) requireGone(server, serverId, view)
+    requireMajority()
+    return planRetirement(parts, servers)
+  })
 }
 
 /** Fences them, and frees their names. Undefined: they are retired already. @throws RetirementRefusedError */

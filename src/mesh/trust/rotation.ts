@@ -46,9 +46,17 @@ export function rotate(parts: TrustParts, options: StrongOptions): Promise<void>
  * One strong write retires the servers, unbinds their keys and rotates the secret. It deletes all invites, since they may
  * know the tokens. @throws RetirementRefusedError, and as each strong write
  */
-export function remove(parts: TrustParts, servers: readonly string[], options: StrongOptions): Promise<void> {
-  const { entries, view } = parts
+export async function remove(
+  parts: TrustParts,
+  servers: readonly string[],
+  options: StrongOptions,
+  requireMajority: () => void,
+): Promise<void> {
+  const { entries, store, view } = parts
+  // A server that is behind may know other voters.
+  await store.barrier(options)
   return commit(parts, `removal of ${servers.join(', ')}`, options, () => {
+    requireMajority()
     // A server that has spent a token and never linked has a binding, and nothing to retire.
     const onlyBound = servers.filter((server) => entries.binding(server) && !view.lastReplicaOf(server))
     const retirement = planRetirement(

@@ -42,13 +42,14 @@ export class Members {
    * Resolves when no server takes anything from them any more. The rest goes by itself, once every member that is left has
    * reported what it has of them; `status().retiring` names who is missing. If one of them comes back, it begins as a new
    * server. What it had not sent is then in a file of its data directory. A second call for the same server changes nothing.
-   * @throws RetirementRefusedError for a server that runs, is not known, or is this one; NoQuorumError, OutcomeUnknownError
+   * @throws RetirementRefusedError for a server that runs, is not known, or is this one;
+   *   TrustChangeRefusedError for half of the voters or more; NoQuorumError, OutcomeUnknownError
    */
   async retire(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('members.retire', options, { timeoutMs: true, signal: true })
     const names = checkNames(servers)
     this.#core.requireWritable()
-    await retire(this.#core.trust.parts, names, options)
+    await retire(this.#core.trust.parts, names, options, () => requireMajority(this.#core, names))
   }
 
   /**
@@ -61,20 +62,14 @@ export class Members {
   async remove(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('members.remove', options, { timeoutMs: true, signal: true })
     const names = checkNames(servers)
-    const { config, strong, trust, view } = this.#core
+    const { config, trust } = this.#core
     this.#core.requireWritable()
     requireRotatable(this.#core)
     if (names.includes(config.serverId))
       throw new TrustChangeRefusedError(
         'a server does not remove itself: ask another one, or run `silo-mesh leave`',
       )
-    const voters = strong.status()?.raft.configuration.voters ?? []
-    const removed = voters.filter((voter) => names.includes(serverOfReplica(voter)) || view.isFormer(voter))
-    if (voters.length > 0 && !keepsMajority(voters, removed))
-      throw new TrustChangeRefusedError(
-        `the voters are ${voters.map(serverOfReplica).join(', ')}, and no majority of them would remain. Remove fewer at once, or add servers first`,
-      )
-    await remove(trust.parts, names, options)
+    await remove(trust.parts, names, options, () => requireMajority(this.#core, names))
   }
 
   /**
@@ -91,4 +86,14 @@ function checkNames(servers: readonly string[]): string[] {
   if (!Array.isArray(servers) || servers.length === 0 || servers.length > MAX_RETIRED_AT_ONCE)
     throw new InvalidArgumentError(`servers: a list of 1 to ${MAX_RETIRED_AT_ONCE} names`)
   return [...new Set(servers.map(checkServerId))]
+}
+
+/** @throws TrustChangeRefusedError */
+function requireMajority({ strong, view }: NodeCore, names: readonly string[]): void {
+  const voters = strong.status()?.raft.configuration.voters ?? []
+  const removed = voters.filter((voter) => names.includes(serverOfReplica(voter)) || view.isFormer(voter))
+  if (voters.length > 0 && !keepsMajority(voters, removed))
+    throw new TrustChangeRefusedError(
+      `the voters are ${voters.map(serverOfReplica).join(', ')}, and no majority of them would remain. Name fewer at once, or add servers first`,
+    )
 }

@@ -1,4 +1,5 @@
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
+import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from './run.js'
@@ -43,7 +44,17 @@ function heardSettled(run: Run, server: Server<MeshNode>, { id, state }: Withdra
   if (before !== undefined) run.checked('W10')
   if (before === undefined || before.state === state) return
   if (run.ledger.hasLostSince(before.server, before.atUs)) return
+  if (isRetired(run, server.number) || isRetired(run, before.server)) return
   run.fail('W10', `withdrawal ${id} was reported as ${before.state}, and now ${state}`, server.number)
+}
+
+/** What it has not sent counts as lost, although it may not know that yet. */
+function isRetired({ cluster: { servers } }: Run, server: number): boolean {
+  const { name, node: own } = servers[server]!
+  return servers.some(({ node }) => {
+    const gone = node && coreOf(node).durables.partitions.gone
+    return own ? gone?.has(own.status().replica) : gone?.fenced.has(name)
+  })
 }
 
 function heardCompensated(

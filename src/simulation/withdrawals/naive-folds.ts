@@ -59,8 +59,8 @@ export function naiveHolder(
 export function isIncluded(partition: Partition, cell: CellRow, folds = naiveFolds(partition)): boolean {
   const { table } = partition
   const replica = partition.replicaAt(table.replicaOf(cell))
-  // A replay removes the cells of a retired server in slices, and the cell of its fold may name the next one by then.
-  if (partition.folds.gone.isRetired(replica) && !partition.replica(replica)) return true
+  // The cells of a retired server go in slices, and the cell of its fold may name the next one by then.
+  if (partition.folds.gone.has(replica) && !partition.replica(replica)) return true
   if (folds.length === 0) return false
   return naiveHolder(partition, table.entryOf(cell), replica, folds) !== replica
 }

@@ -104,10 +104,11 @@ export class OperatorOfKeys {
     const wasBound = run.cluster.servers.some(
       (other) => other.node && coreOf(other.node).trust.parts.entries.binding(server.name),
     )
+    const wasInGroup = Boolean(node.raft.view()?.groupId)
     await spend(server.name, '/data')
     run.invited.add(server.number)
-    // A server whose key is bound already spends nothing.
-    if (!wasBound) {
+    // A server whose key is bound already spends nothing, and one in the group binds it by itself.
+    if (!wasBound && !wasInGroup) {
       run.checked('Y2')
       const second = await spend('second', '/second').catch(() => undefined)
       if (second) run.fail('Y2', 'two servers have joined with a token for one', server.number)

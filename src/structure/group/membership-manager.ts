@@ -47,6 +47,7 @@ export class MembershipManager {
       () => (isFull ? this.removal(status, servers, current) : this.addition(status, servers)),
       () => this.retreat(status, current),
       () => this.promotion(status, current),
+      () => this.resignation(status, current),
       () => this.replacement(status, current, nowMs),
       () => this.surplus(status),
       () => this.removal(status, servers, current),
@@ -91,6 +92,15 @@ export class MembershipManager {
     const successor = this.candidates(status, current).find((node) => !current.get(node)!.memoryOnly)
     if (successor === undefined) return undefined
     return change(voters.length === 1 ? 'take-over' : 'promote', successor)
+  }
+
+  /** A server that leaves waits for this. As a learner it can still write its departure. */
+  private resignation(
+    { id, configuration: { voters } }: RaftStatus,
+    current: ReadonlyMap<ReplicaId, ServerView>,
+  ) {
+    const leaving = voters.find((voter) => voter !== id && current.get(voter)?.isLeaving)
+    return leaving === undefined ? undefined : change('demote', leaving)
   }
 
   private addition({ configuration: { voters, learners } }: RaftStatus, servers: readonly ServerView[]) {

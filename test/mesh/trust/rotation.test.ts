@@ -113,7 +113,10 @@ t.test(
 t.test('the leader can be removed while it runs, but not half of the voters', async (t) => {
   const mesh = new LoggedMesh(t)
   const [a, b] = await mesh.three()
-  await t.rejects(b.members.remove(['a', 'c']), { code: 'TRUST_CHANGE_REFUSED', message: /majority/ })
+  await t.rejects(mesh.passUntil(b.members.remove(['a', 'c'])), {
+    code: 'TRUST_CHANGE_REFUSED',
+    message: /majority/,
+  })
   await t.rejects(b.members.remove(['b']), { code: 'TRUST_CHANGE_REFUSED', message: /itself/ })
   await t.rejects(mesh.passUntil(b.members.remove(['nobody'])), { code: 'RETIREMENT_REFUSED' })
   t.match([b.keys.view(), b.raft.view()], [{ generation: 0 }, { leader: 'a' }])
