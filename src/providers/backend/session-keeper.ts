@@ -37,6 +37,11 @@ export class SessionKeeper {
   private sinceMs: number
   /** Since the last session that lasted. */
   private attempts = 0
+  /**
+   * Ends the calls of the present session. One that hangs would keep this server from giving back what the backend has lost,
+   * until the others have gone on without it.
+   */
+  private readonly calls = new Set<(error: Error) => void>()
   private readonly stopping = new AbortController()
 
   constructor(private readonly options: SessionKeeperOptions) {
@@ -94,7 +99,11 @@ export class SessionKeeper {
     if (!session) return
     const call: Call = (method) => {
       if (this.session !== session) return Promise.reject(new BackendCallError('the session is over'))
-      return this.limited(method(session))
+      const answer = this.limited(method(session))
+      return new Promise((resolve, reject) => {
+        this.calls.add(reject)
+        void answer.then(resolve, reject).then(() => this.calls.delete(reject))
+      })
     }
     try {
       await work(call)
@@ -161,6 +170,7 @@ export class SessionKeeper {
     this.attempts = hasLasted ? 1 : this.attempts + 1
     logger.warn({ backend: backend.name, error: error.message }, 'the backend is away')
     onDown()
+    for (const fail of this.calls) fail(new BackendCallError('the session is over'))
     this.limited(session.close()).catch(() => undefined)
     void this.connect()
   }

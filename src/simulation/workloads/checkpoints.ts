@@ -8,6 +8,7 @@ import { comeAbout } from './come-about.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
+const UNKNOWN = new Set(['OUTCOME_UNKNOWN'])
 const REFUSALS = new Set([
   'NOT_RUNNING',
   'DISK_FULL',
@@ -198,13 +199,15 @@ function take(run: Run, game: SavedGame, server: Server<MeshNode>, amount: bigin
     const durable = taken.then(
       (withdrawal) => withdrawal.durable,
       (error: unknown) => {
-        entry.void = true
+        // Taken, and waiting for a full disk: it may count or not.
+        entry.void = !hasCode(error, UNKNOWN)
         throw error
       },
     )
     run.ask(server, 'take from a game', durable, (error) => {
       if (error === undefined) entry.durableUs = run.nowUs
-      else if (!hasCode(error, REFUSALS)) run.fail('O2', `take: ${textOf(error)}`, server.number)
+      else if (!hasCode(error, REFUSALS) && !hasCode(error, UNKNOWN))
+        run.fail('O2', `take: ${textOf(error)}`, server.number)
     })
   })
 }

@@ -48,6 +48,8 @@ export class RegistryFeed {
   private readonly streams = new Set<{ end(): void }>()
   private stopWatching: (() => void) | undefined
   private deletion: { origin: string; atMs: number; revision: number } | undefined
+  /** The revision at the start. A member that begins to run replays its log up to there, and that is no change. */
+  private startRevision = 0
   private stopped = false
 
   constructor(private readonly options: { readonly store: StrongStore; readonly logger: Logger }) {}
@@ -56,8 +58,16 @@ export class RegistryFeed {
   start(): void {
     if (this.stopWatching) return
     const { store } = this.options
+    this.startRevision = store.revision
     this.stopWatching = store.watch(ENTITY_PREFIX, (change) => this.changed(change))
     for (const [key, entry] of this.read()) this.known.set(key, entry)
+  }
+
+  /** Another history follows, whose revisions may be lower. */
+  groupEnded(): void {
+    const isBehind = this.options.store.revision < this.startRevision
+    this.startRevision = 0
+    if (isBehind && !this.stopped) this.compareWithStore()
   }
 
   stop(): void {
@@ -119,9 +129,9 @@ export class RegistryFeed {
   }
 
   private changed(change: StrongChange): void {
-    if (this.stopped) return
+    if (this.stopped || change.revision < this.startRevision) return
     if (change.kind === 'reset') this.compareWithStore()
-    else for (const event of change.events) this.happened(event)
+    else for (const event of change.events) if (event.revision > this.startRevision) this.happened(event)
   }
 
   private happened(event: KeyEvent): void {

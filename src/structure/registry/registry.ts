@@ -112,7 +112,10 @@ export function createRegistry(options: RegistryOptions): Registry {
       feed.start()
       ownership.start()
     },
-    groupEnded: () => leases.groupEnded(),
+    groupEnded() {
+      leases.groupEnded()
+      feed.groupEnded()
+    },
     async stop() {
       ownership.stop()
       locks.stop()
