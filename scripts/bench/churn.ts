@@ -1,3 +1,4 @@
+import { DEPARTED_NAMES } from '../../src/mesh/membership/departed-names.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { snapshotSooner } from '../../src/simulation/run/snapshot-sooner.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing/test-mesh.js'
@@ -9,13 +10,15 @@ import { digestBytes, diskBytes, stateBytes } from './sizes.js'
  * A member is away for the first half of each round. Nothing is dropped meanwhile, and each join loads all replicas. So one
  * absence of 2,500 lives would take hours to play.
  */
-const LIVES_A_ROUND = 200
+const LIVES_A_ROUND = 100
 const LIVES = Math.ceil(Number(process.env.SILO_BENCH_LIVES ?? 5_000) / LIVES_A_ROUND) * LIVES_A_ROUND
 const NAMES = Math.ceil(LIVES * 0.24)
 /** Joins that are timed. The same number runs before, so that all code is compiled. */
 const TIMED_LIVES = 40
 const ITEMS = Array.from({ length: 1_000 }, (_, number) => `minecraft:item_${number}`)
 const OPTIONS = { formerGraceMs: 10_000 }
+/** Instead of ten minutes, in which nothing would happen. */
+const GRACE_MS = 10_000
 const IN_MEMORY = { ...OPTIONS, dataDir: undefined } as unknown as TestNodeOptions
 const STEP_MS = 10_000
 const IDLE_WITHIN_MS = 4 * 3_600_000
@@ -28,6 +31,9 @@ export const churn: Benchmark = {
   description: `${LIVES.toLocaleString('en')} short lives of ${NAMES.toLocaleString('en')} names, next to three servers that stay`,
   defaultSeconds: 1,
   async run({ report }) {
+    const original = { ...DEPARTED_NAMES }
+    using _restore = { [Symbol.dispose]: () => Object.assign(DEPARTED_NAMES, original) }
+    DEPARTED_NAMES.graceMs = GRACE_MS
     await using mesh = new TestMesh()
     const a = await mesh.start('a', { ...OPTIONS, found: 'without-asking' })
     for (const server of ['b', 'c']) await mesh.start(server, OPTIONS)

@@ -70,7 +70,7 @@ const QUIET_HEARTBEATS = 2.5
 export function createStructure(options: StructureOptions): Structure {
   const { backends, config, durables, emitter, environment, gossip, links, view } = options
   const { logger, serverId } = config
-  const strong = new StrongGroup({
+  const strong: StrongGroup = new StrongGroup({
     environment,
     logger,
     serverId,
@@ -90,7 +90,7 @@ export function createStructure(options: StructureOptions): Structure {
     },
     whenDurable: (position) => durables.whenDurable(position),
     hasRunBefore: () => durables.incarnation.starts > 1,
-    servers: () => view.serverViews(),
+    servers: () => view.serverViews(strong.members),
     onLeaderChange: (leader) =>
       emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
   })
@@ -131,7 +131,7 @@ export function createStructure(options: StructureOptions): Structure {
     graceMs: config.rejoinGraceMs,
     linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
     unlinkedPeers: () => links.unlinked([...config.peers, ...options.awaitedPeers()]),
-    servers: () => view.serverViews(),
+    servers: () => view.serverViews(strong.members),
     signChanged: options.signChanged,
     exports,
     electionMs: config.raft.electionMs,

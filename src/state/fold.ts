@@ -1,4 +1,4 @@
-import { incarnationOfReplica, isReplicaId, type ReplicaId, serverOfReplica } from '../base/model/identity.js'
+import { isReplicaId, type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import type { ObjectValue } from './cell.js'
 import type { CellRow, EntryRow } from './rows.js'
 
@@ -49,6 +49,6 @@ export function isOfServer(left: ReplicaId, right: ReplicaId): boolean {
 
 /** Whether `replica` is `last` or an earlier replica of the same server. */
 export function isUpTo(replica: ReplicaId, last: ReplicaId): boolean {
-  if (serverOfReplica(replica) !== serverOfReplica(last)) return false
-  return incarnationOfReplica(replica) <= incarnationOfReplica(last)
+  // Asked for every replica at each tick. A name has no '@', so the whole ids sort as their incarnations do.
+  return replica <= last && replica.startsWith(last.slice(0, last.indexOf('@') + 1))
 }

@@ -15,8 +15,8 @@ export interface DepartedNamesOptions extends RetireParts {
 }
 
 const LOOK_EVERY_MS = 10_000
-/** A name that returns sooner folds its own cells, which costs no strong write. */
-export const DEPARTED_GRACE_MS = 600_000
+/** A name that returns sooner folds its own cells, which costs no strong write. Benchmarks shorten it. */
+export const DEPARTED_NAMES = { graceMs: 600_000 }
 
 /**
  * Retires memory-only servers that have stopped in good order and stay away. A network that gives each match a new name
@@ -51,7 +51,9 @@ export class DepartedNames {
     // A retirement needs a report of every member.
     const areAllThere = view.liveServers().length === view.knownServers().length
     if (!areAllThere || gone.fenced.size > 0 || view.witness() !== serverId) return
-    const due = departed.filter(([, { replica }]) => nowMs - this.sinceMs.get(replica)! >= DEPARTED_GRACE_MS)
+    const due = departed.filter(
+      ([, { replica }]) => nowMs - this.sinceMs.get(replica)! >= DEPARTED_NAMES.graceMs,
+    )
     if (due.length === 0) return
     // Asked at each attempt: a name may have returned since.
     const stillGone = () =>

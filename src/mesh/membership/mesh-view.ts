@@ -146,7 +146,8 @@ export class MeshView {
     return Math.min(Number.POSITIVE_INFINITY, ...starts.filter((startedMs) => startedMs >= LEAST_TIME_MS))
   }
 
-  serverViews(): ServerView[] {
+  /** `group`: the members of the strong group. */
+  serverViews(group: readonly ReplicaId[]): ServerView[] {
     const views = [...this.directory.all()].map(
       ([serverId, { replica, departed, memoryOnly }]): ServerView => {
         const neverVotes = this.roleOf(serverId) !== 'voter'
@@ -156,9 +157,11 @@ export class MeshView {
       },
     )
     // Their member cells are gone, but the strong group may still count them.
-    for (const [serverId, replica] of [...this.gone.retired, ...this.gone.fenced])
-      if (!this.directory.get(serverId))
+    for (const serverId of group.map(serverOfReplica)) {
+      const replica = this.gone.fenced.get(serverId) ?? this.gone.retired.get(serverId)
+      if (replica !== undefined && !this.directory.get(serverId))
         views.push({ serverId, replica, departed: true, memoryOnly: false, alive: false })
+    }
     return views
   }
 

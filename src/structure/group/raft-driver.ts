@@ -22,7 +22,7 @@ import { applyEntry } from './apply-entry.js'
 import type { RaftDisk } from './raft-disk.js'
 import type { RaftOwner } from './raft-owner.js'
 import { pieceToRecord } from './raft-records.js'
-import { RAFT_SIZES, type RaftSizes } from './raft-sizes.js'
+import { RAFT_SIZES, type RaftSizes, RECONFIGURATIONS_A_SNAPSHOT } from './raft-sizes.js'
 import { RaftReports } from './report-raft.js'
 import { piecesOf, restoreImage, takeImage } from './snapshot-image.js'
 import { type Stamp, StampKeeper } from './stamp.js'
@@ -84,6 +84,8 @@ export class RaftDriver {
   private pumping = false
   private commitUnwritten = false
   private announcing = false
+  /** Applied since the last snapshot. */
+  private reconfigurations = 0
   private compacting = false
   private stopped = false
 
@@ -285,6 +287,7 @@ export class RaftDriver {
 
   private apply(entry: Entry): void {
     this.appliedIndex = entry.index
+    if (entry.kind === 'configuration') this.reconfigurations += 1
     const applied = applyEntry(this.machine, entry)
     if (!applied) return
     this.reports?.applied(entry, applied.result)
@@ -318,9 +321,11 @@ export class RaftDriver {
   private considerCompaction(): void {
     const { disk, logger } = this.options
     const due = Math.max(this.compactLogBytes, 2 * (disk.image?.bytes.length ?? 0))
-    if (this.compacting || this.raft.logBytes < due) return
+    const hasManyJoins = this.reconfigurations >= RECONFIGURATIONS_A_SNAPSHOT
+    if (this.compacting || (this.raft.logBytes < due && !hasManyJoins)) return
     this.compacting = true
-    this.compact().then(
+    this.reconfigurations = 0
+    this.compact(hasManyJoins ? RECONFIGURATIONS_A_SNAPSHOT : this.retainedEntries).then(
       () => {
         this.compacting = false
       },
@@ -331,7 +336,7 @@ export class RaftDriver {
     )
   }
 
-  private async compact(): Promise<void> {
+  private async compact(retainedEntries: number): Promise<void> {
     const { append, disk, environment, whenDurable } = this.options
     const turn = () => nextTurn(environment.scheduler)
     const image = await takeImage(this.machine, this.raft.snapshotMetadata(this.appliedIndex), turn)
@@ -341,7 +346,7 @@ export class RaftDriver {
     await whenDurable(append([...piecesOf(image, false)].map(pieceToRecord)))
     if (isObsolete()) return
     disk.setImage(image, false)
-    this.guard(() => this.raft.compact(image.metadata, this.retainedEntries))
+    this.guard(() => this.raft.compact(image.metadata, retainedEntries))
     this.reports?.compacted(image.metadata.index)
   }
 

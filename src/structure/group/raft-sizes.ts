@@ -17,3 +17,6 @@ export const RAFT_SIZES = {
   maxInflightBytes: 1024 * 1024,
   snapshotChunkBytes: 96 * 1024,
 } satisfies Partial<RaftSizes>
+
+/** Each server that joins replays the log. Without this a join would cost more with every one before it. */
+export const RECONFIGURATIONS_A_SNAPSHOT = 64

@@ -178,6 +178,12 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     return strongStatus(this.options, this.driver.status(), seen)
   }
 
+  /** Voters and learners. */
+  get members(): NodeId[] {
+    const { learners = [], voters = [] } = this.driver?.status().configuration ?? {}
+    return [...voters, ...learners]
+  }
+
   /** The caller vouches that this server's disk is no older copy. */
   confirm(): void {
     this.driver?.confirm()

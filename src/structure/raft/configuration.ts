@@ -96,8 +96,11 @@ export class ConfigurationHistory {
 
   /** Whether `node` is in some membership that this log still holds, the present one or one before it. */
   knows(node: NodeId): boolean {
-    return this.#steps.some(
-      ({ configuration: { voters, learners } }) => voters.includes(node) || learners.includes(node),
+    // Asked for each message, and most senders are in the last one.
+    return (
+      this.#steps.findLastIndex(
+        ({ configuration: { voters, learners } }) => voters.includes(node) || learners.includes(node),
+      ) >= 0
     )
   }
 

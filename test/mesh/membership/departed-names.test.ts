@@ -1,5 +1,5 @@
 import t from 'tap'
-import { DEPARTED_GRACE_MS } from '../../../src/mesh/membership/departed-names.js'
+import { DEPARTED_NAMES } from '../../../src/mesh/membership/departed-names.js'
 import { IN_MEMORY, LoggedMesh } from '../trust/mesh.js'
 
 t.test('memory-only servers that have stopped are retired without an operator, and may return', async (t) => {
@@ -13,9 +13,9 @@ t.test('memory-only servers that have stopped are retired without an operator, a
   }
   const replicas = () => Object.keys(a.status().partitions[0]!.versionVector).length
   for (let match = 0; match < 40; match++) await live(`match-${match}`)
-  await mesh.pass(DEPARTED_GRACE_MS / 2)
+  await mesh.pass(DEPARTED_NAMES.graceMs / 2)
   t.equal(replicas(), 41)
-  await mesh.pass(DEPARTED_GRACE_MS)
+  await mesh.pass(DEPARTED_NAMES.graceMs)
   t.equal(replicas(), 1)
   await live('match-0')
   t.equal(a.storage('vault').withdrawNow('minecraft:dirt', 41).kind, 'backed')
