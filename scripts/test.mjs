@@ -4,6 +4,7 @@
  *   npm test                                all of them
  *   npm test -- test/state/partition.test.ts
  *   npm test -- --core                      only the folders in CORE: what depends on the version of Node
+ *   npm test -- --platform                  only the folders in PLATFORM: what calls Node itself
  *   npm test -- --no-build                  runs what dist/ holds
  *   npm test -- --coverage                  under tap's own runner, which reports coverage and is twice as slow
  *
@@ -19,10 +20,12 @@ const OWN_PROCESS = ['cli', 'docs', 'platform', 'process', 'providers', 'scripts
 /** Folders whose files take long together: they share so many processes. */
 const PROCESSES = { node: 3 }
 const CORE = ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'platform', 'virtual', 'node']
+const PLATFORM = ['base', 'platform']
 /** What takes longest starts first, so that no core waits for it at the end. */
 const FIRST = [
   // It waits for the most part.
   'cli/swarm',
+  'process/package',
   'simulation',
   'providers',
   'test-groups/node',
@@ -40,9 +43,11 @@ const JOBS = availableParallelism() + 2
 const given = process.argv.slice(2)
 const flags = given.filter((word) => word.startsWith('--'))
 const asked = given.filter((word) => !word.startsWith('--'))
-const unknown = flags.filter((flag) => !['--core', '--no-build', '--coverage'].includes(flag))
+const unknown = flags.filter((flag) => !['--core', '--platform', '--no-build', '--coverage'].includes(flag))
 if (unknown.length > 0) {
-  console.error(`unknown option ${unknown.join(', ')}; known are --core, --no-build and --coverage`)
+  console.error(
+    `unknown option ${unknown.join(', ')}; known are --core, --platform, --no-build and --coverage`,
+  )
   process.exit(64)
 }
 if (!flags.includes('--no-build')) {
@@ -60,6 +65,7 @@ function allFiles() {
     .map((name) => name.replaceAll('\\', '/'))
     .filter((name) => name.endsWith('.test.js'))
     .filter((name) => !flags.includes('--core') || CORE.includes(name.split('/')[0]))
+    .filter((name) => !flags.includes('--platform') || PLATFORM.includes(name.split('/')[0]))
     .sort()
   const rank = (file) => FIRST.findIndex((start) => file.includes(start)) + 1 || FIRST.length + 1
   return grouped(found).sort((one, other) => rank(one) - rank(other))

@@ -2,7 +2,7 @@ import { BackendDriver } from '../../providers/backend/backend-driver.js'
 import { CellExchange } from '../../providers/backend/cell-exchange.js'
 import { StoreEpochs } from '../../providers/backend/core/store-epochs.js'
 import { BackendStore } from '../../providers/backend/keys/backend-store.js'
-import type { Call } from '../../providers/backend/session-keeper.js'
+import { BackendCallError, type Call } from '../../providers/backend/session-keeper.js'
 import { HomeStore } from '../../structure/home/home-store.js'
 import { Sessions } from '../../structure/kv/sessions.js'
 import type { Fault } from '../faults/fault.js'
@@ -96,16 +96,17 @@ export const backendMutants: readonly Mutant[] = [
     invariant: 'RAFT-14',
     alsoInvariants: ['RAFT-13', 'RAFT-15', 'RAFT-16', 'E3'],
     withinSeeds: 12,
-    replaceOptions: (drawn) => ({
-      ...only([{ ...trouble, kind: 'store-silent', atMs: 3_000, forMs: 22_000 }])(drawn),
-      operationsPerSecond: 20,
-    }),
+    replaceOptions: (drawn) => ({ ...only([])(drawn), operationsPerSecond: 20 }),
     apply(run) {
+      let appends = 0
       const unanswered = new WeakMap<object, readonly Uint8Array[]>()
       run.override(Sessions.prototype, 'once', () => (_request, apply) => apply())
       run.override(BackendStore.prototype as unknown as Appending, 'append', (original) => {
         return function (this: Appending, call, data) {
-          return original.call(this, call, data).catch((error: unknown) => {
+          // A silent store seldom meets an append, so every tenth one loses its answer here.
+          const unheard: Call = (method) =>
+            call(method).then(() => Promise.reject(new BackendCallError('no answer')))
+          return original.call(this, ++appends % 10 === 0 ? unheard : call, data).catch((error: unknown) => {
             unanswered.set(this, data)
             throw error
           })

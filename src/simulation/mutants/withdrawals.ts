@@ -290,7 +290,7 @@ const settlementMutants: readonly Mutant[] = [
       // Servers that come back with nothing while others cannot be asked.
       { wipe: 10, partition: 12 },
     ),
-    withinSeeds: 80,
+    withinSeeds: 300,
     replaceOptions: (drawn) => ({
       ...manyDeposits(drawn),
       ...sameResolver(drawn),

@@ -56,7 +56,7 @@ export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> 
   return undefined
 }
 
-export function optionsFor(mutant: Mutant, seed: number): RunOptions {
+function optionsFor(mutant: Mutant, seed: number): RunOptions {
   const { weather, workload = 'mixed' } = mutant
   const drawn = drawRunOptions(seed, workload)
   const options = { ...drawn, ...mutant.replaceOptions?.(drawn) }
