@@ -19,7 +19,8 @@ export function forMembership(options: RunOptions, random: SeededRandom): RunOpt
     resolvers: all.map(() => 'lower-id'),
     ledgers: all.map(() => false),
     strangeOffsetsMs: all.map(() => 0),
-    core: all.slice(0, 3),
+    // Runs with an even seed remove servers. Those return by a token, which needs a majority of the voters.
+    core: options.seed % 2 === 0 ? all : all.slice(0, 3),
     startSpreadMs: 0,
     safetyMs: 45_000,
     operationsPerSecond: random.pick([5, 15]),
