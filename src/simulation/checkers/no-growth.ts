@@ -20,6 +20,7 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   'ReplicaLog.segments': 1,
   'Peer.vectors[]': 1,
   'SignedSums.watched': 1,
+  'SignedSums.watched[].carriers': 2,
   // Cells with compensations or grants, of three items in two storages.
   'CounterCells.extras': 6,
   // A grant, with receiver and amount, for each of three items in two storages.
