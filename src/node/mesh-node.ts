@@ -95,7 +95,7 @@ export class MeshNode implements AsyncDisposable {
   readonly checkpoints: Checkpoints
   /** The same mesh by the contract that every backend has. Connected as long as this node runs. */
   readonly provider: SyncProvider
-  /** Without those that the application has let go: it may ask for one of each player. */
+  /** Without those that the application neither holds nor watches: it may ask for one of each player. */
   readonly #storages = new WeakValues<Storage>()
   readonly #config: NodeConfig
   readonly #core: NodeCore
@@ -218,8 +218,10 @@ export class MeshNode implements AsyncDisposable {
         recorder: this.#core.recorder,
         settings: this.#settings,
         checkpoints: this.#core.durables.checkpoints,
+        onWatched: (isWatched) => this.#storages.setPinned(key, isWatched),
       })
       this.#storages.set(key, storage)
+      if (this.#core.stopping) storage.end()
     }
     return storage
   }

@@ -87,8 +87,6 @@ t.test('other servers see a large batch whole, also when it had no number at fir
   const watching = watch()
   await mesh.passUntil(a.storage('bag').batch(carry('bag', 'chest')).reached('STRONG'))
   t.equal(placesOf(b), AFTER)
-  // Watchers get changes on a later turn.
-  await mesh.pass(1_000)
   t.same([...seen], [AFTER])
   ended.abort()
   await watching

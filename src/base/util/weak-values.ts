@@ -1,6 +1,7 @@
 /** A map that does not keep its values alive: an entry goes when nobody else holds its value any more. */
 export class WeakValues<Value extends object> {
   private readonly references = new Map<string, WeakRef<Value>>()
+  private readonly pinned = new Map<string, Value>()
   private readonly collected = new FinalizationRegistry<string>((key) => {
     // Another value may have taken the place meanwhile.
     if (this.references.get(key)?.deref() === undefined) this.references.delete(key)
@@ -19,11 +20,19 @@ export class WeakValues<Value extends object> {
     this.collected.register(value, key)
   }
 
+  /** A pinned value stays although nobody else holds it. */
+  setPinned(key: string, isPinned: boolean): void {
+    const value = isPinned ? this.get(key) : undefined
+    if (value === undefined) this.pinned.delete(key)
+    else this.pinned.set(key, value)
+  }
+
   /** Removes the entries whose keys begin with `prefix`, and returns their values. */
   take(prefix: string): Value[] {
     return [...this.references].flatMap(([key, reference]) => {
       if (!key.startsWith(prefix)) return []
       this.references.delete(key)
+      this.pinned.delete(key)
       return reference.deref() ?? []
     })
   }

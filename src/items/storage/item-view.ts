@@ -31,6 +31,7 @@ export class ItemView {
   readonly #parts: StorageParts
   /** By key: when a slow reader looks, the item may be gone, and its row another one's. */
   readonly #streams = new Set<ChangeStream<string, QuantityChange>>()
+  #hasEnded = false
 
   constructor(parts: StorageParts) {
     this.#parts = parts
@@ -100,9 +101,17 @@ export class ItemView {
       const entry = this.#namespace?.entries.get(item)
       return jsonSafe({ storage: id, item, quantity: entry === undefined ? 0n : this.visible(entry) })
     }
-    const stream = new ChangeStream(read, (ended) => this.#streams.delete(ended), signal)
-    this.#streams.add(stream)
+    const stream = new ChangeStream(read, (ended) => this.#unwatch(ended), signal)
+    if (this.#hasEnded || signal?.aborted) stream.end()
+    else {
+      this.#streams.add(stream)
+      this.#parts.onWatched(true)
+    }
     return stream
+  }
+
+  #unwatch(stream: ChangeStream<string, QuantityChange>): void {
+    if (this.#streams.delete(stream)) this.#parts.onWatched(this.isWatched)
   }
 
   changed(entry: EntryRow): void {
@@ -115,6 +124,7 @@ export class ItemView {
   }
 
   end(): void {
+    this.#hasEnded = true
     for (const stream of [...this.#streams]) stream.end()
   }
 

@@ -22,4 +22,6 @@ export interface StorageParts {
   readonly awaitsDisk: boolean
   /** Undefined: no ledger is kept. */
   readonly recorder: OperationRecorder | undefined
+  /** Called when a watcher begins or ends. The node must hold a watched storage, because the application need not. */
+  readonly onWatched: (isWatched: boolean) => void
 }

@@ -1,20 +1,13 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import t from 'tap'
 import { WeakValues } from '../../../src/base/util/weak-values.js'
-
-setFlagsFromString('--expose-gc')
-const collectGarbage: () => void = runInNewContext('gc')
+import { collectGarbage } from './collect-garbage.js'
 
 t.test('a value stays as long as somebody holds it, and its place goes with it', async (t) => {
   const values = new WeakValues<{ readonly number: number }>()
   const held = { number: -1 }
   values.set('held', held)
   for (let number = 0; number < 1_000; number++) values.set(`player:${number}`, { number })
-  while (values.size > 1) {
-    collectGarbage()
-    await new Promise((resolve) => setTimeout(resolve, 1))
-  }
+  while (values.size > 1) await collectGarbage()
   t.equal(values.get('held'), held)
   t.same([...values.values()], [held])
   t.equal(values.get('player:1'), undefined)
