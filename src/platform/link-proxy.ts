@@ -81,7 +81,11 @@ export class LinkProxy implements Moving {
   /** Ends all connections with a reset, as a firewall does that has lost its table. Returns how many there were. */
   reset(): number {
     const open = [...this.sockets]
-    for (const socket of open) socket.resetAndDestroy()
+    for (const socket of open) {
+      // libuv refuses a reset while a shutdown is pending. Node then never closes the handle, and spins when it exits.
+      if (socket.writableEnded || socket.connecting) socket.destroy()
+      else socket.resetAndDestroy()
+    }
     return open.length
   }
 

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import t, { type Test } from 'tap'
@@ -126,4 +127,17 @@ t.test('a reset ends connections at both ends', async (t) => {
   )
   t.equal(proxy.reset(), 2)
   await closed
+})
+
+t.test('a reset also closes a connection that is just ending', async (t) => {
+  const accepted: Socket[] = []
+  const note = (message: unknown) => accepted.push((message as { socket: Socket }).socket)
+  subscribe('net.server.socket', note)
+  t.teardown(() => void unsubscribe('net.server.socket', note))
+  const { open, proxy } = await line(t)
+  await open()
+  const [ofProxy] = accepted
+  ofProxy!.end()
+  process.nextTick(() => proxy.reset())
+  await t.resolves(once(ofProxy!, 'close'))
 })
