@@ -1,3 +1,5 @@
+import { ConflictError, SiloMeshError } from '../../base/model/errors.js'
+import { RetirementRefusedError } from '../../base/model/membership-errors.js'
 import { readTextFile } from '../../base/util/text-file.js'
 import { MeshNode } from '../../node/mesh-node.js'
 import { NODE_OPTIONS } from '../../node/node-options.js'
@@ -153,11 +155,18 @@ async function startNode(params: StartParams, environment: RoutedEnvironment): P
   })
 }
 
-function succeeds(work: Promise<unknown>): Promise<boolean> {
-  return work.then(
-    () => true,
-    () => false,
-  )
+/** False: the harness should ask again. Every other error ends the run with its cause. */
+async function succeeds(work: Promise<unknown>): Promise<boolean> {
+  try {
+    await work
+    return true
+  } catch (error) {
+    const isStillAlive =
+      error instanceof ConflictError || (error instanceof RetirementRefusedError && error.reason === 'alive')
+    if (isStillAlive || (error instanceof SiloMeshError && (error.retryable || error.indeterminate)))
+      return false
+    throw error
+  }
 }
 
 function isOperation(line: HistoryLine): line is Operation {
