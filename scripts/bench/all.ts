@@ -7,6 +7,7 @@ import { churn } from './churn.js'
 import { databases } from './databases.js'
 import { listing } from './listing.js'
 import { local } from './local.js'
+import { previous } from './previous.js'
 import { propagation } from './propagation.js'
 import { strong } from './strong.js'
 import { sync } from './sync.js'
@@ -22,6 +23,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['churn', churn],
   ['databases', databases],
   ['local', local],
+  ['previous', previous],
   ['propagation', propagation],
   ['strong', strong],
   ['sync', sync],

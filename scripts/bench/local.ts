@@ -11,7 +11,7 @@ export const local: Benchmark = {
   run,
 }
 
-const deposits: Workload = {
+export const deposits: Workload = {
   name: 'deposits',
   inStock: 0,
   adds: 1,

@@ -32,7 +32,7 @@ export async function meshContenders(workplace: Workplace, workload: Workload): 
 }
 
 /** One server of silo-mesh that has no peers. */
-class MeshContender extends Contender {
+export class MeshContender extends Contender {
   private readonly storage
   private next = 0
 

@@ -137,7 +137,8 @@ function tell({ perSecond: rate, latenciesMs }: Rounds): string {
   return `${perSecond(rate)}, p50 ${p50}, p99 ${p99}`
 }
 
-async function startOurs({ workplace }: BenchmarkContext): Promise<System> {
+/** `program`: the server of this build, or of another one. */
+export async function startOurs({ workplace }: BenchmarkContext, program = SERVER): Promise<System> {
   const secret = Uint8Array.from(randomBytes(32))
   const ports = await Promise.all(Array.from({ length: SERVERS }, freePort))
   const options: StrongServerOptions[] = []
@@ -153,7 +154,7 @@ async function startOurs({ workplace }: BenchmarkContext): Promise<System> {
       peers,
       found: number === 0,
     })
-    servers.push(Child.start<StrongServerChild>(workplace, SERVER))
+    servers.push(Child.start<StrongServerChild>(workplace, program))
     await servers[number]!.ask('start', options[number]!)
   }
   await ready(servers)
@@ -177,7 +178,7 @@ async function startOurs({ workplace }: BenchmarkContext): Promise<System> {
         const killedMs = monotonicMs()
         servers[leader]!.kill()
         times.push((await other.ask('nextWrite')) - killedMs)
-        servers[leader] = Child.start<StrongServerChild>(workplace, SERVER)
+        servers[leader] = Child.start<StrongServerChild>(workplace, program)
         await servers[leader].ask('start', { ...options[leader]!, found: false })
         await ready(servers)
         await delay(REST_MS)

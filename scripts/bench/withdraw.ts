@@ -28,7 +28,7 @@ redis.call('HINCRBY', KEYS[1], ARGV[1], -tonumber(ARGV[2]))
 return 1`
 
 /** Backed withdrawals, each answered within the call; of every item there is more than anybody takes. */
-const withdrawals: Workload = {
+export const withdrawals: Workload = {
   name: 'withdrawals',
   inStock: 1_000_000,
   adds: -1,
