@@ -20,6 +20,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
+  typeof import('../../docs/examples/joining.js'),
   typeof import('../../docs/examples/money.js'),
   typeof import('../../docs/examples/persistence.js'),
   typeof import('../../docs/examples/provider.js'),
@@ -56,6 +57,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],
   'events.ts': [/^STORAGE_DEPOSIT on mine 5n minecraft:diamond now 5n$/m, /^sold for 42$/m],
+  'joining.ts': [/^mine-1 sees 100n$/m, /^refused: used-up$/m],
   'money.ts': [/^balance: 12.30$/m, /^lost: 0n$/m],
   'persistence.ts': [
     /^at first: none$/m,
