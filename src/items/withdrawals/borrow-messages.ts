@@ -44,17 +44,18 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
   }))
 }
 
-/** [type, partition, donor, [[storage, item, total granted, is debt], …]]. */
+/** [type, partition, donor, [[storage, item, total granted, is debt, target], …]]. */
 export function answersToTuple(
   partition: string,
   from: ReplicaId,
   answers: readonly BorrowAnswer[],
 ): WireTuple {
-  const list = answers.map(({ storage, item, total, purpose }) => [
+  const list = answers.map(({ storage, item, total, purpose, target }) => [
     storage,
     item,
     bigintToWire(BigInt(total)),
     purpose === 'debt',
+    ...(target === undefined ? [] : [bigintToWire(BigInt(target))]),
   ])
   return [MessageType.borrowAnswer, partition, from, list]
 }
@@ -65,6 +66,7 @@ export function answersFromTuple(tuple: WireTuple): BorrowAnswer[] {
     ...placeOf(fields),
     total: quantityOf(fields),
     purpose: purposeOf(fields),
+    ...(fields.length > 4 && { target: quantityOf(fields, 4) }),
   }))
 }
 
@@ -90,8 +92,8 @@ function placeOf(fields: WireTuple) {
   }
 }
 
-function quantityOf(fields: WireTuple): number | bigint {
-  return narrowQuantity(expectBigint(fields[2], 'borrow.amount'))
+function quantityOf(fields: WireTuple, index = 2): number | bigint {
+  return narrowQuantity(expectBigint(fields[index], 'borrow.amount'))
 }
 
 function purposeOf(fields: WireTuple): BorrowAsk['purpose'] {

@@ -3,7 +3,7 @@ import { addQuantities, subtractQuantities } from '../../../state/column.js'
 import type { Partition } from '../../../state/partition.js'
 import { lesser, type Quantity } from '../../../state/rights.js'
 import type { EntryRow } from '../../../state/rows.js'
-import type { BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
+import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
 
 /** A request without an answer counts as lost after this. */
@@ -58,9 +58,11 @@ export class Borrowing {
   }
 
   /** A donor has answered with the total that it has granted. When that is less than asked, others may be asked now. */
-  answered(donor: ReplicaId, total: Quantity, nowMs: number): void {
+  answered(donor: ReplicaId, { target, total }: BorrowAnswer, nowMs: number): void {
     const ask = this.asked.get(donor)
     if (!ask || total >= ask.target) return
+    // A grant may overtake its answer. That answer then meets the next request, and is no refusal of it.
+    if (target !== undefined && target < ask.target) return
     this.asked.delete(donor)
     const purpose = total > ask.before ? 'debt' : this.purpose
     this.pausedUntilMs.set(donor, nowMs + DONOR_PAUSE_MS[purpose])

@@ -24,6 +24,8 @@ export interface BorrowAsk extends ItemPlace {
 export interface BorrowAnswer extends ItemPlace {
   readonly purpose: BorrowAsk['purpose']
   readonly total: Quantity
+  /** The target of the request that this answers. Absent: from a version that does not repeat it. */
+  readonly target?: Quantity
 }
 
 /**

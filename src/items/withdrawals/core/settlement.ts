@@ -188,13 +188,14 @@ export class Settlement {
       item: ask.item,
       purpose: ask.purpose,
       total: total(),
+      target: ask.target,
     })
   }
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
     this.reports.received?.(from, answer)
     const entry = this.index.itemEntry(answer)
-    this.items.get(entry)?.borrowing(answer.purpose).answered(from, answer.total, nowMs)
+    this.items.get(entry)?.borrowing(answer.purpose).answered(from, answer, nowMs)
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
+import { answersFromTuple, answersToTuple } from '../../../../src/items/withdrawals/borrow-messages.js'
 import { BORROW_TIMEOUT_MS } from '../../../../src/items/withdrawals/core/borrowing.js'
 import { Demand, FORGOTTEN_AFTER_MS } from '../../../../src/items/withdrawals/core/demand.js'
 import {
@@ -205,6 +206,23 @@ t.test('requests expire and are made again; a poor donor is left for the next', 
   t.same(asks(a.run(again)), [['b@1', 4, 'debt']])
   a.settlement.borrowAnswered(b.replica, { ...PLACE, purpose: 'debt', total: 1 }, again)
   t.same(asks(a.run(again)), [['c@1', 4, 'debt']])
+})
+
+t.test('an answer that its grant has overtaken is no refusal of the next request', async (t) => {
+  const [a, b, c] = [new Server('a'), new Server('b').deposit(100), new Server('c').deposit(4)]
+  a.hear(b, c).reach(b, c)
+  a.withdraw(1, 'id-1')
+  t.same(asks(a.run()), [['b@1', 1, 'debt']])
+  b.settlement.borrowAsked(a.replica, { ...PLACE, target: 1, purpose: 'debt' }, NOW)
+  const answers = b.settlement
+    .takeEffects()
+    .flatMap((effect) => (effect.type === 'answer' ? effect.answers : []))
+  a.hear(b.flush()).run()
+  a.withdraw(2, 'id-2')
+  t.same(asks(a.run()), [['b@1', 3, 'debt']])
+  const [late] = answersFromTuple(answersToTuple('', b.replica, answers))
+  a.settlement.borrowAnswered(b.replica, late!, NOW)
+  t.same(asks(a.run()), [], 'it still waits for b')
 })
 
 t.test('a repeated, reordered or late request grants once, also across a crash', async (t) => {
