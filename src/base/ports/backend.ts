@@ -21,9 +21,10 @@ export interface BackendConnectOptions {
   /**
    * Something may have changed. It is a wake-up only, and never the truth: it may come too often, late, or not at all. The
    * node also looks by itself, at every `syncIntervalMs`.
-   * @param pieces what has just been stored, if the backend has it at hand: the node then needs not read it
+   * @param what The pieces that were just stored, if the backend has them at hand: the node then need not read them.
+   * 'messages': only messages have arrived, so the node reads neither cells nor keys. Default: the node looks at everything.
    */
-  readonly onNews: (pieces?: readonly CellPiece[]) => void
+  readonly onNews: (what?: readonly CellPiece[] | 'messages') => void
 }
 
 /**

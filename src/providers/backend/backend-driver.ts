@@ -69,7 +69,11 @@ export class BackendDriver implements Relay, Site {
     const keeper = new SessionKeeper({
       ...options,
       admit: (session) => requireOwnStore(session, seal.mark),
-      onNews: (pieces) => (pieces ? this.cells.arrived(pieces) : this.look()),
+      onNews: (what) => {
+        if (what === undefined) this.look()
+        else if (what === 'messages') this.tasks.receiving.ask()
+        else this.cells.arrived(what)
+      },
       onUp: ({ identity }) => {
         this.store?.up(identity)
         this.cells.up()

@@ -18,8 +18,8 @@ import type { Call } from './session-keeper.js'
 export const MAX_OFFERED_BYTES = 1024 * 1024
 /** Bytes of one answer, about. */
 const READ_BYTES = 1024 * 1024
-/** Deltas that are merged in one turn of the event loop. */
-const DELTAS_PER_TURN = 2
+/** Bytes of deltas after which the event loop gets a turn: one large delta, or many small ones. */
+const BYTES_PER_TURN = 16 * 1024
 /** How often replicas that are part of others by now are removed from the backend. */
 const FORGET_INTERVAL_MS = 60_000
 
@@ -210,8 +210,14 @@ export class CellExchange implements PeerLink {
 
   private async take(peer: Peer, pieces: readonly CellPiece[]): Promise<void> {
     const { environment, logger, name, replicator } = this.options
-    for (const [index, piece] of pieces.entries()) {
-      if (index > 0 && index % DELTAS_PER_TURN === 0) await nextTurn(environment.scheduler)
+    let bytesOfTurn = 0
+    for (const piece of pieces) {
+      if (bytesOfTurn >= BYTES_PER_TURN) {
+        await nextTurn(environment.scheduler)
+        if (this.peer !== peer) return
+        bytesOfTurn = 0
+      }
+      bytesOfTurn += piece.bytes.length
       const { partition, replica, from, to } = piece
       const bytes = this.options.seal.open(placeOf(piece), piece.bytes)
       if (!bytes) {

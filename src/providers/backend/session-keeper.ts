@@ -1,6 +1,6 @@
 import { FrameError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Backend, BackendConnectOptions, BackendSession, CellPiece } from '../../base/ports/backend.js'
+import type { Backend, BackendConnectOptions, BackendSession } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
 
@@ -120,10 +120,10 @@ export class SessionKeeper {
     for (; !signal.aborted; this.attempts++) {
       if (this.attempts > 0) await pause(scheduler, this.pauseMs(), signal)
       if (signal.aborted) return
-      const options = {
+      const options: BackendConnectOptions = {
         clusterId,
         serverId,
-        onNews: (pieces?: readonly CellPiece[]) => scheduler.soon(() => onNews(pieces)),
+        onNews: (what) => scheduler.soon(() => onNews(what)),
       }
       let opened: BackendSession | undefined
       try {

@@ -18,7 +18,7 @@ interface Cluster {
 }
 
 interface Mailbox {
-  readonly onNews: () => void
+  readonly onNews: BackendConnectOptions['onNews']
   messages: Uint8Array[]
 }
 
@@ -124,7 +124,7 @@ function messagesOf(
         receiver.messages.push(bytes)
         receivers.add(receiver)
       }
-      for (const { onNews } of receivers) onNews()
+      for (const { onNews } of receivers) onNews('messages')
     },
     receive: async () => {
       requireOpen()

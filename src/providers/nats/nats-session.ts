@@ -85,7 +85,7 @@ export class NatsSession implements BackendSession {
       callback: (error, message) => {
         if (error || this.waiting.length >= MAX_MESSAGES_WAITING) return
         this.waiting.push(message.data)
-        onNews()
+        onNews('messages')
       },
     })
     await connection.flush()

@@ -58,9 +58,10 @@ export class RedisSession implements BackendSession {
     const { client, isSharded, listener, onNews, serverId } = this.options
     // A broken connection shows in the next call, so that of the listener ends the other one, too.
     if (listener !== client) listener.once('end', () => client.disconnect())
-    listener.on(isSharded ? 'smessageBuffer' : 'messageBuffer', (_channel: Buffer, message: Buffer) => {
+    const mailbox = Buffer.from(`${this.tag(`@${serverId}`)}:news`)
+    listener.on(isSharded ? 'smessageBuffer' : 'messageBuffer', (channel: Buffer, message: Buffer) => {
       const { from, piece } = readNews(message)
-      if (from !== serverId) onNews(piece && [piece])
+      if (from !== serverId) onNews(channel.equals(mailbox) ? 'messages' : piece && [piece])
     })
     await Promise.all([this.hear(this.tag()), this.hear(this.tag(`@${serverId}`))])
     // A user who may not run scripts, or has no such keys, is refused here and not in the middle of the game.

@@ -27,7 +27,7 @@ export class SqlPoller {
   private async poll(): Promise<void> {
     while (!this.isStopped) {
       try {
-        if (await this.hasChanged()) this.options.onNews()
+        await this.look()
       } catch {
         // The next call of the session shows what is wrong.
       }
@@ -35,8 +35,8 @@ export class SqlPoller {
     }
   }
 
-  private async hasChanged(): Promise<boolean> {
-    const { clusterId, serverId } = this.options
+  private async look(): Promise<void> {
+    const { clusterId, onNews, serverId } = this.options
     const [row] = await this.db
       .selectNoFrom(({ selectFrom }) => [
         selectFrom('positions')
@@ -53,8 +53,8 @@ export class SqlPoller {
       ])
       .execute()
     const now = `${row?.cells} ${row?.keys}`
-    const hasChanged = now !== this.seen || (row?.message ?? null) !== null
+    if (now !== this.seen) onNews()
+    else if ((row?.message ?? null) !== null) onNews('messages')
     this.seen = now
-    return hasChanged
   }
 }

@@ -27,7 +27,7 @@ export function sessionOver({ close, connection, identity, store }: SessionParts
       truncate: (before) => ask('less', ({ log }) => log.truncate(before)),
     },
     messages: {
-      send: (messages) => ask('more', (contents) => contents.send(messages)),
+      send: (messages) => ask('messages', (contents) => contents.send(messages)),
       receive: () => ask('less', (contents) => contents.receive(connection.serverId)),
     },
     close: async () => close(),

@@ -18,7 +18,7 @@ export interface StoreProfile {
 
 /** What a server asks of the store, as a function of what it holds. `writes`: it changes that. */
 export interface Request<Value> {
-  readonly writes: 'nothing' | 'less' | 'more'
+  readonly writes: 'nothing' | 'less' | 'more' | 'messages'
   readonly work: (contents: Contents) => Value
 }
 
@@ -27,7 +27,7 @@ export interface Connection {
   readonly server: number
   readonly serverId: string
   readonly process: SimulatedProcess
-  readonly onNews: () => void
+  readonly onNews: BackendConnectOptions['onNews']
   /** The store has ended it, or the way to it is cut. */
   isBroken: boolean
 }
@@ -126,11 +126,12 @@ export class SimulatedStore implements StoreTarget {
           return
         }
         if (writes !== 'nothing' && this.#has('store-read-only')) return fail('READONLY')
-        if (writes === 'more' && this.#has('store-full')) return fail('no space left')
+        const adds = writes === 'more' || writes === 'messages'
+        if (adds && this.#has('store-full')) return fail('no space left')
         const { contents } = this.#instanceFor(connection.server)
         if (writes !== 'nothing') this.#remember()
         const value = work(contents)
-        if (writes === 'more') this.#inform(connection)
+        if (adds) this.#inform(connection, writes === 'messages' ? writes : undefined)
         if (this.#has('store-silent') && this.#random.chance(SILENT_SHARE)) {
           this.#disconnect((each) => each === connection)
           if (this.#random.chance(NOTICED_SHARE)) fail('the connection broke')
@@ -228,12 +229,12 @@ export class SimulatedStore implements StoreTarget {
     return (this.#past.find(({ untilUs }) => untilUs >= atUs)?.contents ?? this.#instance.contents).copy()
   }
 
-  #inform(source: Connection): void {
+  #inform(source: Connection, what: 'messages' | undefined): void {
     for (const connection of this.#connections) {
       const { onNews, process, server } = connection
       if (connection === source || this.#instanceFor(server) !== this.#instanceFor(source.server)) continue
       if (this.#random.chance(this.profile.unheardShare)) continue
-      process.schedule(this.#latencyUs(), EventKind.network, onNews)
+      process.schedule(this.#latencyUs(), EventKind.network, () => onNews(what))
     }
   }
 }

@@ -30,7 +30,7 @@ t.test(
   { skip: withoutRedisServer },
   async (t) => {
     const { url } = await PrivateRedis.start(t)
-    const heard: (readonly CellPiece[] | undefined)[] = []
+    const heard: unknown[] = []
     const own: unknown[] = []
     const open = (serverId: string, news: unknown[]) =>
       new RedisBackend({ url }).connect({
@@ -51,6 +51,9 @@ t.test(
     await one.cells.offer([{ ...small, from: 4, to: 5 }])
     while (heard.length < 3) await delay(10)
     t.match(heard[2], [{ from: 4, to: 5 }], 'a piece that was refused is not published')
+    await one.messages.send([{ to: 'two', bytes: Buffer.from('hello') }])
+    while (heard.length < 4) await delay(10)
+    t.equal(heard[3], 'messages', 'a message is no reason to read cells and keys')
     await Promise.all([one.close(), two.close()])
   },
 )

@@ -81,7 +81,9 @@ export class PostgresEngine implements SqlEngine {
     listener.on('notification', ({ payload = '' }) => {
       this.poller.stop()
       const [from, to] = payload.split('\n')
-      if (from !== String(process) && (to === undefined || to === serverId)) onNews()
+      if (from === String(process)) return
+      if (to === undefined) onNews()
+      else if (to === serverId) onNews('messages')
     })
     await listener.query(`listen ${listener.escapeIdentifier(this.channel)}`)
     this.poller.start()
