@@ -33,7 +33,7 @@ export function deltaSince(
       to = Math.max(last, batchEnd)
       return false
     }
-    assertInvariant(number <= known, 'D1', `${replica} holds write ${number} above ${known}`)
+    assertInvariant(number <= known, 'D1', 'a replica holds a write above its last number')
     const cell = table.export(row)
     bytes += cellBytes(cell)
     cells.push(cell)

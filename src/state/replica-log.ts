@@ -33,7 +33,8 @@ export class ReplicaLog {
 
   /** Appends a write whose number is above all others. */
   append(number: number, row: CellRow): void {
-    assertInvariant(number > this.lastNumber, 'D1', `write ${number} appended after ${this.lastNumber}`)
+    // No numbers in the message: it would be built for every cell.
+    assertInvariant(number > this.lastNumber, 'D1', 'a write was appended below the last number')
     let tail = this.segments.at(-1)
     if (!tail || tail.length === SEGMENT_ROWS) {
       const before = this.segments.length - 1
@@ -135,7 +136,7 @@ export class ReplicaLog {
 
   private mergeWithNeighbour(position: number): void {
     const tail = this.segments.length - 1
-    for (const first of [position - 1, position]) {
+    for (let first = Math.max(position - 1, 0); first <= position; first++) {
       const left = this.segments[first]
       const right = this.segments[first + 1]
       if (!left || !right || first + 1 === tail || left.live + right.live > SEGMENT_ROWS) continue
