@@ -17,7 +17,7 @@ import type { Call } from './session-keeper.js'
 /** Pieces that wait for the backend; the replicator then waits, too. */
 export const MAX_OFFERED_BYTES = 1024 * 1024
 /** Bytes of one answer, about. */
-const READ_BYTES = 1024 * 1024
+const READ_BYTES = 512 * 1024
 /** Bytes of deltas after which the event loop gets a turn: one large delta, or many small ones. */
 const BYTES_PER_TURN = 16 * 1024
 /** How often replicas that are part of others by now are removed from the backend. */

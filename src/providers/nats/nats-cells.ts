@@ -1,7 +1,8 @@
 import type { CellPiece, CellPosition, CellQuery, CellStore } from '../../base/ports/backend.js'
-import { PieceTable, type StoredPiece } from './core/piece-table.js'
+import type { StoredPiece } from './core/piece-table.js'
 import type { NatsStream } from './nats-stream.js'
 import { lastWordOf, type NatsSubjects } from './nats-subjects.js'
+import { type Stored, TableReader } from './table-reader.js'
 
 export interface NatsCellsOptions {
   readonly stream: NatsStream
@@ -15,13 +16,6 @@ export interface NatsCellsOptions {
   readonly onOffered: (partition: string) => void
 }
 
-interface Stored {
-  /** Sequence of the message that holds the table; 0 without one. */
-  readonly sequence: number
-  readonly table: PieceTable
-}
-
-const NOTHING: Stored = { sequence: 0, table: PieceTable.EMPTY }
 /** Of several servers that offer at once one succeeds each time, so none tries that often. */
 const MAX_ATTEMPTS = 1_000
 
@@ -36,8 +30,11 @@ const MAX_ATTEMPTS = 1_000
 export class NatsCells implements CellStore {
   /** Tables that this server has offered to. An entry goes when another server has changed the table, or with the session. */
   private readonly known = new Map<string, Stored>()
+  private readonly tables: TableReader
 
-  constructor(private readonly options: NatsCellsOptions) {}
+  constructor(private readonly options: NatsCellsOptions) {
+    this.tables = new TableReader(options.stream)
+  }
 
   async positions(partition: string): Promise<readonly CellPosition[]> {
     const { onRead, stream, subjects } = this.options
@@ -46,7 +43,7 @@ export class NatsCells implements CellStore {
     const positions = await Promise.all(
       found.map(async (subject) => {
         const replica = lastWordOf(subject)
-        const { table } = await this.stored(partition, replica)
+        const { table } = await this.tables.latest(subject)
         return { replica, to: table.end, pieces: table.pieces.length }
       }),
     )
@@ -55,8 +52,11 @@ export class NatsCells implements CellStore {
   }
 
   async read({ partition, replica, after, maxBytes }: CellQuery): Promise<readonly CellPiece[]> {
+    const subject = this.options.subjects.table(partition, replica)
     for (let before = -1; ; ) {
-      const { sequence, table } = await this.stored(partition, replica)
+      const { sequence, table } = await (before < 0
+        ? this.tables.latest(subject)
+        : this.tables.fresh(subject))
       let bytes = 0
       const wanted = table.pieces.filter((piece) => {
         const isWanted = piece.to > after && bytes < maxBytes
@@ -108,7 +108,7 @@ export class NatsCells implements CellStore {
     const { partition, replica } = pieces[0]!
     const subject = subjects.table(partition, replica)
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-      const before = this.known.get(subject) ?? (await this.stored(partition, replica))
+      const before = this.known.get(subject) ?? (await this.tables.fresh(subject))
       let { table } = before
       let isGapless = true
       for (const piece of pieces) {
@@ -152,11 +152,5 @@ export class NatsCells implements CellStore {
     const whole = found.filter((part) => part !== undefined)
     if (whole.length < parts.length) return undefined
     return whole.length === 1 ? whole[0] : Buffer.concat(whole)
-  }
-
-  private async stored(partition: string, replica: string): Promise<Stored> {
-    const { stream, subjects } = this.options
-    const message = await stream.last(subjects.table(partition, replica))
-    return message ? { sequence: message.seq, table: PieceTable.decode(message.data) } : NOTHING
   }
 }

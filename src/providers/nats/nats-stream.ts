@@ -50,6 +50,12 @@ export class NatsStream {
     return this.manager.streams.getMessage(this.name, { last_by_subj: subject })
   }
 
+  /** The first message of a subject after a sequence. */
+  after(subject: string, sequence: number): Promise<StoredMsg | null> {
+    const query = { seq: sequence + 1, next_by_subj: subject }
+    return this.manager.streams.getMessage(this.name, query)
+  }
+
   at(sequence: number): Promise<StoredMsg | null> {
     return this.manager.streams.getMessage(this.name, { seq: sequence })
   }

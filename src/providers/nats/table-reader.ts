@@ -1,0 +1,46 @@
+import { PieceTable } from './core/piece-table.js'
+import type { NatsStream } from './nats-stream.js'
+
+export interface Stored {
+  /** Sequence of the message that holds the table; 0 without one. */
+  readonly sequence: number
+  readonly table: PieceTable
+}
+
+const NOTHING: Stored = { sequence: 0, table: PieceTable.EMPTY }
+/** A stream that went back has no newer message either. So all tables are read again after so many reads of each. */
+export const READS_OF_A_COPY = 16
+
+/** Reads tables of pieces. That of a million cells has tens of kilobytes, and a server looks at each one every second. */
+export class TableReader {
+  /** By subject. */
+  private readonly copies = new Map<string, Stored>()
+  private reads = 0
+
+  constructor(private readonly stream: Pick<NatsStream, 'after' | 'last'>) {}
+
+  /** Transfers the table only if a newer one has replaced the copy. A table that was removed may still be returned. */
+  async latest(subject: string): Promise<Stored> {
+    if (++this.reads > READS_OF_A_COPY * Math.max(1, this.copies.size)) {
+      this.copies.clear()
+      this.reads = 0
+    }
+    const copy = this.copies.get(subject)
+    if (!copy) return this.fresh(subject)
+    const newer = await this.stream.after(subject, copy.sequence)
+    return newer ? this.keep(subject, newer) : copy
+  }
+
+  /** As the stream has it now. */
+  async fresh(subject: string): Promise<Stored> {
+    this.copies.delete(subject)
+    const message = await this.stream.last(subject)
+    return message ? this.keep(subject, message) : NOTHING
+  }
+
+  private keep(subject: string, { data, seq }: { readonly data: Uint8Array; readonly seq: number }): Stored {
+    const stored = { sequence: seq, table: PieceTable.decode(data) }
+    this.copies.set(subject, stored)
+    return stored
+  }
+}
