@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whenAborted } from '../../../src/base/util/abort.js'
 import {
   type BackendConnectOptions,
   ConfigError,
@@ -156,6 +157,37 @@ t.test('a log that went on without a server replaces what only that server has',
   await t.rejects(mesh.passUntil(held), LockLostError)
   const token = await mesh.passUntil(two.locks.executeAtomic('auction', (lock) => lock.fencingToken))
   t.ok(token > 0n)
+})
+
+t.test('servers of two histories share neither a session nor a lease afterwards', async (t) => {
+  await using mesh = new TestMesh()
+  const [kept, lost] = [new MemoryBackend(), new MemoryBackend()]
+  let store = lost
+  const moving = new FaultyBackend({ name: 'moving', connect: (options) => store.connect(options) })
+  const hold = async (node: MeshNode) => {
+    const lock = new Promise<AbortSignal>((resolve) => {
+      const operation = ({ signal }: { signal: AbortSignal }) => {
+        resolve(signal)
+        return whenAborted(signal)
+      }
+      node.locks.executeAtomic('auction', operation, { timeoutMs: 600_000 }).catch(() => undefined)
+    })
+    return mesh.passUntil(lock)
+  }
+  // Both logs give out the same ids. The history that began later goes on.
+  const earlier = await mesh.start('earlier', { backend: kept })
+  const lockOfEarlier = await hold(earlier)
+  const later = await mesh.start('later', { backend: moving })
+  await hold(later)
+  for (let x = 0; x < 50; x++) await mesh.passUntil(later.anchors.create(at(x)))
+  const { id } = await mesh.passUntil(later.anchors.create(at(50)))
+  moving.isAway = true
+  await mesh.pass(1_100)
+  store = kept
+  moving.heal()
+  await until(mesh, () => earlier.anchors.peek(id) !== undefined)
+  t.ok(lockOfEarlier.aborted, 'the lock of the lost history has ended')
+  await t.resolves(mesh.passUntil(earlier.anchors.create(at(51), { timeoutMs: 30_000 })))
 })
 
 t.test('a world comes to a server, and goes, with its hosts in the backend', async (t) => {

@@ -183,13 +183,8 @@ export class Settlement {
     const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.heldByAll
     if (mayGrant) own.grant(entry, from, amount)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
-    this.effects.answer(from, {
-      storage: ask.storage,
-      item: ask.item,
-      purpose: ask.purpose,
-      total: total(),
-      target: ask.target,
-    })
+    const { item, purpose, storage, target } = ask
+    this.effects.answer(from, { storage, item, purpose, target, total: total() })
   }
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {

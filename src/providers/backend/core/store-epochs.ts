@@ -1,3 +1,4 @@
+import { sameBytes } from '../../../base/util/same-bytes.js'
 import { compareHomes, homeOfKeys } from '../../../structure/home/core/home.js'
 import type { KeyValue } from '../../../structure/kv/key-value-store.js'
 import { EPOCH_REVISIONS } from '../../../structure/kv/limits.js'
@@ -75,6 +76,13 @@ export function isLater(one: Keys, other: Keys): boolean {
     epochOf(one) - epochOf(other) ||
     beganMs(one) - beganMs(other)
   return (difference || one.revision - other.revision) > 0
+}
+
+/** Two masters may begin epochs of the same number. Their records differ. */
+export function haveSameEpoch(one: Keys, other: Keys): boolean {
+  const [left, right] = [one.get(STORE_KEY), other.get(STORE_KEY)]
+  if (!left || !right) return false
+  return left.modRevision === right.modRevision && sameBytes(left.value, right.value)
 }
 
 type Keys = Pick<StateMachine, 'get' | 'revision'>

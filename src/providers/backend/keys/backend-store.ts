@@ -14,7 +14,7 @@ import type { StateMachine } from '../../../structure/kv/state-machine.js'
 import type { ProposeResult } from '../../../structure/raft/proposals.js'
 import type { ReadResult } from '../../../structure/raft/reads.js'
 import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
-import { isLater, nextEpoch, STORE_KEY, StoreEpochs } from '../core/store-epochs.js'
+import { haveSameEpoch, isLater, nextEpoch, STORE_KEY, StoreEpochs } from '../core/store-epochs.js'
 import type { Seal } from '../seal.js'
 import { BackendCallError, type Call } from '../session-keeper.js'
 import { followLog, type LogTarget, type Restored } from './follow-log.js'
@@ -278,28 +278,45 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     await storeSnapshot(call, codec, { index, term }, bytes)
     const stored = await call(({ keys }) => keys.append({ after, commands: [announced] }))
     if (stored === 0) await forgetSnapshot(call, { index, term })
-    else if (this.upSinceMs !== undefined) this.restore({ end: { index, term }, bytes })
+    else if (this.upSinceMs !== undefined) this.install({ end: { index, term }, bytes })
     this.options.environment.probe?.storeWentBack?.({ last: after, known: this.appliedIndex })
   }
 
   /** Other servers have begun again without what this one has applied. Theirs is the history that goes on. */
   private async replaced({ end, machine }: ReadState): Promise<void> {
-    const { logger, onReplaced } = this.options
-    logger.warn(
+    this.options.logger.warn(
       { known: this.appliedIndex },
       'the backend has later strong keys than this server: what only this server has is lost',
     )
     const { bytes } = await this.copy.image(machine, end)
     if (this.copy.isClosed) return
-    onReplaced()
-    this.client.attach(this)
-    this.restore({ end, bytes })
+    this.leaveHistory()
+    this.install({ end, bytes })
   }
 
-  restore({ end, bytes }: FoundSnapshot): Restored {
+  /** Another history may have given the ids of this server's session and leases to other servers. */
+  private leaveHistory(): void {
+    this.commands = []
+    this.options.onReplaced()
+    this.client.attach(this)
+  }
+
+  restore(snapshot: FoundSnapshot, isPutBack: boolean): Restored {
+    return this.install(snapshot, (next) => {
+      if (!this.machine.get(STORE_KEY) || (!isPutBack && haveSameEpoch(this.machine, next))) return
+      this.options.logger.warn(
+        { known: this.appliedIndex },
+        'the strong keys in the backend may have another history: this server gives up its locks',
+      )
+      this.leaveHistory()
+    })
+  }
+
+  private install({ end, bytes }: FoundSnapshot, before?: (next: StateMachine) => void): Restored {
     try {
       const machine = restoreImage({ metadata: { ...end, configuration: NOBODY }, bytes })
       if (compareHomes(homeOfKeys(machine), homeOfKeys(this.machine)) < 0) return 'another'
+      before?.(machine)
       this.machine = machine
     } catch (error) {
       if (!(error instanceof FrameError)) throw error

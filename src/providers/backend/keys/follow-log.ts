@@ -18,8 +18,8 @@ export interface LogTarget {
   /** The end is that of a snapshot: there may be no command to compare it with. */
   readonly isEndTrusted: boolean
   apply(commands: readonly LogCommand[]): void
-  /** The snapshot takes the place of everything before. */
-  restore(snapshot: FoundSnapshot): Restored
+  /** The snapshot takes the place of everything before. `isPutBack`: it is the state of a server, not that of the log. */
+  restore(snapshot: FoundSnapshot, isPutBack: boolean): Restored
   /** A command of the log was altered; a later snapshot takes its place, if there is one. */
   altered(index: number): void
 }
@@ -41,7 +41,7 @@ export async function followLog(call: Call, target: LogTarget, codec: LogCodec):
     if (page.last < index) return page
     if (page.first > from) {
       const snapshot = await loadSnapshot(call, codec, page, { index: page.first - 1 })
-      const restored = snapshot ? target.restore(snapshot) : 'incomplete'
+      const restored = snapshot ? target.restore(snapshot, false) : 'incomplete'
       if (restored !== 'restored') return restored
       continue
     }
@@ -57,7 +57,7 @@ export async function followLog(call: Call, target: LogTarget, codec: LogCodec):
       const coming = rows[known]
       if (!coming) target.altered(place)
       const snapshot = await loadSnapshot(call, codec, page, coming ?? { index: place })
-      const restored = snapshot ? target.restore(snapshot) : 'incomplete'
+      const restored = snapshot ? target.restore(snapshot, coming !== undefined) : 'incomplete'
       if (restored !== 'restored') return restored
     } else if (target.end.index >= page.last) return 'current'
   }
