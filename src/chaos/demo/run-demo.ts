@@ -33,7 +33,11 @@ export async function runDemo(context: CommandContext, options: RunOptions): Pro
   const { signal, release } = context.interruption()
   const directory = await makeTemporaryDirectory('silo-mesh-demo-')
   const progress = await ProgressReport.create(context)
-  const backend = await openBackend(environment, directory, options.backend)
+  const backend = await openBackend(environment, directory, options.backend).catch(async (error: unknown) => {
+    await removeTree(directory)
+    release()
+    throw error
+  })
   const stage = new Stage(environment, directory, { ...options, backend }, progress, signal)
   stderr.write(`items and drop chances: ${LOOT_DATA_SOURCE}; seed ${options.seed}\n`)
   try {
