@@ -1,3 +1,6 @@
+/** One listener serves all waits of a signal: Node prints a warning into the host's log from the eleventh listener on. */
+const WAITS = new WeakMap<AbortSignal, Set<() => void>>()
+
 /** Calls `run` when the signal fires; at once when it has fired already. Returns a function that stops listening. */
 export function onAbort(signal: AbortSignal | undefined, run: () => void): () => void {
   if (signal === undefined) return () => undefined
@@ -5,8 +8,17 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): () =>
     run()
     return () => undefined
   }
-  signal.addEventListener('abort', run, { once: true })
-  return () => signal.removeEventListener('abort', run)
+  const waits = WAITS.get(signal) ?? new Set()
+  WAITS.set(signal, waits.add(run))
+  if (waits.size === 1) signal.addEventListener('abort', endWaits, { once: true })
+  return () => {
+    if (waits.delete(run) && waits.size === 0) signal.removeEventListener('abort', endWaits)
+  }
+}
+
+function endWaits(this: AbortSignal): void {
+  for (const run of WAITS.get(this) ?? []) run()
+  WAITS.delete(this)
 }
 
 /** Resolves when the signal fires. */
