@@ -33,8 +33,9 @@ export class CounterWrites {
     const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
+    const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
     if (before === cell.number) this.restore(entry, row, cell)
-    else if (takesOver || isPassed || hasClaims || own?.isSplit || state.coveredBy.length > 0)
+    else if (mayChangeWhatCounts || isPassed || hasClaims || own?.isSplit)
       this.countAgain(entry, row, cell, own)
     else if (own) table.setCounter(row, cell.number, cell.value)
     else table.mergeCounter(row, cell.number, cell.value)

@@ -38,6 +38,8 @@ export class Folds implements FoldView {
   private readonly awaiting = new Set<ReplicaState>()
   /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
   private readonly released = new Map<string, { readonly last: ReplicaId; readonly by: ReplicaState }>()
+  /** Dropped states whose cells are being removed. */
+  private leaving = 0
 
   constructor(
     private readonly table: CellTable,
@@ -48,6 +50,14 @@ export class Folds implements FoldView {
     return this.byServer.size === 0
   }
 
+  /**
+   * Cells of a dropped replica are still here. Whether they count depends on the successor's cell, also after
+   * `forgetRetired` has forgotten the fold.
+   */
+  get hasLeaving(): boolean {
+    return this.leaving > 0
+  }
+
   /** The partition has a new replica. */
   created(state: ReplicaState): void {
     state.coveredBy = [...this.covers(state.replica)]
@@ -56,10 +66,12 @@ export class Folds implements FoldView {
   /** Its cells are being removed. */
   dropping(state: ReplicaState): void {
     this.awaiting.delete(state)
+    this.leaving += 1
   }
 
   /** All its cells are gone. */
   dropped(state: ReplicaState, states: readonly (ReplicaState | undefined)[]): void {
+    this.leaving -= 1
     for (const { last } of state.folds) this.removeSuccessor(serverOfReplica(last), state)
     for (const other of states) {
       if (other) other.coveredBy = other.coveredBy.filter(({ by }) => by !== state)

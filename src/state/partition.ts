@@ -384,13 +384,13 @@ export class Partition {
   }
 
   private removeRow(state: ReplicaState, row: CellRow): void {
-    const { table } = this
+    const { folds, table } = this
     const entry = table.entryOf(row)
     const { kind } = table.namespaceOf(entry)
     const number = table.numberOf(row)
     this.watchers.leaving(row)
     // Of a cell that said nothing nobody else knows anything either, unless it was a successor's.
-    if (kind === CellKind.counter && this.folds.isEmpty && table.counters.isEmpty(row))
+    if (kind === CellKind.counter && folds.isEmpty && !folds.hasLeaving && table.counters.isEmpty(row))
       table.removeCell(row, true)
     else if (kind === CellKind.counter) this.recount.around(entry, () => table.removeCell(row, true))
     else table.removeCell(row, this.own.pendingObject(entry) !== undefined)

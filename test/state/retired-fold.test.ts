@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'tap'
+import { type Cell, CellKind } from '../../src/state/cell.js'
 import { isUpTo } from '../../src/state/fold.js'
 import { isAmong } from '../../src/state/folds.js'
 import { generator } from '../items/withdrawals/core/model.js'
@@ -117,6 +118,28 @@ class RetiringWorld extends World {
     for (const { partition } of this.nodes) partition.states.forgetRetired(last)
   }
 }
+
+test.test('unsent writes of a retired server go, also when its successor writes meanwhile', async (t) => {
+  const node = new Node('witness', true, 'heir')
+  const { partition } = node
+  const [gone, heir] = ['gone@000001', 'heir@000001']
+  const merge = (replica: string, cell: Cell) => {
+    const span = { from: cell.number - 1, to: cell.number, horizon: cell.number }
+    partition.merge({ partition: 'p', replica, ...span, repair: false, cells: [cell] })
+  }
+  const deposit = (number: number, deposited: number): Cell => {
+    const value = { deposited, withdrawn: 0, compensated: 0, granted: [] }
+    return { kind: CellKind.counter, number, namespace: 's', key: 'x', value }
+  }
+  // The heir has never seen this cell, so its fold does not write the entry.
+  merge(gone, deposit(1, 100))
+  merge(heir, { kind: CellKind.fold, number: 1, namespace: '', key: '0', value: [0, heir, gone] })
+  partition.folds.gone.retired.set('gone', gone)
+  partition.states.forgetRetired(gone)
+  merge(heir, deposit(2, 5))
+  t.same(partition.removeDropped(100), [gone])
+  t.equal(partition.table.total(node.entry('x')), 5)
+})
 
 const HISTORIES = Number(process.env.HISTORIES ?? 30)
 
