@@ -312,6 +312,7 @@ const HISTORIES = [
   // test/mesh/gossip/core/former-sums.test.ts and test/state/former-rights.test.ts have small versions of these.
   [19185120364774, 'withdrawals', 'the last holder of the end of a replica dies during a catch-up'],
   [50110994430720, 'withdrawals', 'rights of a former replica that left no write'],
+  [57581906792087, 'moves', 'a server misses two moves, and finds the latest home in its own backend'],
 ] as const
 
 for (const [seed, workload, what] of HISTORIES) {

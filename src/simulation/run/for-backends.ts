@@ -86,6 +86,14 @@ export function forBackends(
   }
 }
 
+/** Raft may run over the store's messages. It keeps no leader when each of them waits for a poll, as the guide says. */
+export function forMoves(options: RunOptions, random: SeededRandom): RunOptions {
+  const drawn = forBackends(options, random, ['nothing'])
+  const store = drawn.store!
+  if (store.isLinked) return drawn
+  return { ...drawn, store: { ...store, unheardShare: Math.min(store.unheardShare, 0.2) } }
+}
+
 /** Strong keys that were acknowledged may be gone, as the documents say. */
 export function losesStrongKeys({ store }: RunOptions): boolean {
   return store?.loses === 'at any time'

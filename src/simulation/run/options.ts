@@ -10,7 +10,7 @@ import { drawDisk, drawNetwork } from './draw-hardware.js'
 import { drawStrangeOffsets, forExpiry } from './expiry-options.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
-import { forBackends, type SharedStore } from './for-backends.js'
+import { forBackends, forMoves, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
@@ -187,8 +187,7 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
     const strong = forStrong(withoutForgetting(options), random.fork('strong'))
     return forCrossings(strong, random.fork('crossings'))
   }
-  if (workload === 'moves')
-    return forBackends(withoutForgetting(options), random.fork('backends'), ['nothing'])
+  if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options

@@ -109,6 +109,11 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return homeOfKeys(this.machine) === this.options.home && moveOf(this.machine) === undefined
   }
 
+  /** Another store takes over, from the same snapshot. If this one read on, reads and watches would then go back. */
+  private get hasLaterHome(): boolean {
+    return compareHomes(homeOfKeys(this.machine), this.options.home) > 0
+  }
+
   /** Counts how often the backend may have lost strong keys. */
   get epoch(): number {
     return Math.floor(this.machine.revision / EPOCH_REVISIONS)
@@ -198,6 +203,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   /** Returns whether everything in the log is applied, and the log is one to go on with. */
   private async catchUp(call: Call): Promise<boolean> {
+    if (this.hasLaterHome) return false
     for (let given = 0; given < MAX_GIVEN_BACK; given++) {
       const found = await followLog(call, this, this.codec)
       if (found === 'current' || found === 'incomplete') return found === 'current'
@@ -326,7 +332,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.copy.replace(end, bytes)
     this.trustedIndex = end.index
     this.restored()
-    return 'restored'
+    return this.hasLaterHome ? 'incomplete' : 'restored'
   }
 
   altered(index: number): void {

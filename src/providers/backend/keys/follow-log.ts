@@ -8,7 +8,7 @@ import { type FoundSnapshot, loadSnapshot } from './log-snapshots.js'
 /** Bytes of one answer, about: more than two of the largest commands. */
 const READ_BYTES = 1024 * 1024
 
-/** 'incomplete': the snapshot cannot be read. 'another': it belongs to an earlier home. */
+/** 'incomplete': the snapshot cannot be read, or the target ends with it. 'another': it belongs to an earlier home. */
 export type Restored = 'restored' | 'incomplete' | 'another'
 
 /** A state that a log leads to. */
