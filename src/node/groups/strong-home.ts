@@ -70,7 +70,7 @@ export class StrongHome {
    * next start completes the move. Does nothing when the keys are there already.
    * @throws InvalidArgumentError for a place that this server lacks. ConflictError when a server cannot reach the place, or
    *   another move is under way. NoQuorumError when the present home does not answer. OutcomeUnknownError and AbortedError
-   *   when the wait ends: see `view`
+   *   when the wait ends: see `view`. NotRunningError, DiskFullError and JournalFailedError when this server cannot write
    */
   async move(place: string, options: MoveHomeOptions = {}): Promise<HomeView> {
     requireKnownOptions('home.move', options, { acceptDataLoss: true, timeoutMs: true, signal: true })

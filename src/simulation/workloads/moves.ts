@@ -13,6 +13,7 @@ const EXPECTED = new Set([
   'NOT_RUNNING',
   'DISK_FULL',
   'DISK',
+  'JOURNAL_FAILED',
 ])
 
 /** Operators move the strong keys between the store and the mesh, sometimes two of them at once, while servers use the keys. */
