@@ -6,6 +6,7 @@ export const MAX_PROXY_QUEUE_BYTES = 256 * 1024
 const HOST = '127.0.0.1'
 
 interface Moving {
+  readonly queuedBytes?: number
   move(): void
 }
 
@@ -33,6 +34,8 @@ export class Lane {
    */
   cut(): () => void {
     let isOver = false
+    // A client that waits for the answer to these sends nothing more.
+    if (!this.isCut) for (const { queuedBytes = 0 } of this.users) this.heldBytes += queuedBytes
     this.cuts += 1
     return () => {
       if (isOver) return
@@ -149,7 +152,7 @@ interface Piece {
 /** One direction of one connection. */
 class Pump implements Moving {
   private readonly queue: Piece[] = []
-  private queuedBytes = 0
+  queuedBytes = 0
   private lastDueMs = 0
   private timer: NodeJS.Timeout | undefined
   private readonly leave: () => void

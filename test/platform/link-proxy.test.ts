@@ -141,3 +141,17 @@ t.test('a reset also closes a connection that is just ending', async (t) => {
   process.nextTick(() => proxy.reset())
   await t.resolves(once(ofProxy!, 'close'))
 })
+
+t.test('bytes that are under way when a lane is cut count as held', async (t) => {
+  const { open, there } = await line(t)
+  const { near } = await open()
+  await new Promise<void>((resolve) => {
+    there.delayMs = () => {
+      resolve()
+      return 60_000
+    }
+    near.write('one')
+  })
+  there.cut()
+  t.equal(there.heldBytes, 3)
+})
