@@ -1,4 +1,3 @@
-import { serverOfReplica } from '../../base/model/identity.js'
 import { topicKey } from '../../mesh/gossip/core/acknowledgements.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { type Cell, type Delta, isCounterCell } from '../../state/cell.js'
@@ -9,6 +8,16 @@ import type { Checker } from './checker.js'
 
 /** Most cells that the checker remembers. */
 const MAX_REMEMBERED = 200_000
+
+/** A number that a writer has given to a second write. */
+interface Reuse {
+  readonly writer: number
+  readonly topic: string
+  readonly number: number
+  readonly atUs: number
+  /** Decided at that moment: later, peers hold the second write under the same number. */
+  readonly isExcused: boolean
+}
 
 /**
  * A replica never gives one number to two different writes while another server holds the first one (I2). Once no
@@ -21,7 +30,7 @@ const MAX_REMEMBERED = 200_000
  * the first writes of such numbers. Such a run ends here without a verdict.
  */
 export function dotsUsedOnce(run: Run): Checker {
-  const used = new Map<string, Cell>()
+  const used = new Map<string, { readonly cell: Cell; readonly atUs: number }>()
   run.onRunning(({ number }, node) => run.holdings.counted(number, run.nowUs, heldBy(node)))
   run.probes.on('deltaMerged', ({ delta, partition, replica, to }, server) => {
     run.holdings.raised(server, run.nowUs, topicKey(partition, replica), to)
@@ -44,29 +53,35 @@ export function dotsUsedOnce(run: Run): Checker {
     }
     return true
   }
-  const givenAgain: { readonly topic: string; readonly number: number; readonly atUs: number }[] = []
+  const givenAgain: Reuse[] = []
   run.onRestored((server, toUs) => {
     const back = givenAgain.find(
       ({ topic, number, atUs }) => atUs > toUs && number <= run.holdings.of(server, topic),
     )
     if (back) run.endWithout(`a backup of s${server} brings back a write whose number was given again since`)
   })
-  const reused = (writer: number, topic: string, number: number) => {
-    if (isBeyondPromise(writer, topic, number)) {
+  const reused = ({ isExcused, number, topic, writer }: Reuse) => {
+    if (isExcused) {
       run.endWithout(`s${writer} numbers again after a lost disk, with holders of its writes out of reach`)
     } else run.fail('I2', `${topic.split('\n')[1]} used number ${number} twice`, writer)
   }
   /**
    * A write can be in transit while its number is reused and no server holds it. This checks such a write when it
-   * arrives.
+   * arrives, and also a later write of that lost history.
    */
   const arrived = (delta: Delta) => {
     const topic = topicKey(delta.partition, delta.replica)
     for (const cell of delta.cells) {
       const newest = used.get(`${topic}|${cell.number}`)
-      if (newest === undefined || isSame(newest, cell)) continue
-      const writer = run.options.names.indexOf(serverOfReplica(delta.replica))
-      reused(writer, delta.replica, cell.number)
+      if (newest === undefined) continue
+      const isReplaced = !isSame(newest.cell, cell)
+      const reuse = givenAgain.find(
+        ({ atUs, number, topic: other }) =>
+          other === topic &&
+          (isReplaced ? number === cell.number : number < cell.number && atUs > newest.atUs),
+      )
+      if (reuse) reused(reuse)
+      else if (isReplaced) run.fail('I2', `${delta.replica} never wrote that as ${cell.number}`, undefined)
     }
   }
   run.probes.on('writesCommitted', (event, writer) => {
@@ -75,12 +90,14 @@ export function dotsUsedOnce(run: Run): Checker {
     for (const cell of delta.cells) {
       const dot = `${topic}|${cell.number}`
       run.checked('I2')
-      const before = used.get(dot)
+      const before = used.get(dot)?.cell
       if (before !== undefined && !isSame(before, cell)) {
-        givenAgain.push({ topic, number: cell.number, atUs: run.nowUs })
-        if (cell.number <= run.holdings.elsewhere(writer, topic)) reused(writer, topic, cell.number)
+        const isExcused = isBeyondPromise(writer, topic, cell.number)
+        const reuse = { writer, topic, number: cell.number, atUs: run.nowUs, isExcused }
+        givenAgain.push(reuse)
+        if (cell.number <= run.holdings.elsewhere(writer, topic)) reused(reuse)
       }
-      if (used.size < MAX_REMEMBERED) used.set(dot, cell)
+      if (used.size < MAX_REMEMBERED) used.set(dot, { cell, atUs: run.nowUs })
     }
     run.holdings.raised(writer, run.nowUs, topic, delta.to)
   })
