@@ -1,6 +1,6 @@
-import { DiskFullError } from '../../base/model/errors.js'
 import type { AppendFile, Disk, Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
+import type { Build } from './build.js'
 
 /** 'full': a quota, which needs no mount and so no root. */
 export type DiskCondition = 'good' | 'slow' | 'full'
@@ -14,7 +14,10 @@ export class FaultyDisk {
   private affected = 0
   private onTorn: ((bytes: number) => void) | undefined
 
-  constructor(private readonly real: Environment) {
+  constructor(
+    private readonly real: Environment,
+    private readonly build: Build,
+  ) {
     this.disk = replacing(real.disk, {
       openAppend: async (path) => {
         const file = await real.disk.openAppend(path)
@@ -49,7 +52,7 @@ export class FaultyDisk {
     const whole = Buffer.concat(chunks)
     const half = whole.subarray(0, whole.length >> 1)
     await file.append([half], options)
-    if (!onTorn) throw new DiskFullError('the quota of this server is used up')
+    if (!onTorn) throw new this.build.DiskFullError('the quota of this server is used up')
     onTorn(half.length)
     await new Promise(() => undefined)
   }

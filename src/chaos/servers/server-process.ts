@@ -1,9 +1,6 @@
-import { ConflictError, SiloMeshError } from '../../base/model/errors.js'
-import { RetirementRefusedError } from '../../base/model/membership-errors.js'
 import { readTextFile } from '../../base/util/text-file.js'
-import { MeshNode } from '../../node/mesh-node.js'
+import type { MeshNode } from '../../node/mesh-node.js'
 import { NODE_OPTIONS } from '../../node/node-options.js'
-import { loadModule } from '../../platform/load-module.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { processContext } from '../../terminal/context.js'
@@ -13,6 +10,7 @@ import { readWitnessLog } from '../core/history/witness-log.js'
 import type { Handlers } from '../processes/calls.js'
 import { serveCalls } from '../processes/serve-calls.js'
 import { describeState, everyId } from '../processes/server-state.js'
+import { type Build, loadBuild } from './build.js'
 import { Clients, STATE_KEYS } from './clients.js'
 import { FaultyDisk } from './faulty-disk.js'
 import type { Methods, Progress, StartParams } from './messages.js'
@@ -27,12 +25,13 @@ const PROGRESS_INTERVAL_MS = 200
 const MAX_LOG_BYTES = 512 * 1024 * 1024
 
 const real = createRealEnvironment()
-const faulty = new FaultyDisk(real)
 const slowTicks = new SlowTicks(real.scheduler)
 
 let running:
   | {
       readonly environment: RoutedEnvironment
+      readonly build: Build
+      readonly faulty: FaultyDisk
       readonly node: MeshNode
       readonly operations: Operations
       readonly clients: Clients
@@ -71,8 +70,8 @@ const handlers: Handlers<Methods> = {
     }
   },
   clock: async ({ offsetMs }) => required().environment.setClockOffset(offsetMs),
-  disk: async (condition) => faulty.set(condition),
-  tear: () => faulty.tear(),
+  disk: async (condition) => required().faulty.set(condition),
+  tear: () => required().faulty.tear(),
   slowTicks: async (isSlow) => slowTicks.set(isSlow),
   retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
   takeOver: () => succeeds(required().node.members.takeOver()),
@@ -81,11 +80,14 @@ const handlers: Handlers<Methods> = {
 
 async function start(params: StartParams): Promise<void> {
   const { serverId: server, originMs, witnessLog, seed, isToRepeat, isClone = false } = params
-  const environment = routedEnvironment({ ...real, disk: faulty.disk }, params.routes)
+  const build = await loadBuild(params.previous)
+  const ofBuild = build.createRealEnvironment()
+  const faulty = new FaultyDisk(ofBuild, build)
+  const environment = routedEnvironment({ ...ofBuild, disk: faulty.disk }, params.routes)
   const now = () => Math.round((machineMs() - originMs) * 10) / 10
-  const before = readWitnessLog((await readTextFile(environment.disk, witnessLog, MAX_LOG_BYTES)) ?? '')
+  const before = readWitnessLog((await readTextFile(real.disk, witnessLog, MAX_LOG_BYTES)) ?? '')
   const witness = await Witness.open(real.disk, witnessLog, now)
-  const node = await startNode(params, environment)
+  const node = await startNode(build, params, environment)
   await witness.write({ type: 'start', server, at: now() })
   const operations = new Operations(environment, node, witness)
   const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
@@ -96,7 +98,7 @@ async function start(params: StartParams): Promise<void> {
     0,
   )
   const clients = new Clients(environment, operations, { server, isClone, seed, lastNumber, now })
-  running = { environment, node, operations, clients, events }
+  running = { environment, build, faulty, node, operations, clients, events }
   if (isToRepeat) for (const operation of own.filter(isUnfinished)) repeat(operation)
 }
 
@@ -136,12 +138,13 @@ function repeat(operation: Operation): void {
   operations.track(operations.perform(operation, { isRepeated: true }))
 }
 
-async function startNode(params: StartParams, environment: RoutedEnvironment): Promise<MeshNode> {
+async function startNode(
+  build: Build,
+  params: StartParams,
+  environment: RoutedEnvironment,
+): Promise<MeshNode> {
   const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend, previous } = params
-  const build = previous
-    ? ((await loadModule(`${previous}/dist/src/index.js`)).MeshNode as typeof MeshNode)
-    : MeshNode
-  return build.start({
+  return build.MeshNode.start({
     clusterId,
     serverId,
     secret: Uint8Array.from(Buffer.from(secret, 'hex')),
@@ -161,10 +164,9 @@ async function succeeds(work: Promise<unknown>): Promise<boolean> {
     await work
     return true
   } catch (error) {
-    const isStillAlive =
-      error instanceof ConflictError || (error instanceof RetirementRefusedError && error.reason === 'alive')
-    if (isStillAlive || (error instanceof SiloMeshError && (error.retryable || error.indeterminate)))
-      return false
+    if (!(error instanceof required().build.SiloMeshError)) throw error
+    const isStillAlive = error.code === 'CONFLICT' || ('reason' in error && error.reason === 'alive')
+    if (isStillAlive || error.retryable || error.indeterminate) return false
     throw error
   }
 }
