@@ -11,6 +11,8 @@ export interface CellWatcher {
   entered(row: CellRow): void
   /** Everything up to `state.known` has been taken in. */
   advanced(state: ReplicaState): void
+  /** Swept cells were removed. Their entries may go next, and the rows be given to other items. */
+  swept?(): void
   /** A replica is gone with all its cells; its index may be given to another one. */
   dropped(state: ReplicaState): void
 }
@@ -41,6 +43,10 @@ export class CellWatchers implements CellWatcher {
 
   advanced(state: ReplicaState): void {
     for (const watcher of this.watchers) watcher.advanced(state)
+  }
+
+  swept(): void {
+    for (const watcher of this.watchers) watcher.swept?.()
   }
 
   dropped(state: ReplicaState): void {

@@ -56,7 +56,8 @@ export class Partition {
   readonly clocks = new WriterClocks(this.table, (index) => this.replicaAt(index))
   private readonly recount = new Recount(this.table, this.folds)
   readonly passing = new Passing(this.table, this.folds, this.states)
-  readonly swept = new SweptCells(this.table, this.states, (state, row) => this.sweep(state, row))
+  readonly watchers = new CellWatchers()
+  readonly swept = new SweptCells(this.table, this.states, this.watchers, this.sweep.bind(this))
   private readonly counterWrites = new CounterWrites(
     this.table,
     this.own,
@@ -70,7 +71,6 @@ export class Partition {
   private flying: Generation | undefined
   takes: 'everything' | 'merges' | 'nothing' = 'everything' // Less when it is about to be dropped here.
   divergences = 0 // Same dot, different value, seen in merges: always a defect somewhere.
-  readonly watchers = new CellWatchers()
 
   constructor(
     readonly name: string,

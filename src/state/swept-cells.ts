@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../base/model/identity.js'
 import { CellKind, type ObjectCell, type ObjectValue } from './cell.js'
 import type { CellTable } from './cell-table.js'
+import type { CellWatchers } from './cell-watchers.js'
 import type { Generation } from './own-writes.js'
 import { hasAll, type ReplicaState } from './replica-state.js'
 import type { Replicas } from './replicas.js'
@@ -40,6 +41,7 @@ export class SweptCells {
   constructor(
     private readonly table: CellTable,
     private readonly states: Replicas,
+    private readonly watchers: CellWatchers,
     private readonly removeRow: (state: ReplicaState, row: CellRow) => void,
   ) {}
 
@@ -51,6 +53,7 @@ export class SweptCells {
       // As long as cells of dropped replicas are here, those of their successors say that they do not count.
       if (left <= 0 || this.states.areLeaving || !hasAll(state)) continue
       left = this.removeOf(state, left)
+      this.watchers.swept()
     }
   }
 

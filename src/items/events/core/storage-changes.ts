@@ -71,11 +71,15 @@ export class StorageChanges implements CellWatcher {
     this.settle()
   }
 
+  swept(): void {
+    this.settle()
+  }
+
   dropped(): void {
     this.settle()
   }
 
-  /** Reports what has changed. Also to be called a turn after cells were removed: no delta is behind that. */
+  /** Reports what has changed. */
   settle(): void {
     const state = this.writer
     if (this.before.size === 0 || state === undefined) return

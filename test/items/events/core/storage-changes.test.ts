@@ -4,6 +4,7 @@ import { RenamedIds } from '../../../../src/base/model/items/item-names.js'
 import { type StorageChange, StorageChanges } from '../../../../src/items/events/core/storage-changes.js'
 import { CellKind } from '../../../../src/state/cell.js'
 import { Partition } from '../../../../src/state/partition.js'
+import { markToValue } from '../../../../src/state/swept-cells.js'
 import { History, step } from '../../../state/history.js'
 import { Followed } from './followed.js'
 
@@ -81,4 +82,24 @@ t.test('rights that move, and items that get another name, are no changes', asyn
   partition.own.deposit(present, 4)
   flush()
   t.same(told(changes[1]!), ['short_grass', 4, 0, 0], 'what was put in meanwhile')
+})
+
+t.test('a cell that was emptied and swept elsewhere is reported before its row is freed', async (t) => {
+  const partition = new Partition('p')
+  partition.writeAs('a@1')
+  const withdrawals: unknown[] = []
+  const span = { partition: 'p', replica: 'b@1', repair: false }
+  const value = { deposited: 31, withdrawn: 0, compensated: 0, granted: [] }
+  const counter = { kind: CellKind.counter, number: 1, namespace: 's', key: 'x', value } as const
+  partition.merge({ ...span, from: 0, to: 1, horizon: 1, cells: [counter] })
+  new StorageChanges(partition, new RenamedIds(), (changes) => withdrawals.push(...changes))
+  const mark = {
+    kind: CellKind.swept,
+    number: 3,
+    namespace: '',
+    key: '',
+    value: markToValue('b@1', 2),
+  } as const
+  partition.merge({ ...span, from: 1, to: 3, horizon: 3, cells: [mark] })
+  t.match(withdrawals, [{ item: 'x', withdrawn: 31 }])
 })
