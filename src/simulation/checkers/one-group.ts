@@ -95,7 +95,9 @@ function hasLostMajority(run: Run): boolean {
   if (run.copy === undefined) return false
   const members = run.members.flatMap(({ node }) => (node && strongOf(node).status()?.raft) ?? [])
   const present = new Set(members.map(({ id }) => id))
-  const [newest] = members.sort((left, right) => right.lastIndex - left.lastIndex)
+  members.sort((left, right) => right.lastIndex - left.lastIndex)
+  // A promotion that only learners have received elects nobody.
+  const newest = members.find(({ configuration, id }) => configuration.voters.includes(id)) ?? members[0]
   const voters = newest?.configuration.voters ?? []
   return voters.length > 0 && voters.filter((voter) => present.has(voter)).length < majority(voters.length)
 }
