@@ -30,6 +30,12 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
     const advice = 'no majority of the strong group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
+  // The entry of a name holds one retirement. A second one would declare the first over, and drop cells that nobody has folded.
+  if (isBeingRetired(core))
+    throw new DepartureRefusedError(
+      'retiring',
+      'the mesh still takes over its former incarnation. `silo-mesh status` names the servers that this waits for',
+    )
   for (const world of durables.partitions.worlds()) {
     const hosts = view
       .knownServers(partitionOfWorld(world))
@@ -41,6 +47,11 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
       )
   }
   requireOtherVoters(core)
+}
+
+function isBeingRetired({ config, retirements }: NodeCore): boolean {
+  const entry = retirements.get(config.serverId)
+  return entry !== undefined && entry.phase !== 'over'
 }
 
 /** The others must be able to decide without it. */
@@ -97,6 +108,10 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
       {},
       'this server stops, but it still has a vote: start it again, and leave when the strong group has a leader',
     )
+    return
+  }
+  if (isBeingRetired(core)) {
+    config.logger.warn({}, 'this server leaves while an operator retires it')
     return
   }
   const { serverId } = config

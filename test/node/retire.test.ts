@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { readTextFile } from '../../src/base/util/text-file.js'
 import { inspect } from '../../src/node/inspect.js'
@@ -225,4 +226,53 @@ t.test('a retirement that waits for a majority does not fence the voter that bri
   await mesh.start('a')
   t.match(await mesh.passUntil(outcome), { code: 'RETIREMENT_REFUSED' })
   await t.resolves(mesh.passUntil(b.anchors.list({ linearizable: true })))
+})
+
+/** `b` is retired and has come back. Its retirement waits for `e`, which is down. */
+async function returnDuringRetirement(mesh: TestMesh, before: (a: MeshNode, b: MeshNode) => Promise<void>) {
+  const [a, former] = [await mesh.start('a'), await mesh.start('b')]
+  for (const server of ['c', 'd', 'e']) await mesh.start(server)
+  await mesh.pass(10_000)
+  await before(a, former)
+  await mesh.pass(3_000)
+  mesh.crash('b')
+  mesh.crash('e')
+  await mesh.pass(10_000)
+  await mesh.passUntil(a.members.retire(['b']))
+  await mesh.start('b')
+  await mesh.pass(3_000)
+  mesh.crash('b')
+  const b = await mesh.start('b')
+  await mesh.pass(10_000)
+  assert.deepEqual(a.status().retiring[0]?.waitsFor, ['e'])
+  const finish = async () => {
+    await mesh.start('e')
+    await mesh.pass(30_000)
+  }
+  return { a, b, finish }
+}
+
+t.test('a server does not leave before its former incarnation is taken over', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, b, finish } = await returnDuringRetirement(mesh, async (_, former) => {
+    former.storage('vault').deposit(DIRT, 10)
+  })
+  await t.rejects(mesh.passUntil(b.stop({ depart: true })), { code: 'DEPARTURE_REFUSED', reason: 'retiring' })
+  await finish()
+  await mesh.passUntil(b.stop({ depart: true }))
+  await mesh.pass(30_000)
+  t.equal(a.storage('vault').quantity(DIRT), 10n)
+})
+
+t.test('a compensation that another server has taken over is acknowledged there', async (t) => {
+  await using mesh = new TestMesh()
+  let id = ''
+  const { a, b, finish } = await returnDuringRetirement(mesh, async (a, former) => {
+    await mesh.passUntil(a.storage('vault').deposit(DIRT, 10).reached('STRONG'))
+    a.storage('vault').withdrawNow(DIRT, 10)
+    id = former.storage('vault').withdrawNow(DIRT, 10).id!
+  })
+  await finish()
+  t.same(b.withdrawals.compensations(), [])
+  t.same([b.withdrawals.acknowledge(id), a.withdrawals.acknowledge(id)], [false, true])
 })

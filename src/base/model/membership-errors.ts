@@ -32,7 +32,7 @@ export class DepartureRefusedError extends SiloMeshError {
 
   constructor(
     /** Who or what is missing. */
-    readonly reason: 'no-peer' | 'no-quorum' | 'last-voter' | 'last-host',
+    readonly reason: 'no-peer' | 'no-quorum' | 'last-voter' | 'last-host' | 'retiring',
     advice: string,
   ) {
     super(`this server does not leave: ${advice}`)

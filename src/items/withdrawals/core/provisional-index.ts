@@ -51,9 +51,11 @@ export class ProvisionalIndex {
     for (const { withdrawal } of this.own.values()) yield withdrawal
   }
 
+  /** An own one that is not done with. Undefined also when another server has taken it over. */
   find(id: string): ProvisionalWithdrawal | undefined {
     const withdrawal = this.own.get(id)?.withdrawal
-    return withdrawal && this.asHeld(this.itemEntry(withdrawal), withdrawal)
+    const held = withdrawal && this.asHeld(this.itemEntry(withdrawal), withdrawal)
+    return held && this.isOwn(held) ? held : undefined
   }
 
   /** Once its maker has been folded the debt is the successor's, and so is the withdrawal that explains it. */
@@ -134,10 +136,8 @@ export class ProvisionalIndex {
 
   private keep(item: EntryRow, withdrawal: ProvisionalWithdrawal, expiresAtMs: number): void {
     const { id, state } = withdrawal
-    if (this.isOwn(withdrawal)) {
-      if (isUnfinished(state)) this.own.set(id, { withdrawal, expiresAtMs })
-      else this.own.delete(id)
-    }
+    if (isUnfinished(state) && this.isOwn(withdrawal)) this.own.set(id, { withdrawal, expiresAtMs })
+    else this.own.delete(id)
     const known = this.byItem.get(item)
     if (isUndecided(state)) {
       if (known) known.set(id, withdrawal)
