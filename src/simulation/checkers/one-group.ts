@@ -156,11 +156,12 @@ function keepsWhatWasAcknowledged(
 ): void {
   const { acknowledged, lostFiles } = run.groupWrites
   for (const { groupId, isKept, key, server } of acknowledged) {
-    if (!isKept || lostFiles.has(groupId)) continue
+    if (!isKept) continue
     run.checked('RAFT-19')
     const isHere = members.every(({ node }) => strongOf(node).get(key) !== undefined)
     // A recovered group goes on with the entries of the former one.
-    if (isHere || [...files.values()].some((text) => text.includes(JSON.stringify(key)))) continue
+    if (isHere || [...files.values(), ...lostFiles].some((text) => text.includes(JSON.stringify(key))))
+      continue
     run.fail('RAFT-19', `${key}, acknowledged on s${server} by group ${groupId}, is nowhere`, server)
   }
 }

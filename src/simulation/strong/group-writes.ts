@@ -13,8 +13,8 @@ export interface GroupWrite {
 /** What strong groups that may end have acknowledged to the harness. */
 export class GroupWrites {
   readonly acknowledged: GroupWrite[] = []
-  /** Groups whose files were on a disk that was lost later. */
-  readonly lostFiles = new Set<string>()
+  /** Texts of the files of ended groups on a disk that was lost later. */
+  readonly lostFiles: string[] = []
   /** Servers whose operator recovers the group at their next start. */
   readonly recoveries = new Set<number>()
 }

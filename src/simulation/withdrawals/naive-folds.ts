@@ -48,6 +48,8 @@ export function naiveHolder(
       if (!isCovered(holder, last)) continue
       for (const cell of table.cellsOf(entry)) {
         const writer = partition.replicaAt(table.replicaOf(cell))
+        // A page of grants may arrive before the cell that it continues.
+        if (table.pages.of(cell) > 0) continue
         if (writer === successor && table.numberOf(cell) > number) holders.add(successor)
       }
     }

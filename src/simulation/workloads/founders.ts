@@ -133,10 +133,8 @@ class FounderHunt extends Hunt {
     const losesDisk = options.durability[0] !== 'memory' && draw.chance(0.7) && cluster.mayLoseDisk(0)
     this.fell(founder)
     if (losesDisk) {
-      for (const path of founder.machine.disk.image().keys()) {
-        const [, groupId] = ENDED_GROUP_FILE.exec(path) ?? []
-        if (groupId !== undefined) this.run.groupWrites.lostFiles.add(groupId)
-      }
+      for (const [path, bytes] of founder.machine.disk.image())
+        if (ENDED_GROUP_FILE.test(path)) this.run.groupWrites.lostFiles.push(Buffer.from(bytes).toString())
       founder.replaceDisk(new Map())
       cluster.diskReplaced(0, undefined)
     }
