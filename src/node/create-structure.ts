@@ -151,6 +151,7 @@ export function createStructure(options: StructureOptions): Structure {
         if (retirements.isGivenUp(link.remote.replicaId)) link.close('the server was retired')
       options.membersChanged()
     },
+    onDropped: (partition, replica) => gossip.replicator.acknowledgements.forget(partition, replica),
     onTaken: options.onTaken,
   })
   const departedNames = new DepartedNames({

@@ -31,6 +31,8 @@ export interface RetirementsOptions {
   readonly mesh: () => SeenMesh
   /** Other servers are gone for good than before. */
   readonly onGone: () => void
+  /** The last cell of a replica has left a partition. */
+  readonly onDropped: (partition: string, replica: ReplicaId) => void
   /** What was known of a former replica of this server is fixed. */
   readonly onTaken: (entry: Retirement) => void
 }
@@ -165,7 +167,7 @@ export class Retirements implements Succession {
       const over = isOver ? last : before
       if (over !== '' && retired.get(server) !== over) {
         retired.set(server, over)
-        for (const partition of partitions.byName.values()) partition.states.forgetRetired(over)
+        for (const partition of partitions.byName.values()) this.forget(partition, over)
         isNews = true
       }
       if (isOver) fenced.delete(server)
@@ -177,6 +179,15 @@ export class Retirements implements Succession {
     if (isNews) onGone()
     const own = entries.get(serverId)
     if (own && own.phase !== 'fenced') onTaken(own)
+  }
+
+  /** Cells that are still here came from an older copy, and may count a second time. So they go at once, not in slices. */
+  private forget(partition: Partition, last: ReplicaId): void {
+    const isHere = partition.replicas().some(({ replica }) => isUpTo(replica, last))
+    partition.states.forgetRetired(last)
+    if (!isHere) return
+    for (const replica of partition.removeDropped(Number.POSITIVE_INFINITY))
+      this.options.onDropped(partition.name, replica)
   }
 
   /** Entries of a later version are left alone. */

@@ -172,8 +172,15 @@ export class WriterIdentity {
       return
     }
     if (!this.isVerified || this.hasLostWrites || this.isOwed() || this.mayBeNumberedAlready()) return
+    if (this.isReleased()) return
     this.options.durables.committer.openNumbering()
     this.startVoting()
+  }
+
+  /** Another server has taken this replica over. The replay has then dropped its cells, and it would count from 1 again (I2). */
+  private isReleased(): boolean {
+    const { incarnation, partitions } = this.options.durables
+    return [...partitions.byName.values()].some(({ folds }) => folds.isReleased(incarnation.replica))
   }
 
   /** A process that runs on the original of this directory may write as the same replica (invariant I4). */
