@@ -147,8 +147,12 @@ export function createStructure(options: StructureOptions): Structure {
     mesh: () => view.seen(durables.incarnation.replica),
     onGone: () => {
       view.refresh()
-      for (const link of links.links.values())
-        if (retirements.isGivenUp(link.remote.replicaId)) link.close('the server was retired')
+      for (const link of links.links.values()) {
+        const { replicaId } = link.remote
+        // A server that left may have been started again before its fence committed. Only a refused link stops its writes.
+        if (retirements.isGivenUp(replicaId) || durables.partitions.gone.isRetired(replicaId))
+          link.close('the server was retired')
+      }
       options.membersChanged()
     },
     onDropped: (partition, replica) => gossip.replicator.acknowledgements.forget(partition, replica),
