@@ -61,8 +61,9 @@ export function naiveHolder(
 export function isIncluded(partition: Partition, cell: CellRow, folds = naiveFolds(partition)): boolean {
   const { table } = partition
   const replica = partition.replicaAt(table.replicaOf(cell))
-  // The cells of a retired server go in slices, and the cell of its fold may name the next one by then.
-  if (partition.folds.gone.has(replica) && !partition.replica(replica)) return true
+  // The cells of a retired server go in slices, and the cell of its fold may name the next one by then. Its unsent writes
+  // are in no successor's cell, and count until they go.
+  if (partition.folds.gone.has(replica) && !partition.replica(replica)) return !partition.folds.counts(cell)
   if (folds.length === 0) return false
   return naiveHolder(partition, table.entryOf(cell), replica, folds) !== replica
 }

@@ -137,9 +137,11 @@ export function awaitSecret(run: Run): void {
   const spread = new Promise<void>((resolve) => {
     const look = () => {
       const lacking = run.members.find(({ node }) => node && !coreOf(node).trust.parts.exchange.hasSecret)
-      if (!lacking) resolve()
-      else if (run.nowUs > untilUs) run.fail('Y1', `${lacking.name} lacks the mesh secret`, lacking.number)
-      else run.cluster.after(LOOK_EVERY_MS, look)
+      // A founder that was cut off founds only when it has dialled all its peers. RAFT-18 judges that afterwards.
+      const isFounded = run.members.every(({ node }) => !node || node.raft.view()?.groupId)
+      if ((lacking || !isFounded) && run.nowUs <= untilUs) run.cluster.after(LOOK_EVERY_MS, look)
+      else if (lacking) run.fail('Y1', `${lacking.name} lacks the mesh secret`, lacking.number)
+      else resolve()
     }
     look()
   })
