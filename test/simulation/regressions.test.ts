@@ -313,6 +313,7 @@ const HISTORIES = [
   [19185120364774, 'withdrawals', 'the last holder of the end of a replica dies during a catch-up'],
   [50110994430720, 'withdrawals', 'rights of a former replica that left no write'],
   [57581906792087, 'moves', 'a server misses two moves, and finds the latest home in its own backend'],
+  [114222695502518, 'membership', 'the only voter keeps a rotated secret, and loses its commit index'],
   [44945676436269, 'membership', 'a server that left runs again before its fence commits'],
   [65683955554926, 'membership', 'a retired server replays the release of its own cells'],
 ] as const

@@ -13,6 +13,8 @@ import type { TrustStore } from './trust-store.js'
 
 export interface SecretExchangeOptions {
   readonly entries: TrustStore
+  /** The entries as the whole log here has them, also its end that is not known to be committed. */
+  readonly logged: () => TrustStore | undefined
   readonly ring: KeyRing
   readonly logger: Logger
   readonly links: () => ReadonlyMap<string, Link>
@@ -47,8 +49,20 @@ export class SecretExchange {
     if (!rotation && ring.generation === 0) return true
     if (isKnownKey(prover.publicKey, entries.binding(serverId), rotation)) return true
     // A server that has just joined has the secret before it has the strong store.
-    const isLatest = this.hasSecret || ring.generation > (rotation?.generation ?? 0)
-    return isLatest && ring.provesLatest(prover, rotationProofs)
+    const isAhead = ring.generation > (rotation?.generation ?? 0)
+    if ((this.hasSecret || isAhead) && ring.provesLatest(prover, rotationProofs)) return true
+    return isAhead && this.isKnownInLog(serverId, prover)
+  }
+
+  /**
+   * A crash may keep the secret of a rotation and lose the commit index. The secret proves that the rotation committed. Without
+   * its keys this server could admit no peer, and so would never learn that again.
+   */
+  private isKnownInLog(serverId: string, { publicKey }: Prover): boolean {
+    const logged = this.options.logged()
+    const rotation = logged?.rotation()
+    if (!logged || !rotation || !isSecretOf(rotation, this.options.ring.secrets.rotated)) return false
+    return isKnownKey(publicKey, logged.binding(serverId), rotation)
   }
 
   /** The secrets that a linked server has shown. */

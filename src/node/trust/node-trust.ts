@@ -9,6 +9,10 @@ import { SecretExchange } from '../../mesh/trust/secret-exchange.js'
 import type { TrustParts } from '../../mesh/trust/trust-parts.js'
 import { TrustStore } from '../../mesh/trust/trust-store.js'
 import { TrustUpkeep } from '../../mesh/trust/trust-upkeep.js'
+import { loggedState } from '../../structure/group/committed-state.js'
+import { listKeys } from '../../structure/group/logged-store.js'
+import type { RaftDisk } from '../../structure/group/raft-disk.js'
+import { TRUST_PREFIX } from '../../structure/kv/group-keys.js'
 import type { NodeCore } from '../node-core.js'
 import type { OpenParts } from '../open-parts.js'
 
@@ -22,7 +26,9 @@ export class NodeTrust implements LinkTrust {
     const { config, directory, durables, environment, gossip, view } = core
     const { logger, serverId } = config
     const entries = new TrustStore(() => core.home.store)
-    const exchange = new SecretExchange({ entries, ring, logger, links: () => core.links.links })
+    let ofLog: TrustStore | undefined
+    const logged = () => (ofLog ??= entriesOfLog(durables.raftDisk))
+    const exchange = new SecretExchange({ entries, logged, ring, logger, links: () => core.links.links })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
       nowMs: () => gossip.time.nowMs(),
@@ -52,4 +58,14 @@ export class NodeTrust implements LinkTrust {
     if (serverAtBackend(channel.remoteAddress) !== undefined) return { refusal: 'unreachable' }
     return this.joins.answer(request, channel.remotePublicKey)
   }
+}
+
+/** Replays the log once, and keeps only the entries about keys. */
+function entriesOfLog(disk: RaftDisk): TrustStore | undefined {
+  if (disk.belongsTo === '') return undefined
+  const kept = listKeys(loggedState(disk), TRUST_PREFIX)
+  return new TrustStore(() => ({
+    get: (wanted) => kept.find(({ key }) => key === wanted),
+    list: (prefix) => kept.filter(({ key }) => key.startsWith(prefix)),
+  }))
 }
