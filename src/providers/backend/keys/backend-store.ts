@@ -309,6 +309,8 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   restore(snapshot: FoundSnapshot, isPutBack: boolean): Restored {
     return this.install(snapshot, (next) => {
+      // A move keeps sessions and leases, and its snapshot may follow the log of a former home.
+      if (homeOfKeys(next) !== homeOfKeys(this.machine) || homeOfKeys(next) !== this.options.home) return
       if (!this.machine.get(STORE_KEY) || (!isPutBack && haveSameEpoch(this.machine, next))) return
       this.options.logger.warn(
         { known: this.appliedIndex },
