@@ -3,6 +3,7 @@ import { topicKey } from '../../mesh/gossip/core/acknowledgements.js'
 import { inspect } from '../../node/inspect.js'
 import { isUpTo } from '../../state/fold.js'
 import type { Partition } from '../../state/partition.js'
+import { watchLateMembers } from '../run/late-members.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
@@ -13,6 +14,7 @@ import type { Checker } from './checker.js'
  * more. What it brings later is refused, so such a run ends without a verdict.
  */
 export function foldsComplete(run: Run): Checker {
+  const joinedLate = watchLateMembers(run)
   run.probes.on('foldBegun', ({ partition: name, last }, server) => {
     const node = run.cluster.servers[server]?.node
     const partition = node && inspect(node).partitions.get(name)
@@ -27,7 +29,8 @@ export function foldsComplete(run: Run): Checker {
       run.checked('F3')
       if (partition.folds.isReleased(replica) || partition.known(replica) >= held.number) continue
       // What a server that is gone for good had not sent is lost with it (F7).
-      if (!isOwn && !known.has(run.serverId(held.server))) continue
+      const holderId = run.serverId(held.server)
+      if (!isOwn && (!known.has(holderId) || joinedLate(last, holderId))) continue
       const holder = run.options.names[held.server]!
       const folder = run.options.names[number]!
       if (known.has(holder)) {

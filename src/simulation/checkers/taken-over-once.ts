@@ -1,5 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { inspect } from '../../node/inspect.js'
+import { watchLateMembers } from '../run/late-members.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
@@ -9,6 +10,7 @@ import type { Checker } from './checker.js'
  */
 export function takenOverOnce(run: Run): Checker {
   const successors = new Map<string, string>()
+  const joinedLate = watchLateMembers(run)
   run.probes.on('foldBegun', ({ last, partition: name }, server) => {
     const successor = run.serverId(server)
     if (serverOfReplica(last) === successor) return
@@ -31,6 +33,7 @@ export function takenOverOnce(run: Run): Checker {
       // A member that is back from its retirement, and does not know it yet, is refused by all others.
       if (!there || !members.has(run.serverId(other.number)) || there.ownReplica.replica === last) continue
       if (gone.has(there.ownReplica.replica) || there.known(last) <= here) continue
+      if (joinedLate(last, run.serverId(other.number))) continue
       run.fail(
         'F7',
         `${successor} takes over ${last} up to ${here}, ${other.name} has ${there.known(last)}`,
