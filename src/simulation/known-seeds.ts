@@ -10,7 +10,15 @@ export interface KnownSeed extends Seed {
  * Every other seed that fails turns a run red. Remove a line once its defect is mended; then the seed becomes a
  * regression test.
  */
-export const KNOWN_SEEDS: readonly KnownSeed[] = []
+export const KNOWN_SEEDS: readonly KnownSeed[] = [
+  {
+    workload: 'backends',
+    seed: 119020320664968,
+    invariant: 'C3',
+    reason:
+      'The last write begins on a server that still has the history of a second master. Its outcome is rightly unknown. The workload must wait for that server.',
+  },
+]
 
 /** Why this seed is expected to break this invariant, if it is. */
 export function knownReason({ workload, seed }: Seed, invariant: string): string | undefined {
