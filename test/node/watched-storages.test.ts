@@ -34,7 +34,10 @@ t.test('a storage is freed when its last watcher has ended', async (t) => {
   }
   const endedBefore = new AbortController()
   endedBefore.abort()
-  const references = [watchedOnce('later', new AbortController()), watchedOnce('before', endedBefore)]
+  const references = Array.from({ length: 1_000 }, (_, at) =>
+    watchedOnce(`chest-${at}`, new AbortController()),
+  )
+  references.push(watchedOnce('before', endedBefore))
   const held = () => references.flatMap((reference) => reference.deref()?.id ?? [])
   for (let round = 0; round < 50 && held().length > 0; round++) await collectGarbage()
   t.same(held(), [])
