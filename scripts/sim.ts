@@ -6,6 +6,7 @@
  *   npm run sim -- --random --seconds 60       fresh seeds for a minute
  *   npm run sim -- mixed:60 --drawn-from abc   sixty seeds that this text gives: others for each text
  *   npm run sim -- mixed:60 strong:10          several workloads, from seed 1 on, in one process
+ *   npm run sim -- --past                      the seeds that once failed
  *   npm run sim -- --coverage                  with a table of what occurred; --require-coverage fails for what did not
  *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants: each must be caught
  *
@@ -20,6 +21,7 @@ import { Coverage } from '../src/simulation/coverage/coverage.js'
 import { describeFault, faultToJson } from '../src/simulation/faults/fault.js'
 import { knownReason } from '../src/simulation/known-seeds.js'
 import { MUTANTS } from '../src/simulation/mutants/all.js'
+import { PAST_SEEDS } from '../src/simulation/past-seeds.js'
 import type { Seed, SeedOutcome } from '../src/simulation/run/campaign.js'
 import { investigate, pageOf } from '../src/simulation/run/investigate.js'
 import { drawRunOptions } from '../src/simulation/run/options.js'
@@ -34,6 +36,8 @@ import { distribute } from './sim/workers.js'
 interface Part {
   readonly workload: string
   readonly count: number | undefined
+  /** Default: the options say which. */
+  readonly seeds?: readonly number[]
 }
 
 const DEFAULT_SEEDS = 50
@@ -48,6 +52,7 @@ const workload = values.workload ?? 'mixed'
 requireKnown(workload)
 
 if (values.mutants) await runMutants()
+else if (values.past) await runMany(pastParts())
 else if (values.seed !== undefined) await runOne(wholeNumber('seed', values.seed))
 else await runMany(positionals.length > 0 ? positionals.map(partOf) : [{ workload, count: seedCount() }])
 
@@ -211,6 +216,13 @@ function partOf(text: string): Part {
   return { workload, count: wholeNumber(text, count) }
 }
 
+function pastParts(): Part[] {
+  return [...new Set(PAST_SEEDS.map(([, workload]) => workload))].map((workload) => {
+    const seeds = PAST_SEEDS.filter((past) => past[1] === workload).map(([seed]) => seed)
+    return { workload, count: seeds.length, seeds }
+  })
+}
+
 function seedCount(): number | undefined {
   return values.seeds === undefined ? undefined : wholeNumber('seeds', values.seeds)
 }
@@ -222,9 +234,9 @@ function requireKnown(workload: string): void {
 
 /** Until the time is up; a part without a count goes on until then. */
 function* seedsOf(plan: readonly Part[], untilMs: number): Generator<Seed> {
-  for (const { workload, count = untilMs === Infinity ? DEFAULT_SEEDS : Infinity } of plan) {
+  for (const { workload, seeds, count = untilMs === Infinity ? DEFAULT_SEEDS : Infinity } of plan) {
     for (let number = 1; number <= count && performance.now() < untilMs; number++)
-      yield { workload, seed: seedOf(workload, number) }
+      yield { workload, seed: seeds?.[number - 1] ?? seedOf(workload, number) }
   }
 }
 
@@ -254,7 +266,7 @@ function wholeNumber(name: string, text: string): number {
 
 function usage(problem: string): never {
   console.error(
-    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--jobs N] [--json] [WORKLOAD:SEEDS ...]`,
+    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--past] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--jobs N] [--json] [WORKLOAD:SEEDS ...]`,
   )
   process.exit(64)
 }
@@ -269,6 +281,7 @@ function parse() {
         seconds: { type: 'string' },
         random: { type: 'boolean' },
         'drawn-from': { type: 'string' },
+        past: { type: 'boolean' },
         json: { type: 'boolean' },
         html: { type: 'string' },
         mutants: { type: 'boolean' },

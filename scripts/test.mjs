@@ -9,25 +9,30 @@
  *   npm test -- --coverage                  under tap's own runner, which reports coverage and is twice as slow
  *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
- * share a process. Folders in OWN_PROCESS do not: their tests start processes, change the environment or take long.
+ * share a process. Files in OWN_PROCESS do not: they wait for long.
  * Exit code 0 when every assertion passed, 1 otherwise.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 
-const OWN_PROCESS = ['cli', 'docs', 'platform', 'process', 'providers', 'scripts', 'simulation']
+const OWN_PROCESS = [
+  'cli/swarm',
+  'process/package',
+  'providers/sql/sqlite',
+  'providers/backend/message-network',
+]
 /** Folders whose files take long together: they share so many processes. */
-const PROCESSES = { node: 3 }
+const PROCESSES = { node: 2, cli: 2, providers: 4 }
 const CORE = ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'platform', 'virtual', 'node']
 const PLATFORM = ['base', 'platform']
 /** What takes longest starts first, so that no core waits for it at the end. */
 const FIRST = [
-  // It waits for the most part.
-  'cli/swarm',
-  'process/package',
-  'simulation',
-  'providers',
+  ...OWN_PROCESS,
+  'test-groups/providers',
+  'test-groups/cli',
+  'test-groups/simulation',
+  'test-groups/process',
   'test-groups/node',
   'test-groups/mesh',
   'test-groups/state',
@@ -37,8 +42,8 @@ const FIRST = [
 const TESTS = 'dist/test'
 const GROUPS = 'dist/test-groups'
 const FILE_TIMEOUT_S = 1200
-/** Many tests wait for real processes and timers, so two more run than there are cores. */
-const JOBS = availableParallelism() + 2
+/** Many tests wait for real processes and timers, so four more run than there are cores. */
+const JOBS = availableParallelism() + 4
 
 const given = process.argv.slice(2)
 const flags = given.filter((word) => word.startsWith('--'))
@@ -80,7 +85,7 @@ function grouped(names) {
   const counts = new Map()
   for (const name of names) {
     const [folder] = name.split('/')
-    if (OWN_PROCESS.includes(folder)) {
+    if (OWN_PROCESS.includes(name.replace('.test.js', ''))) {
       alone.push(`${TESTS}/${name}`)
       continue
     }
@@ -92,10 +97,21 @@ function grouped(names) {
   }
   const written = [...groups].map(([folder, members]) => {
     const group = `${GROUPS}/${folder}.test.js`
-    writeFileSync(group, members.map((name) => `import '../test/${name}'\n`).join(''))
+    writeFileSync(group, programOf(members))
     return group
   })
   return [...written, ...alone]
+}
+
+/** The imports are a test, so that tap does not end while a file still looks for its server. */
+function programOf(names) {
+  return [
+    "import '../test/without-async-hooks.js'",
+    "import t from 'tap'",
+    "t.test('the files load', async () => {",
+    ...names.map((name) => `  await import('../test/${name}')`),
+    '})',
+  ].join('\n')
 }
 
 function underTap(files) {

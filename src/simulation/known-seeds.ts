@@ -7,8 +7,8 @@ export interface KnownSeed extends Seed {
 }
 
 /**
- * Every other seed that fails turns a run red. Remove a line once its defect is mended; then the seed becomes a
- * regression test.
+ * Every other seed that fails turns a run red. Remove a line once its defect is mended; then the seed goes to
+ * past-seeds.ts.
  */
 export const KNOWN_SEEDS: readonly KnownSeed[] = [
   {

@@ -15,14 +15,13 @@ import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { NodeCore } from '../../src/node/node-core.js'
 import { Acquaintances } from '../../src/simulation/run/acquaintances.js'
 import { Holdings } from '../../src/simulation/run/holdings.js'
-import { drawRunOptions } from '../../src/simulation/run/options.js'
-import { simulate } from '../../src/simulation/run/simulate.js'
 import { sumsOf } from '../../src/simulation/withdrawals/provisionals.js'
 import { CellKind } from '../../src/state/cell.js'
 import { Partition } from '../../src/state/partition.js'
 import { calmCluster } from './calm-cluster.js'
 
 // Each of these was a seed that failed; the smallest scenario that shows it is kept here.
+// The seeds themselves are in src/simulation/past-seeds.ts.
 
 /** One item, and a journal whose `append` the test provides. `turns` holds the deferred tasks. */
 function committing(append: Journal['append']) {
@@ -103,9 +102,6 @@ t.test(
   async (t) => {
     // The backup of one of two servers is restored after the other server lost everything, in memory or on disk. The
     // first writes of those numbers are gone everywhere, so reusing the numbers confuses nothing.
-    for (const seed of [138820229340424, 112370523822410]) {
-      t.equal((await simulate(drawRunOptions(seed, 'mixed'))).violation, undefined, `seed ${seed}`)
-    }
     const holdings = new Holdings()
     holdings.raised(0, 10, 'vault', 5)
     holdings.raised(0, 20, 'vault', 9)
@@ -131,7 +127,6 @@ t.test(
 
 t.test('seed 62646426659983: servers that nobody has introduced to each other cannot converge', async (t) => {
   // In a chain, a core without the only server that s4 knew.
-  t.equal((await simulate(drawRunOptions(62646426659983, 'mixed'))).violation, undefined)
   const acquaintances = new Acquaintances([[5], [0], [1], [2], [3], [4]])
   t.same(acquaintances.groups([0, 1, 2, 4]), [[0, 1, 2], [4]])
   t.same(acquaintances.groups([0, 1, 2, 3, 4, 5]).length, 1)
@@ -144,7 +139,6 @@ t.test(
   'seed 62787547553269: a memory-only server that has left and lost its memory comes by itself',
   async (t) => {
     // Back while those that it dials were away; the others had heard that it had left, and dialled it no more.
-    t.equal((await simulate(drawRunOptions(62787547553269, 'withdrawals'))).violation, undefined)
     const acquaintances = new Acquaintances([[], [0], [0]])
     acquaintances.met(1, [2])
     t.same(acquaintances.groups([1, 2]), [[1, 2]])
@@ -157,7 +151,6 @@ t.test(
 t.test('seed 30469899428181: a memory-only server is back, and its new card does not come', async (t) => {
   // One server with a full disk had accepted it and announced its new process, yet could forward nothing. All others
   // still counted the name as used by a process that was gone.
-  t.equal((await simulate(drawRunOptions(30469899428181, 'mixed'))).violation, undefined)
   const [before, after] = ['s3@00000000000000000000000000000001', 's3@00000000000000000000000000000002']
   const patience = { intervalMs: 500, suspectPhi: 5, deadPhi: 10, acceptablePauseMs: 3_000 }
   const membership = new Membership('s0@0000000000000000000000000000000a', 1, patience, () => undefined)
@@ -183,18 +176,10 @@ t.test('seed 30469899428181: a memory-only server is back, and its new card does
   t.equal(view.nameOwner('s3'), publicKey, 'a key on a disk is kept')
 })
 
-t.test('seed 102174086786104: a slow disk takes a write only after everybody had agreed', async (t) => {
-  // The check counted the write as lost: it was still on its way when the run ended.
-  t.equal((await simulate(drawRunOptions(102174086786104, 'mixed'))).violation, undefined)
-})
-
 t.test(
   'seeds 90947731857414, 8941688040019, 2108825432228, 107212541063977: a backup knows few others',
   async (t) => {
     // All that were known had been heard, the first peer itself was new, and numbering went on at once.
-    for (const seed of [90947731857414, 8941688040019, 2108825432228, 107212541063977]) {
-      t.equal((await simulate(drawRunOptions(seed, 'mixed'))).violation, undefined, `seed ${seed}`)
-    }
     const timers: (() => void)[] = []
     const done: string[] = []
     const scheduler = {
@@ -244,7 +229,6 @@ t.test(
   async (t) => {
     // The few servers in its backup had answered at once. Servers that knew more of its lost writes came a moment
     // later.
-    t.equal((await simulate(drawRunOptions(62091090176306, 'mixed'))).violation, undefined)
     const formerWrites = new FormerWrites('s1', () => ['s1'])
     const partition = new Partition('')
     partition.writeAs('s1@0002')
@@ -257,7 +241,6 @@ t.test(
 t.test('seed 101004119026567: an older backup is put back, then a newer one', async (t) => {
   // All others had lost everything when the older one was put back, so its numbers went on; the newer backup has
   // other writes of the same numbers. That is a documented limit: such a run ends without a verdict.
-  t.equal((await simulate(drawRunOptions(101004119026567, 'mixed'))).violation, undefined)
   const holdings = new Holdings()
   holdings.raised(3, 10, 'vault', 5)
   holdings.raised(3, 20, 'vault', 55)
@@ -271,7 +254,6 @@ t.test('seed 101004119026567: an older backup is put back, then a newer one', as
 
 t.test('seeds 38335434560773, 78060319911082: a reserve moves while the run ends', async (t) => {
   // Rights that were on their way to the journal were taken for lost ones.
-  t.equal((await simulate(drawRunOptions(78060319911082, 'mixed'))).violation, undefined)
   const partition = new Partition('')
   partition.writeAs('s0@00000000000000000000000000000001')
   const entry = partition.table.entry(partition.table.namespace(CellKind.counter, 'bank'), 'sim:item')
@@ -291,35 +273,3 @@ t.test('seeds 38335434560773, 78060319911082: a reserve moves while the run ends
   partition.table.addRightsElsewhere(entry, 1)
   t.same(counted(), [[60n, 59n]], 'rights that are gone for good show')
 })
-
-/** Histories in which something was found, each with what was wrong. */
-const HISTORIES = [
-  // The mesh was called healed while its one link was dead and nobody could know: that takes half a minute.
-  [135578580759246, 'strong', 'two servers, and the link between them falls silent'],
-  // The node forgot to report the compensation to the application. test/node/withdrawals.test.ts has a small version of
-  // this.
-  [90013529475728, 'mixed', 'a compensation while the disk is full'],
-  // Reserves were made up of what waits, counted at each look, and forgotten by their size.
-  [38308624104904, 'transfers', 'the last item, and who once wanted many'],
-  // A healed mesh takes as long as it takes to find out; then every read comes about, at STRONG, too.
-  [82111144479126, 'reads', 'a majority behind links that fell silent'],
-  // It showed what a server had spent before it showed the grant behind it: the ring is stopped first now.
-  [117040566679665, 'transfers', 'a view of a ring that runs for ever'],
-  // Lines that no ledger owes: those of the last moments before a backup, and of what a retry only recalls.
-  [44764205709405, 'withdrawals', 'a backup of the moment after an operation'],
-  [24734351234284, 'grant-hunt', 'a crash between an operation and its line, then a retry'],
-  [56925327840785, 'grant-hunt', 'the end comes while a ledger is read'],
-  // test/mesh/gossip/core/former-sums.test.ts and test/state/former-rights.test.ts have small versions of these.
-  [19185120364774, 'withdrawals', 'the last holder of the end of a replica dies during a catch-up'],
-  [50110994430720, 'withdrawals', 'rights of a former replica that left no write'],
-  [57581906792087, 'moves', 'a server misses two moves, and finds the latest home in its own backend'],
-  [114222695502518, 'membership', 'the only voter keeps a rotated secret, and loses its commit index'],
-  [44945676436269, 'membership', 'a server that left runs again before its fence commits'],
-  [65683955554926, 'membership', 'a retired server replays the release of its own cells'],
-] as const
-
-for (const [seed, workload, what] of HISTORIES) {
-  t.test(`seed ${seed} of workload ${workload}: ${what}`, async (t) => {
-    t.equal((await simulate(drawRunOptions(seed, workload))).violation, undefined)
-  })
-}

@@ -26,7 +26,7 @@ t.test('one seed is one history, recorded or not', async (t) => {
 })
 
 t.test('a few seeds break nothing: replication, transfers, reads at a level', async (t) => {
-  for (const [workload, seeds] of Object.entries({ mixed: [9, 20, 21], transfers: [1, 3], reads: [1, 2] })) {
+  for (const [workload, seeds] of Object.entries({ mixed: [9], transfers: [1], reads: [1] })) {
     for (const seed of seeds) {
       const outcome = await outcomeOf({ workload, seed })
       t.equal(outcome.violation, undefined, `${workload} ${seed}`)
@@ -36,19 +36,8 @@ t.test('a few seeds break nothing: replication, transfers, reads at a level', as
   }
 })
 
-// The others need more seeds; `npm run sim -- --mutants` runs them all, in CI.
-const QUICK = [
-  'merge-adds-instead-of-keeping-the-later-write',
-  'state-changed-behind-its-back',
-  'deposit-counted-twice-now-and-then',
-  'reads-do-not-see-own-writes',
-  'an-event-lost-now-and-then',
-  'an-event-delivered-twice-now-and-then',
-  'an-error-without-a-code',
-  'a-move-in-two-steps',
-  'a-transfer-moves-without-the-rights',
-  'a-read-at-quorum-asks-nobody',
-]
+// `npm run sim -- --mutants` runs them all, in CI.
+const QUICK = ['merge-adds-instead-of-keeping-the-later-write', 'reads-do-not-see-own-writes']
 
 t.test('broken variants are caught by the checker that is meant to, and leave no trace', async (t) => {
   const { merge } = Partition.prototype

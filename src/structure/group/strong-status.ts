@@ -20,11 +20,15 @@ export interface StrongStatus {
 export function strongStatus(
   options: { readonly disk: RaftDisk; readonly servers: () => readonly ServerView[] },
   raft: RaftStatus,
-  rest: Pick<StrongStatus, 'store' | 'stopped'>,
+  { store, stopped }: Pick<StrongStatus, 'store' | 'stopped'>,
 ): StrongStatus {
-  const alive = new Set(options.servers().flatMap((server) => (server.alive ? [server.replica] : [])))
-  const others = raft.configuration.voters.filter((voter) => voter !== raft.id && !alive.has(voter))
-  return { ...rest, group: options.disk.group, raft, awaited: raft.isConfirmed ? [] : others }
+  const awaited = raft.isConfirmed ? [] : votersAway(raft, options.servers())
+  return { store, stopped, group: options.disk.group, raft, awaited }
+}
+
+function votersAway(raft: RaftStatus, servers: readonly ServerView[]): NodeId[] {
+  const alive = new Set(servers.flatMap((server) => (server.alive ? [server.replica] : [])))
+  return raft.configuration.voters.filter((voter) => voter !== raft.id && !alive.has(voter))
 }
 
 /** Of fewer, an older copy could win an election with nobody, or with one that knows no more than it does. */

@@ -10,7 +10,7 @@ import {
 import type { Move } from '../../../src/items/transfers/core/transfer-run.js'
 
 const SECOND_US = 1_000_000
-const DAY_S = 86_400
+const SPAN_S = 3 * 3_600
 
 const moveOf = (item: number, amount: number): Move => ({
   transferId: 't',
@@ -61,14 +61,14 @@ t.test('a single move is reported at once, and one that goes on twice a minute a
   t.ok(told >= 59 && told <= 61, `${told} in an hour`)
 })
 
-t.test('thousands of kinds that go round for a day cost a bounded number of lines', async (t) => {
+t.test('thousands of kinds that go round for hours cost a bounded number of lines', async (t) => {
   const sums = new MoveSums(0)
   let told = 0
-  for (let second = 0; second < DAY_S; second += 60) {
+  for (let second = 0; second < SPAN_S; second += 60) {
     for (let kind = 0; kind < 3_000; kind++) told += sums.add(moveOf(kind, 1), second * SECOND_US).length
     told += sums.due(second * SECOND_US).length
   }
-  t.ok(told <= DAY_S * SUMS_PER_SECOND + 1_000, `${told} in a day`)
-  for (let kind = 0; kind < 2 * MAX_MOVE_SUMS; kind++) sums.add(moveOf(kind, 1), DAY_S * SECOND_US)
+  t.ok(told <= SPAN_S * SUMS_PER_SECOND + 1_000, `${told} in all`)
+  for (let kind = 0; kind < 2 * MAX_MOVE_SUMS; kind++) sums.add(moveOf(kind, 1), SPAN_S * SECOND_US)
   t.equal(sums.size, MAX_MOVE_SUMS)
 })

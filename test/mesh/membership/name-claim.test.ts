@@ -1,8 +1,6 @@
 import t from 'tap'
 import type { Scheduler } from '../../../src/base/ports/environment.js'
 import { NameClaim } from '../../../src/mesh/membership/name-claim.js'
-import { drawRunOptions } from '../../../src/simulation/run/options.js'
-import { simulate } from '../../../src/simulation/run/simulate.js'
 
 /** A server that finds a later incarnation of itself; `turn` lets the time pass for which it waits. */
 function claim() {
@@ -65,8 +63,4 @@ t.test('the later incarnation lives: this server leaves the mesh to it until it 
   turn()
   turn()
   t.equal(mesh.became, 1)
-})
-
-t.test('seed 1617 of workload partial-view-hunt: the restored replica was folded and released', async (t) => {
-  t.equal((await simulate(drawRunOptions(1617, 'partial-view-hunt'))).violation, undefined)
 })

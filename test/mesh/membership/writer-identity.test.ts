@@ -5,8 +5,6 @@ import type { DurableState } from '../../../src/durable/commit/durable-state.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
 import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
 import { WriterIdentity } from '../../../src/mesh/membership/writer-identity.js'
-import { drawRunOptions } from '../../../src/simulation/run/options.js'
-import { simulate } from '../../../src/simulation/run/simulate.js'
 import { Partition } from '../../../src/state/partition.js'
 
 const OLD = 's1@0001'
@@ -198,15 +196,3 @@ t.test('a first run that meets its peers late leaves a later incarnation to its 
   await new Promise(setImmediate)
   t.same(elsewhere, [BETWEEN])
 })
-
-t.test('seed 86220026243478: the one peer that knew of the numbered form was cut off', async (t) => {
-  t.equal((await simulate(drawRunOptions(86220026243478, 'mixed'))).violation, undefined)
-})
-
-t.test(
-  'seed 131936192324708 of workload withdrawals: a server that had lost its disk crashes later',
-  async (t) => {
-    // Its present incarnation had journalled what it waited for: no other one can have numbered that.
-    t.equal((await simulate(drawRunOptions(131936192324708, 'withdrawals'))).violation, undefined)
-  },
-)
