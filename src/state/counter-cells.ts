@@ -57,6 +57,11 @@ export class CounterCells implements Shrinkable {
     return extras !== undefined && hasPassed(extras)
   }
 
+  /** Whether the row has more deposited, or more withdrawn, than the value. */
+  exceeds(row: CellRow, { deposited, withdrawn }: CounterValue): boolean {
+    return this.deposited.get(row) > deposited || this.withdrawn.get(row) > withdrawn
+  }
+
   /** Items that the counter has passed, and those that it has taken. Far cheaper than its whole value. */
   passes(row: CellRow): Passes {
     return this.extras.get(row) ?? NO_PASSES

@@ -38,7 +38,14 @@ export class CounterWrites {
     else if (mayChangeWhatCounts || isPassed || hasClaims || own?.isSplit)
       this.countAgain(entry, row, cell, own)
     else if (own) table.setCounter(row, cell.number, cell.value)
-    else table.mergeCounter(row, cell.number, cell.value)
+    else this.merge(entry, row, cell)
+  }
+
+  private merge(entry: EntryRow, row: CellRow, cell: CounterCell): void {
+    const goesBack = this.table.counters.exceeds(row, cell.value)
+    this.table.mergeCounter(row, cell.number, cell.value)
+    // Totals grow, so memory may have altered the former value. The difference to it would stay in the quantity.
+    if (goesBack) this.restore(entry, row, cell)
   }
 
   // The next two are methods of their own because a closure in `set` would cost every write an allocation.

@@ -1,6 +1,7 @@
 import { CellKind } from './cell.js'
 import { OwnSweep } from './own-sweep.js'
 import type { Partition } from './partition.js'
+import { addsUp } from './recount.js'
 import type { CellRow } from './rows.js'
 import { markToValue } from './swept-cells.js'
 
@@ -42,7 +43,8 @@ export class Freeing {
       const entry = table.entryOf(next.value)
       if (entry < 0) continue
       const row = table.findCell(entry, ownReplica.index)
-      if ((row < 0 || table.numberOf(row) <= this.quietTo) && passing.isDue(entry)) own.touch(entry)
+      const isQuiet = row < 0 || table.numberOf(row) <= this.quietTo
+      if (isQuiet && passing.isDue(entry) && addsUp(this.partition, entry)) own.touch(entry)
     }
   }
 

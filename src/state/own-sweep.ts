@@ -1,6 +1,7 @@
 import { CellKind } from './cell.js'
 import { formerReplicas } from './former-rights.js'
 import type { Partition } from './partition.js'
+import { addsUp } from './recount.js'
 import type { ReplicaState } from './replica-state.js'
 import type { CellRow, EntryRow } from './rows.js'
 import { markToValue } from './swept-cells.js'
@@ -88,9 +89,12 @@ export class OwnSweep {
       if (number > this.target || seen >= CELLS_PER_SWEEP) return false
       seen += 1
       upTo = number
-      if (!this.isCounter(row) || passing.isDone(row)) return true
+      if (!this.isCounter(row)) return true
+      const entry = table.entryOf(row)
+      const isSound = addsUp(this.partition, entry)
+      if (isSound && passing.isDone(row)) return true
       isReady = false
-      own.touch(table.entryOf(row))
+      if (isSound) own.touch(entry)
       return true
     })
     if (seen === 0) this.target = 0

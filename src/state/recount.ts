@@ -44,3 +44,14 @@ export class Recount {
     table.addToTotal(entry, gain)
   }
 }
+
+/**
+ * Whether the cells of an entry add up to the quantity kept of it. They do not while an own write is under way, or when
+ * memory has altered a cell. A server that wrote such a cell again would spread the altered value (invariant S1).
+ */
+export function addsUp(
+  { folds, table }: { readonly folds: Folds; readonly table: CellTable },
+  entry: EntryRow,
+): boolean {
+  return BigInt(folds.books(entry).sum) === BigInt(table.total(entry))
+}
