@@ -104,7 +104,7 @@ export class Mover {
     while (looks < LOOKS_PER_SLICE) {
       const run = this.due.take(nowUs)
       if (run === undefined) return
-      const visit = run.visit(nowUs, LOOKS_PER_SLICE - looks)
+      const visit = run.visit(nowUs, LOOKS_PER_SLICE - looks, this.sourceOf(run.source).runs)
       looks += visit.looks
       if (visit.nextUs !== undefined) this.due.put(run, visit.nextUs)
     }

@@ -124,8 +124,8 @@ export class TransferRun {
     this.retryUs = RETRY_MIN_US
   }
 
-  /** Moves what it may, looking at no more than `limit` kinds. */
-  visit(nowUs: number, limit: number): Visit {
+  /** Moves what it may, looking at no more than `limit` kinds. `siblings` are the transfers of its source on this server. */
+  visit(nowUs: number, limit: number, siblings: ReadonlySet<TransferRun>): Visit {
     this.visitedUs = nowUs
     if (this.route.isOpen?.() === false) return { looks: 1, nextUs: undefined }
     for (const entry of this.rest.end(nowUs)) this.candidates.mark(entry)
@@ -136,7 +136,7 @@ export class TransferRun {
       const entry = this.candidates.next()
       if (entry === undefined) return { looks, nextUs: this.whenAllSeen(nowUs, this.moved > before) }
       looks += 1
-      credit -= this.take(entry, credit, nowUs)
+      credit -= this.take(entry, credit, nowUs, siblings)
     }
     const nextUs = credit > 0 ? nowUs : Math.max(nowUs + VISIT_US, this.budget.readyAtUs())
     return { looks, nextUs }
@@ -151,8 +151,8 @@ export class TransferRun {
   }
 
   /** Moves as many of one kind as there are, as the rights cover, and as the rate allows. Returns how many. */
-  private take(entry: EntryRow, credit: number, nowUs: number): number {
-    const { available, leads, partition, wanted } = this.ports
+  private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
+    const { available, partition, wanted } = this.ports
     const total = partition.table.total(entry)
     // The row of an item that was gone may have been given to another storage.
     if (partition.table.namespaceOf(entry) !== this.source) return 0
@@ -164,12 +164,12 @@ export class TransferRun {
     const backed = available(entry)
     const amount = backed <= 0 ? 0 : Number(lesser(backed, most))
     if (amount > 0) {
-      const { source, sourceWorld, target, targetWorld } = this.route
-      const circles = leads(
-        item,
-        { storage: target, world: targetWorld },
-        { storage: source, world: sourceWorld },
-      )
+      const circles = this.circles(item)
+      // The rights may have come for a transfer that leads out of the cycle. It would lose them each time.
+      if (circles && [...siblings].some((run) => run.leadsOut(item, nowUs))) {
+        this.candidates.wait(entry)
+        return 0
+      }
       this.move(entry, item, amount, circles)
       if (circles && total <= amount) this.rest.expect(entry, nowUs)
     }
@@ -179,6 +179,21 @@ export class TransferRun {
       wanted(entry, most - amount)
     }
     return amount
+  }
+
+  private circles(item: string): boolean {
+    const { source, sourceWorld, target, targetWorld } = this.route
+    return this.ports.leads(
+      item,
+      { storage: target, world: targetWorld },
+      { storage: source, world: sourceWorld },
+    )
+  }
+
+  /** Whether it can move that kind now, to a storage from which it does not come back. */
+  private leadsOut(item: string, nowUs: number): boolean {
+    const canMove = this.route.isOpen?.() !== false && this.budget.available(nowUs) > 0
+    return canMove && this.route.matches(item) && !this.circles(item)
   }
 
   private move(from: EntryRow, item: string, amount: number, circles: boolean): void {

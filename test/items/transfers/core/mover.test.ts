@@ -417,3 +417,17 @@ t.test('a way out of a cycle gets all there is, and a large stock goes on at its
   bench.pass(600 * SECOND_US)
   t.equal(bench.quantity('vault', 'iron'), 100_000)
 })
+
+t.test('rights that come late go to the way out of a cycle, and not round it again', async (t) => {
+  const bench = new Bench()
+  ring(bench)
+  bench.run('out', { source: 'right', target: 'vault', rate: 1_000 })
+  bench.reserved = 3
+  bench.deposit('right', 'gold', 3)
+  bench.pass(100 * SECOND_US)
+  bench.reserved = 0
+  bench.mover.changedAt('right', 'gold')
+  bench.pass(10 * SECOND_US)
+  t.equal(bench.moved('back'), 0)
+  t.equal(bench.quantity('vault', 'gold'), 3)
+})
