@@ -136,7 +136,9 @@ export class CheckpointLog {
     const mark = marks.find((each) => each.text === text)
     if (mark) return mark
     if (marks.length > 0 && madeMs < marks[0]!.madeMs)
-      throw new CheckpointTooOldError('a later save has been committed or loaded since that checkpoint')
+      throw new CheckpointTooOldError(
+        'a later save has been committed or loaded since that checkpoint, or it is of another data directory',
+      )
     throw new CheckpointUnknownError(
       'this server does not know that checkpoint: its data directory is older than the save, or another one',
     )

@@ -81,7 +81,9 @@ export function dotsUsedOnce(run: Run): Checker {
           (isReplaced ? number === cell.number : number < cell.number && atUs > newest.atUs),
       )
       if (reuse) reused(reuse)
-      else if (isReplaced) run.fail('I2', `${delta.replica} never wrote that as ${cell.number}`, undefined)
+      // The workload that alters a cell checks that no server takes it.
+      else if (isReplaced && !run.alterations.isAltered(cell.key))
+        run.fail('I2', `${delta.replica} never wrote that as ${cell.number}`, undefined)
     }
   }
   run.probes.on('writesCommitted', (event, writer) => {

@@ -1,5 +1,5 @@
 import { serverOfReplica } from '../../base/model/identity.js'
-import { CellKind, isCounterCell } from '../../state/cell.js'
+import { type Cell, CellKind, isCounterCell } from '../../state/cell.js'
 import type { Partition } from '../../state/partition.js'
 import { deltaOf } from '../run/delta-of.js'
 import type { Run } from '../run/run.js'
@@ -29,20 +29,19 @@ export function grantsKept(run: Run): Checker {
     if (total > (answers.get(key)?.total ?? 0n))
       answers.set(key, { partition, storage, item, donor, receiver, total })
   })
-  /** What a donor has passed to a receiver in all: its grants are less by that. */
-  const passed = new Map<string, bigint>()
-  run.probes.on('writesCommitted', ({ delta, replica: donor }) => {
-    const { cells, from, partition } = deltaOf(delta)
-    for (const cell of cells) {
-      for (const { amount, giver, number, receiver } of isCounterCell(cell)
-        ? (cell.value.passed ?? [])
-        : []) {
-        // Later cells list them again.
-        if (giver !== donor || number !== cell.number || number <= from) continue
-        const key = keyOf({ partition, storage: cell.namespace, item: cell.key, donor, receiver })
-        passed.set(key, (passed.get(key) ?? 0n) + BigInt(amount))
-      }
+  /** What a donor has passed to a receiver, by the number of the write: its grants are less by that. */
+  const passed = new Map<string, Map<number, bigint>>()
+  const notePasses = (partition: string, donor: string, cell: Cell) => {
+    if (!isCounterCell(cell)) return
+    for (const { amount, giver, number, receiver } of cell.value.passed ?? []) {
+      if (giver !== donor) continue
+      const key = keyOf({ partition, storage: cell.namespace, item: cell.key, donor, receiver })
+      passed.set(key, (passed.get(key) ?? new Map()).set(number, BigInt(amount)))
     }
+  }
+  run.probes.on('writesCommitted', ({ delta, replica }) => {
+    const { cells, partition } = deltaOf(delta)
+    for (const cell of cells) notePasses(partition, replica, cell)
   })
   run.onRunning((server, node) => {
     if (run.isCopied(server.number)) return
@@ -51,6 +50,13 @@ export function grantsKept(run: Run): Checker {
       return
     }
     const partitions = new Map([...partitionsOf(node)].map((partition) => [partition.name, partition]))
+    // A write may reach the disk just before a crash, and is then never reported as committed.
+    for (const { name, ownReplica, table } of partitions.values()) {
+      ownReplica.log.forEachAfter(0, (_, row) => {
+        notePasses(name, ownReplica.replica, table.export(row))
+        return true
+      })
+    }
     for (const answer of told.get(server.name)?.values() ?? []) {
       const partition = partitions.get(answer.partition)
       // The world was dropped: others have its grants.
@@ -58,7 +64,8 @@ export function grantsKept(run: Run): Checker {
       // Who has taken the receiver over is named instead.
       if (partition.folds.isTakenElsewhere(answer.receiver) || partition.folds.isRetired(answer.receiver))
         continue
-      const kept = grantedBy(partition, answer) + (passed.get(keyOf(answer)) ?? 0n)
+      let kept = grantedBy(partition, answer)
+      for (const amount of passed.get(keyOf(answer))?.values() ?? []) kept += amount
       run.checked('J1')
       if (kept >= answer.total) continue
       const { donor, receiver, item, storage, total } = answer

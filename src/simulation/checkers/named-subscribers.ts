@@ -14,6 +14,8 @@ interface Account {
   readonly sinceUs: number
   readonly handled: Set<string>
   hasMissed: boolean
+  /** Whether it handles an event at present: others may wait behind it. */
+  isBusy: boolean
 }
 
 /**
@@ -29,7 +31,13 @@ export function namedSubscribers(run: Run): Checker {
       .durables.subscribers.all()
       .some(({ name }) => name === NAME)
     const known = isKnown ? accounts.get(number) : undefined
-    const account = known ?? { sinceUs: run.nowUs, handled: new Set<string>(), hasMissed: false }
+    const account = known ?? {
+      sinceUs: run.nowUs,
+      handled: new Set<string>(),
+      hasMissed: false,
+      isBusy: false,
+    }
+    account.isBusy = false
     accounts.set(number, account)
     node.events.listen({
       name: NAME,
@@ -37,11 +45,13 @@ export function namedSubscribers(run: Run): Checker {
       // It takes a while, so that crashes come in between.
       onEvent: ({ entityType, eventId }) =>
         new Promise((resolve) => {
+          account.isBusy = true
           run.cluster.after(HANDLING_MS, () => {
             if (server.generation !== generation) return
             run.cluster.within(server, () => {
               if (entityType === 'server') account.hasMissed = true
               account.handled.add(eventId)
+              account.isBusy = false
               resolve()
             })
           })
@@ -58,7 +68,7 @@ export function namedSubscribers(run: Run): Checker {
         for (const { name, node, number } of run.cluster.servers) {
           const account = accounts.get(number)
           if (node === undefined || account === undefined || account.hasMissed) continue
-          if (account.sinceUs > publishedUs) continue
+          if (account.sinceUs > publishedUs || account.isBusy) continue
           run.checked('E6')
           if (!account.handled.has(eventId))
             run.fail('E6', `the subscriber of ${name} never handled event ${eventId} of s${origin}`, number)

@@ -82,8 +82,9 @@ export function settledWithdrawals(run: Run): Checker {
           const key = `${entry.world} ${keyOf(storage, item)}`
           const expected = compensated.get(key) ?? 0n
           if (expected > 0n) run.checked('W3')
-          const done = entry.compensated + swept.of(partitions.get(entry.world)!, storage, item)
-          if (done > expected || done < expected - (perhapsUnsent.get(key) ?? 0n)) {
+          const freed = swept.of(partitions.get(entry.world)!, storage, item)
+          const done = entry.compensated + freed.sum
+          if (done - freed.doubtful > expected || done < expected - (perhapsUnsent.get(key) ?? 0n)) {
             const detail = `${done} ${where} were compensated, ${expected} withdrawals say so`
             run.fail(done > expected ? 'W8' : 'W3', detail, server.number)
           }

@@ -27,7 +27,9 @@ export class GroupSurvival {
     if (voters === undefined || this.#older.size > 0) return false
     const own = voters.filter((voter) => serverOfReplica(voter) === names[server])
     const left = voters.filter((voter) => !own.includes(voter) && this.#lasts(voter))
-    if (left.length < majority(voters.length)) return false
+    // The leader may promote a learner before it notices the loss. The group must survive that, too.
+    const promoted = own.length === 0 && this.#isLearner(server) ? 1 : 0
+    if (left.length < majority(voters.length + promoted)) return false
     for (const voter of own) {
       this.#lost.add(voter)
       this.#older.set(server, voter)
@@ -58,6 +60,12 @@ export class GroupSurvival {
       if (raft === undefined || raft.isConfirmed || this.#older.get(server.number) === raft.id) continue
       if (raft.configuration.voters.some(isGone)) cluster.within(server, (node) => node.raft.confirm())
     }
+  }
+
+  #isLearner(server: number): boolean {
+    return this.run.cluster.servers
+      .flatMap(({ node }) => (node && strongOf(node).status()?.raft.configuration.learners) ?? [])
+      .some((learner) => serverOfReplica(learner) === this.run.options.names[server])
   }
 
   #lasts(voter: string): boolean {

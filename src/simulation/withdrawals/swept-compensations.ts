@@ -12,6 +12,7 @@ interface Compensated {
 
 interface Freed extends Compensated {
   readonly replica: string
+  readonly server: number
   /** Of the last write of the cell that was freed. */
   readonly cell: number
 }
@@ -29,31 +30,39 @@ export class SweptCompensations {
   /** By partition and replica. */
   private readonly writes = new Map<string, Writes>()
 
-  constructor(run: Run) {
-    run.probes.on('writesCommitted', ({ delta, replica }) => {
+  constructor(private readonly run: Run) {
+    run.probes.on('writesCommitted', ({ delta, replica }, server) => {
       const { cells, from, partition, to } = deltaOf(delta)
       const writer = `${partition}\n${replica}`
       const writes = this.writes.get(writer) ?? new Writes()
       this.writes.set(writer, writes)
       if (from < writes.last) this.forget(writes, replica, from)
       writes.last = to
-      for (const cell of cells) this.take(writes, cell, partition, replica)
+      for (const cell of cells) this.take(writes, cell, partition, { replica, server })
     })
   }
 
   /** As a partition shows it. What a server has lost with an older copy of its disk was not freed, and not compensated. */
-  of(partition: Partition, storage: string, item: string): bigint {
+  of(partition: Partition, storage: string, item: string): { sum: bigint; doubtful: bigint } {
     let sum = 0n
-    for (const { replica, number, amount } of this.freed.get(
+    let doubtful = 0n
+    for (const { replica, server, number, amount } of this.freed.get(
       keyOf(worldOfPartition(partition.name), storage, item),
     ) ?? []) {
       const state = partition.replica(replica)
       if (state === undefined || state.known >= number) sum += amount
+      // Once the replica is folded, nothing shows whether the write that freed the cell was lost with its disk.
+      if (state === undefined && this.run.ledger.hasForgotten(server)) doubtful += amount
     }
-    return sum
+    return { sum, doubtful }
   }
 
-  private take(writes: Writes, cell: Cell, partition: string, replica: string): void {
+  private take(
+    writes: Writes,
+    cell: Cell,
+    partition: string,
+    { replica, server }: Pick<Freed, 'replica' | 'server'>,
+  ): void {
     const { number } = cell
     if (isCounterCell(cell)) {
       const key = keyOf(worldOfPartition(partition), cell.namespace, cell.key)
@@ -66,7 +75,7 @@ export class SweptCompensations {
         if (last === undefined || last.amount === 0n || last.number > Number(cell.value[2])) continue
         const freed = this.freed.get(key) ?? []
         if (freed.some((each) => each.replica === replica && each.cell === last.number)) continue
-        freed.push({ replica, number, cell: last.number, amount: last.amount })
+        freed.push({ replica, server, number, cell: last.number, amount: last.amount })
         this.freed.set(key, freed)
       }
     }

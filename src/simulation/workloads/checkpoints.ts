@@ -96,7 +96,11 @@ function load(run: Run, game: SavedGame, node: MeshNode, draw: SeededRandom, unt
     (error) => {
       if (error === undefined || server.generation !== generation) return
       const hasLost = run.ledger.hasForgotten(server.number) || node.status().replica !== save.replica
-      if (hasCode(error, new Set(['CHECKPOINT_UNKNOWN'])) && hasLost) {
+      // Running times of two data directories do not compare, so the mark of another one may look old.
+      const isOfOtherDirectory =
+        run.ledger.hasForgotten(server.number) && node.status().replica !== save.replica
+      const codes = ['CHECKPOINT_UNKNOWN', ...(isOfOtherDirectory ? ['CHECKPOINT_TOO_OLD'] : [])]
+      if (hasCode(error, new Set(codes)) && hasLost) {
         game.beginAnew()
         go()
       } else if (hasCode(error, REFUSALS)) retry()

@@ -36,12 +36,12 @@ function live(run: Run, guest: Server<MeshNode>): void {
   const draw = run.cluster.kernel.random.fork(`lives of ${guest.name}`)
   const untilUs = run.nowUs + (run.options.safetyMs - LAST_MS) * 1_000
   let endsUs = 0
-  let hasDied = false
+  let mustReturn = false
   const look = () => {
     if (run.over) return
     const isLast = run.nowUs > untilUs
     if (guest.state === 'down') {
-      guest.heldDown = isLast && !hasDied
+      guest.heldDown = isLast && !mustReturn
       if (guest.heldDown) return
       run.cluster.after(draw.integer(...AWAY_MS), () => guest.start())
       const isLong = !takesNewNames(run.options, guest.number) && guest.generation % LONG_LIFE_EVERY === 0
@@ -53,8 +53,11 @@ function live(run: Run, guest: Server<MeshNode>): void {
     // A guest without a link yet cannot announce that it leaves.
     const mayEnd = !isLast || guest.node?.members.list().some(({ linked }) => linked)
     if (guest.state === 'running' && run.nowUs >= endsUs && mayEnd) {
-      hasDied = !takesNewNames(run.options, guest.number) && !isLast && draw.chance(DEATH_SHARE)
-      if (hasDied) guest.kill()
+      const keepsName = !takesNewNames(run.options, guest.number)
+      const dies = keepsName && !isLast && draw.chance(DEATH_SHARE)
+      // Only the last life waits for a link. An earlier one may end unnoticed, and leave the name as that of a dead server.
+      mustReturn = keepsName && !isLast
+      if (dies) guest.kill()
       else guest.stop()
     }
     run.cluster.after(LOOK_MS, look)

@@ -1,3 +1,4 @@
+import { OutcomeUnknownError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { uuidV7 } from '../../base/util/uuid.js'
@@ -6,6 +7,7 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import type { TransactionResult } from '../../structure/group/strong-store.js'
 import { EventKind } from '../../virtual/kernel/event.js'
 import type { Server } from '../cluster/server.js'
+import { losesStrongKeys } from '../run/for-backends.js'
 import { type Run, textOf } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
 import { hasCode } from './counters.js'
@@ -52,14 +54,20 @@ export const strong: Workload = {
   /** Every server of a healed mesh takes a write, and then shows all that was acknowledged (C3). */
   finish(run) {
     let open = run.cluster.servers.length
-    for (const server of run.cluster.servers) {
+    const writeLast = (server: Server<MeshNode>, value: string, mayRepeat: boolean) =>
       run.cluster.within(server, (node) => {
-        append({ run, server, node }, `final-${server.name}`, FINAL_TIMEOUT_MS, (error) => {
+        append({ run, server, node }, value, FINAL_TIMEOUT_MS, (error) => {
+          if (mayRepeat && error instanceof OutcomeUnknownError) {
+            writeLast(server, `${value}-again`, false)
+            return
+          }
           mustSucceed(run, server, 'write')(error)
           if (--open === 0) readAll(run)
         })
       })
-    }
+    // A server may learn by this very write that its store has another history.
+    for (const server of run.cluster.servers)
+      writeLast(server, `final-${server.name}`, losesStrongKeys(run.options))
   },
 }
 

@@ -227,7 +227,7 @@ function entriesOf(run: Run, wish: Wish): readonly LedgerEntry[] {
   const entries = [run.ledger.record({ ...common, kind: taken, storage: place.storage })]
   if (isMove) entries.push(run.ledger.record({ ...common, kind: 'deposit', storage: target.storage }))
   // The server lost its disk after an attempt that others may have seen. It may learn of that attempt at any time.
-  const before = wish.entries.some((entry) => !entry.void)
+  const before = wish.entries.some((entry) => !entry.void || entry.isOptional)
   for (const entry of entries) entry.isOptional = before
   wish.entries = entries
   wish.attempts += 1
