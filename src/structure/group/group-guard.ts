@@ -251,7 +251,16 @@ export class GroupGuard {
   /** Its other members leave a group that has lost a majority which kept nothing. */
   private leaveIfLost(voters: readonly NodeId[], servers: readonly ServerView[]): void {
     const nowMs = this.options.environment.clock.monotonicMs()
-    if (this.lost.isLost(voters, servers, nowMs)) this.end.leave('', 'lost-voters')
+    if (this.lost.isLost(voters, servers, this.isLastMember(servers), nowMs))
+      this.end.leave('', 'lost-voters')
+  }
+
+  private isLastMember(servers: readonly ServerView[]): boolean {
+    const { backends, serverId, unlinkedPeers } = this.options
+    // Keys in a backend have no voters.
+    if (backends || unlinkedPeers().length > 0) return false
+    const others = servers.filter((server) => server.serverId !== serverId && !server.departed)
+    return others.length > 0 && others.every((server) => this.signs.get(server.serverId)?.groupId === '')
   }
 
   /** Ends this group when a linked server belongs to another group that goes on instead (`outlives`). */

@@ -24,14 +24,22 @@ export class LostVoters {
     }
   }
 
-  /** Call while the group has no leader. */
-  isLost(voters: readonly NodeId[], servers: readonly ServerView[], nowMs: number): boolean {
+  /**
+   * Call while the group has no leader. `isLastMember`: every other server says that it is in no group. That
+   * decides for a learner whose leader was lost before the log had named the voters.
+   */
+  isLost(
+    voters: readonly NodeId[],
+    servers: readonly ServerView[],
+    isLastMember: boolean,
+    nowMs: number,
+  ): boolean {
     const current = new Set(servers.map(({ replica }) => replica))
     const left = voters.filter((voter) => current.has(voter)).length
     const isLost =
-      voters.length > 0 &&
-      voters.every((voter) => this.forgetful.has(voter)) &&
-      left < majority(voters.length)
+      voters.length === 0
+        ? isLastMember
+        : voters.every((voter) => this.forgetful.has(voter)) && left < majority(voters.length)
     this.sinceMs = isLost ? (this.sinceMs ?? nowMs) : undefined
     return isLost && nowMs - this.sinceMs! >= PATIENCE_MS
   }
