@@ -12,11 +12,11 @@ export interface KnownSeed extends Seed {
  */
 export const KNOWN_SEEDS: readonly KnownSeed[] = [
   {
-    workload: 'backends',
-    seed: 119020320664968,
-    invariant: 'C3',
+    workload: 'last-holder-hunt',
+    seed: 51402002039467,
+    invariant: 'W15',
     reason:
-      'The last write begins on a server that still has the history of a second master. Its outcome is rightly unknown. The workload must wait for that server.',
+      'A memory-only server dies while its only peer catches up. The peer has half of the batch that moved a grant to a page. The grant counts twice: see docs/limits.md.',
   },
 ]
 

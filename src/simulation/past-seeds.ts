@@ -1,6 +1,6 @@
 /**
  * Seeds that once failed, each with what happened in it. `npm run sim -- --past` runs them, and so does CI. A change of
- * the product may give a seed another history, so a defect also gets a test of its own where one can be written.
+ * the product may give a seed another history. So a defect also gets a test of its own where one can be written.
  */
 export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, what: string])[] = [
   // The mesh was called healed while its one link was dead and nobody could know: that takes half a minute.
@@ -54,4 +54,10 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [1617, 'partial-view-hunt', 'the restored replica was folded and released'],
   [86220026243478, 'mixed', 'the one peer that knew of the numbered form was cut off'],
   [131936192324708, 'withdrawals', 'a server that had lost its disk crashes later'],
+  [45064504079500, 'founders', 'a founder without a disk dies before a learner knows the voters'],
+  [67554374513272, 'altered-cells', 'freeing writes an altered cell again'],
+  [20693264380067, 'altered-cells', 'a later write replaces an altered cell'],
+  [122876230538283, 'grant-hunt', 'a pass reaches the disk just before a crash'],
+  [112704409738493, 'last-holder-hunt', 'an operation is done, refused after a restart, and then recalled'],
+  [119020320664968, 'backends', 'the last write meets the history of a second master'],
 ]

@@ -57,9 +57,12 @@ await mesh.start('lobby-1')
 await mesh.stop()
 `
 
+const packedIn = await temporaryDirectory(t)
+const { filename, files } = pack(packedIn)
+const archive = join(packedIn, filename)
+
 t.test('a game server embeds the library without the packages of the command line', async (t) => {
   const folder = await temporaryDirectory(t)
-  const { filename, files } = pack(folder)
   const paths = files.map(({ path }) => path)
   t.ok(paths.includes('bin/silo-mesh.js') && paths.includes('dist/src/index.d.ts'))
   t.same(
@@ -67,7 +70,7 @@ t.test('a game server embeds the library without the packages of the command lin
     [],
     'no simulator, no source maps, no tests',
   )
-  if (!install(t, folder, '--omit=optional', join(folder, filename))) {
+  if (!install(t, folder, '--omit=optional', archive)) {
     t.comment('npm can reach neither its cache nor a registry')
     return
   }
@@ -93,7 +96,7 @@ t.test('a game server embeds the library without the packages of the command lin
 t.test('an operator follows the README with the packed package, by addresses and over a swarm', async (t) => {
   const folder = await temporaryDirectory(t)
   const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  if (!install(t, folder, join(folder, pack(folder).filename), `hyperdht@${devDependencies.hyperdht}`)) {
+  if (!install(t, folder, archive, `hyperdht@${devDependencies.hyperdht}`)) {
     t.pass('the walk-through', { skip: 'service missing: an npm registry' })
     return
   }

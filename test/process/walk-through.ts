@@ -49,7 +49,10 @@ export async function walkThrough(
     const isEarly = ({ code, output }: { code: number; output: string }) =>
       word === 'members' ? output.match(/alive +│ yes/g)?.length !== 2 : code === 75 && word !== 'storage'
     let result = await inShell(t, cwd, command).ended
-    while (isEarly(result)) result = await inShell(t, cwd, command).ended
+    while (isEarly(result)) {
+      await sleep(1_000)
+      result = await inShell(t, cwd, command).ended
+    }
     t.match(result, { code: 0, output: line.includes('storage') ? /64/ : /./ }, line)
   }
   t.match(await servers.pop()!.ended, { code: 0 }, 'the server that has left ends')

@@ -55,7 +55,8 @@ t.test('a failure is explained: fewest faults, and a page that marks it', async 
   const mutant = MUTANTS.find(({ name }) => name.startsWith('replay-skips'))
   t.ok(mutant)
   if (mutant === undefined) return
-  let seed = 1
+  // A short history: each try to shrink it runs it again.
+  let seed = 22
   let failed = await simulate(drawRunOptions(seed, 'mixed'), { mutant })
   while (failed.violation?.invariant !== mutant.invariant && seed < mutant.withinSeeds) {
     failed = await simulate(drawRunOptions(++seed, 'mixed'), { mutant })

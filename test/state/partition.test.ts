@@ -172,9 +172,9 @@ t.test('a repair overwrites a cell that was altered in memory, and the sums foll
   const state = partition.replica(REPLICA)!
   const whole = state.checksum
   const row = table.findCell(entry, state.index)
-  table.setCounter(row, 1, { ...value, deposited: 500 })
+  table.setCounter(row, 1, { ...value, deposited: 2 })
   t.equal(table.total(entry), 13, 'memory was altered behind the back of the sums')
-  // What is merged on top of the altered cell makes the sums wrong as well.
+  // What is merged on top of a lowered total makes the sums wrong as well.
   partition.merge({ ...delta(REPLICA, 2, 6), from: 1 })
   t.not(table.total(entry), 14)
   table.setCounter(row, 2, { ...value, deposited: 600 })
