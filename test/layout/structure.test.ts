@@ -54,7 +54,11 @@ const BUILT_INS: Readonly<
   Record<string, { readonly where: RegExp; readonly names: RegExp; readonly why: string }>
 > = {
   'node:events': { where: /^node\//, names: /^EventEmitter$/, why: 'calls listeners, nothing else' },
-  'node:zlib': { where: /^durable\/(journal|ledger)\//, names: /^crc32$/, why: 'a function of its argument' },
+  'node:zlib': {
+    where: /^(durable\/(journal|ledger)\/|providers\/nats\/table-codec)/,
+    names: /^(crc32|(de|in)flateRawSync)$/,
+    why: 'a function of its argument',
+  },
   'node:buffer': { where: /^base\/codec\//, names: /^(isUtf8|Buffer)$/, why: 'functions of their arguments' },
   'node:path': { where: /^(cli|chaos)\//, names: /./, why: 'functions of their arguments' },
   'node:url': {

@@ -2,6 +2,7 @@ import type { CellPiece, CellPosition, CellQuery, CellStore } from '../../base/p
 import type { StoredPiece } from './core/piece-table.js'
 import type { NatsStream } from './nats-stream.js'
 import { lastWordOf, type NatsSubjects } from './nats-subjects.js'
+import { encodeTable } from './table-codec.js'
 import { type Stored, TableReader } from './table-reader.js'
 
 export interface NatsCellsOptions {
@@ -122,7 +123,7 @@ export class NatsCells implements CellStore {
         continue
       }
       const expect = { lastSubjectSequence: before.sequence }
-      const sequence = await stream.publishAfter(subject, table.encode(), expect)
+      const sequence = await stream.publishAfter(subject, encodeTable(table), expect)
       if (sequence === undefined) {
         this.known.delete(subject)
         continue

@@ -1,5 +1,6 @@
 import { PieceTable } from './core/piece-table.js'
 import type { NatsStream } from './nats-stream.js'
+import { decodeTable } from './table-codec.js'
 
 export interface Stored {
   /** Sequence of the message that holds the table; 0 without one. */
@@ -11,7 +12,7 @@ const NOTHING: Stored = { sequence: 0, table: PieceTable.EMPTY }
 /** A stream that went back has no newer message either. So all tables are read again after so many reads of each. */
 export const READS_OF_A_COPY = 16
 
-/** Reads tables of pieces. That of a million cells has tens of kilobytes, and a server looks at each one every second. */
+/** Reads tables of pieces. That of a million cells has thousands of pieces, and a server looks at each one every second. */
 export class TableReader {
   /** By subject. */
   private readonly copies = new Map<string, Stored>()
@@ -39,7 +40,7 @@ export class TableReader {
   }
 
   private keep(subject: string, { data, seq }: { readonly data: Uint8Array; readonly seq: number }): Stored {
-    const stored = { sequence: seq, table: PieceTable.decode(data) }
+    const stored = { sequence: seq, table: decodeTable(data) }
     this.copies.set(subject, stored)
     return stored
   }

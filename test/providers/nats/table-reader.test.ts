@@ -1,6 +1,7 @@
 import type { StoredMsg } from '@nats-io/jetstream'
 import t from 'tap'
 import { PieceTable } from '../../../src/providers/nats/core/piece-table.js'
+import { encodeTable } from '../../../src/providers/nats/table-codec.js'
 import { READS_OF_A_COPY, TableReader } from '../../../src/providers/nats/table-reader.js'
 
 t.test('a table travels when it is newer, and an older one is noticed soon', async (t) => {
@@ -8,7 +9,7 @@ t.test('a table travels when it is newer, and an older one is noticed soon', asy
   let transfers = 0
   const last = async () => {
     transfers += 1
-    return { seq, data: PieceTable.EMPTY.encode() } as StoredMsg
+    return { seq, data: encodeTable(PieceTable.EMPTY) } as StoredMsg
   }
   const reader = new TableReader({ last, after: async (_, sequence) => (seq > sequence ? last() : null) })
   const read = async (times: number) => {

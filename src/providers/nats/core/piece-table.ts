@@ -1,7 +1,3 @@
-import { encodeMessage } from '../../../base/codec/encode.js'
-import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import { TupleReader } from '../../../base/codec/tuple-reader.js'
-
 /** A piece of cells in a stream: its span, and the messages that hold its bytes. */
 export interface StoredPiece {
   readonly from: number
@@ -14,12 +10,6 @@ export interface StoredPiece {
 /** What becomes of an offered piece. 'known': a stored one contains it. */
 export type Verdict = 'gap' | 'known' | 'new'
 
-const VERSION = 1
-/** The writer replaces its pieces by fewer long before that. */
-const MAX_PIECES = 16_384
-/** The largest piece in messages of the smallest size that is allowed. */
-const MAX_PARTS = 64
-
 type Span = Pick<StoredPiece, 'from' | 'to'>
 
 const isWithin = (one: Span, other: Span) => one.from >= other.from && one.to <= other.to
@@ -28,32 +18,7 @@ const isWithin = (one: Span, other: Span) => one.from >= other.from && one.to <=
 export class PieceTable {
   static readonly EMPTY = new PieceTable([])
 
-  private constructor(readonly pieces: readonly StoredPiece[]) {}
-
-  /** @throws FrameError when something else than a table is stored there */
-  static decode(bytes: Uint8Array): PieceTable {
-    const reader = new TupleReader(decodeTuple(bytes), 'table of pieces')
-    const version = reader.integer()
-    if (version !== VERSION) reader.fail(`has version ${version}, and this server reads ${VERSION}`)
-    const pieces = reader.list('pieces', MAX_PIECES, (each) => {
-      const piece = each.nested('piece')
-      const [from, to, length] = [piece.integer(), piece.integer(1), piece.integer(1)]
-      return {
-        from,
-        to,
-        bytes: length,
-        parts: piece.list('parts', MAX_PARTS, (parts) => parts.integer(1)),
-      }
-    })
-    return new PieceTable(pieces)
-  }
-
-  encode(): Uint8Array {
-    return encodeMessage([
-      VERSION,
-      this.pieces.map(({ from, to, bytes, parts }) => [from, to, bytes, [...parts]]),
-    ])
-  }
+  constructor(readonly pieces: readonly StoredPiece[]) {}
 
   /** Up to which number there is everything. */
   get end(): number {

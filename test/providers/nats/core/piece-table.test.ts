@@ -3,6 +3,7 @@ import t from 'tap'
 import type { CellPiece } from '../../../../src/index.js'
 import { MemoryCells } from '../../../../src/providers/memory/memory-cells.js'
 import { PieceTable } from '../../../../src/providers/nats/core/piece-table.js'
+import { decodeTable, encodeTable } from '../../../../src/providers/nats/table-codec.js'
 
 const query = { partition: '', replica: 'a@1', after: 0, maxBytes: 1_000_000 }
 
@@ -19,7 +20,7 @@ t.test('a table holds the pieces that the backend in memory holds', async (t) =>
         if (verdict === 'new') table = table.with({ from, to, bytes: 1, parts: [at + 1] })
         if (memory.offer([piece]) !== (verdict !== 'gap')) return false
       }
-      const decoded = PieceTable.decode(table.encode())
+      const decoded = decodeTable(encodeTable(table))
       const spansOf = (pieces: readonly { from: number; to: number }[]) =>
         pieces.map(({ from, to }) => `${from}-${to}`).join()
       const [position] = memory.positions('')
@@ -31,12 +32,4 @@ t.test('a table holds the pieces that the backend in memory holds', async (t) =>
     }),
   )
   t.pass('also after encoding')
-})
-
-t.test('something else than a table is refused', async (t) => {
-  t.throws(() => PieceTable.decode(Buffer.from('hello')), { code: 'FRAME_MALFORMED' })
-  const [version, ...rest] = PieceTable.EMPTY.encode()
-  t.throws(() => PieceTable.decode(Uint8Array.from([version!, 2, ...rest.slice(1)])), {
-    code: 'FRAME_MALFORMED',
-  })
 })
