@@ -34,7 +34,9 @@ export async function migrate(
   engine: SqlEngine,
   migrations: readonly Migration[] = MIGRATIONS,
 ): Promise<void> {
-  if ((await versionOf(engine, engine.db, migrations.length)) === migrations.length) return
+  // Without the lock, tables that another server is just making would look like those of a stranger.
+  const hasVersion = await engine.hasTable(engine.db, 'version')
+  if (hasVersion && (await versionOf(engine, engine.db, migrations.length)) === migrations.length) return
   await engine.exclusively(async (db) => {
     const { name, table } = engine.columns
     let version = await versionOf(engine, db, migrations.length)

@@ -98,10 +98,11 @@ export class PostgresEngine implements SqlEngine {
   }
 
   async hasTable(db: Kysely<SqlTables>, name: string): Promise<boolean> {
-    const table = this.options.connections.listener.escapeIdentifier(`${this.options.prefix}_${name}`)
-    const { rows } = await sql<{ found: boolean }>`select to_regclass(${table}) is not null as found`.execute(
-      db,
-    )
+    // `to_regclass` would answer from a cache, which misses what was made while this transaction waited for its lock.
+    const { rows } = await sql<{ found: boolean }>`
+      select exists (
+        select from pg_class where relname = ${`${this.options.prefix}_${name}`} and pg_table_is_visible(oid)
+      ) as found`.execute(db)
     return rows[0]!.found
   }
 
