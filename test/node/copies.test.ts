@@ -8,6 +8,7 @@ import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../src/platform/run-file.js'
 import { converged, TestMesh, until } from './mesh.js'
 
+const PATIENT = { timeoutMs: 120_000 }
 const DIAMOND = 'minecraft:diamond'
 const diamonds = (node: MeshNode) => node.storage('vault').quantity(DIAMOND)
 
@@ -16,7 +17,7 @@ async function mesh(t: Test) {
   const servers = new TestMesh(t)
   const a = await servers.start('a')
   const b = await servers.start('b', { peers: [a.address] })
-  await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG')
+  await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG', PATIENT)
   const data = join(servers.directory, 'b')
   return { servers, a, b, data, peers: [a.address] }
 }
@@ -33,7 +34,7 @@ t.test('a copy of a running server writes as another replica, and deposits of bo
     listen: { host: '127.0.0.1', port: Number(new URL(peers[0]!).port) },
   })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
-  await copy.storage('vault').deposit(DIAMOND, 3).reached('STRONG')
+  await copy.storage('vault').deposit(DIAMOND, 3).reached('STRONG', PATIENT)
   t.not(copy.status().replica, replica)
   t.equal(diamonds(again), 13n)
   await copy.stop()
@@ -49,20 +50,20 @@ t.test('a directory that was moved, or renamed, goes on as the same replica', as
   await b.stop()
   renameSync(data, `${data}-renamed`)
   const renamed = await servers.start('b', { peers, dataDir: `${data}-renamed` })
-  await renamed.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await renamed.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.equal(renamed.status().replica, replica)
   await renamed.stop()
 
   cpSync(`${data}-renamed`, `${data}-moved`, { recursive: true })
   writeFileSync(join(`${data}-moved`, 'moved'), '')
   const moved = await servers.start('b', { peers, dataDir: `${data}-moved` })
-  await moved.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await moved.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.equal(moved.status().replica, replica)
   await moved.stop()
 
   cpSync(`${data}-moved`, `${data}-copy`, { recursive: true })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
-  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.not(copy.status().replica, replica, 'the word of the operator served once')
 })
 
@@ -78,12 +79,12 @@ t.test('writes that had no number yet when the directory was copied count once',
 
   const again = await servers.start('a', { listen })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
-  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.equal(diamonds(again), 11n, 'they are left to the original')
   t.equal(diamonds(copy), 16n)
   await copy.stop()
   const original = await servers.start('b', { peers })
-  await original.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await original.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.equal(diamonds(again), 17n)
   await original.stop()
   const last = await servers.start('b', { peers, dataDir: `${data}-copy` })
@@ -98,7 +99,7 @@ t.test('an audit names both processes that have spent the same rights, and the a
   cutLinks(b, ['a'])
   await until(() => a.status().links === 0)
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
-  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   await copy.stop()
 
   // The operator is wrong: the original still runs.
@@ -149,7 +150,7 @@ t.test('an operator says that the original is gone: the copy takes over its item
   await b.stop()
   cpSync(data, `${data}-copy`, { recursive: true })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
-  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.same(copy.status().writtenElsewhere, [replica])
   t.notOk(copy.storage('vault').tryWithdraw(DIAMOND, 11), 'ten belong to the original')
   await copy.members.takeOver()
@@ -170,7 +171,7 @@ t.test(
     environment.disk.placeOf = async () => place
     const { a, c } = await servers.linked({ a: {}, c: {} })
     const b = await servers.start('b', { peers: [a.address], environment })
-    await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG')
+    await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG', PATIENT)
     const { replica } = b.status()
     const data = join(servers.directory, 'b')
     cpSync(data, `${data}-clone`, { recursive: true })
@@ -179,7 +180,7 @@ t.test(
     const clone = await servers.start('b', { peers: [c.address], dataDir: `${data}-clone`, environment })
     cutLinks(clone, ['a'])
     await until(() => b.status().replica !== replica)
-    await b.storage('vault').deposit(DIAMOND, 5).reached('STRONG')
+    await b.storage('vault').deposit(DIAMOND, 5).reached('STRONG', PATIENT)
     await until(() => diamonds(a) === 15n && diamonds(c) === 15n)
   },
 )

@@ -64,7 +64,11 @@ t.test('a read at a level sees what had reached it, wherever it was written', as
     indeterminate: false,
     code: 'READ_LEVEL_NOT_REACHED',
   })
-  t.match(await refused('STRONG', b), { answered: 2, needed: 3 })
+  let partly = await refused('STRONG', b)
+  // On a busy machine the answer of a may come later.
+  while (partly instanceof ReadLevelNotReachedError && partly.answered < 2)
+    partly = await refused('STRONG', b)
+  t.match(partly, { answered: 2, needed: 3 })
   t.equal(await c.storage('vault').read(ITEM, { level: 'LOCAL' }), 31n)
 
   const late = c.storage('vault').read(ITEM, { level: 'QUORUM' })

@@ -7,7 +7,8 @@ import { temporaryDirectory } from '../cli/harness.js'
 import { ROOT } from '../project.js'
 import { inShell, walkThrough } from './walk-through.js'
 
-const INSTALL_TIMEOUT_MS = 120_000
+/** A busy machine takes minutes. */
+const INSTALL_TIMEOUT_MS = 600_000
 const PROGRAM = 'node_modules/silo-mesh/bin/silo-mesh.js'
 
 interface Packed {

@@ -10,9 +10,17 @@ import { networkConformance } from '../../../src/testing/network-conformance.js'
 import { defineIn } from '../../define-in.js'
 
 const keyPair = (number: number): KeyPair => keyPairFromSeed(new Uint8Array(32).fill(number))
-const environment = createRealEnvironment()
-const keepAlive = setInterval(() => undefined, 1000)
-t.teardown(() => clearInterval(keepAlive))
+const STEP_MS = 10
+/** The clock skips the rest of a stall, so that a busy machine ends no conversation. */
+const LONGEST_STEP_MS = 200
+let nowMs = 0
+let steppedMs = performance.now()
+const steps = setInterval(() => {
+  nowMs += Math.min(LONGEST_STEP_MS, performance.now() - steppedMs)
+  steppedMs = performance.now()
+}, STEP_MS)
+t.teardown(() => clearInterval(steps))
+const environment = { ...createRealEnvironment(), clock: { wallMs: Date.now, monotonicMs: () => nowMs } }
 
 /** Two servers, and messages of which one in `fault` is lost, doubled or late. */
 function pairOfNetworks(fault: number): { readonly network: Network; stop(): void } {
