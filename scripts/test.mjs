@@ -9,7 +9,7 @@
  *   npm test -- --coverage                  under tap's own runner, which reports coverage and is twice as slow
  *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
- * share a process. Files in OWN_PROCESS do not: they wait for long.
+ * share a process. Files in OWN_PROCESS do not: they wait for long, or replace modules.
  * Exit code 0 when every assertion passed, 1 otherwise.
  */
 import { spawn, spawnSync } from 'node:child_process'
@@ -20,6 +20,8 @@ const OWN_PROCESS = [
   'cli/swarm',
   'process/package',
   'providers/sql/sqlite',
+  'providers/redis/missing-package',
+  'platform/odd-file-systems',
   'providers/backend/message-network',
 ]
 /** Folders whose files take long together: they share so many processes. */
