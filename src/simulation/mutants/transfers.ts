@@ -20,7 +20,7 @@ const halfMove: Mutant = {
   apply(run) {
     const owed = new WeakMap<object, (() => void)[]>()
     run.override(TransferRun.prototype, 'visit', (original) => {
-      return function (this: TransferRun, nowUs, limit) {
+      return function (this: TransferRun, nowUs, limit, siblings) {
         for (const pay of owed.get(this)?.splice(0) ?? []) pay()
         const { partition } = (this as unknown as { ports: { partition: Partition } }).ports
         const { batch } = partition.own
@@ -32,7 +32,7 @@ const halfMove: Mutant = {
           later.push(() => batch.call(partition.own, rest))
         }
         try {
-          const visit = original.call(this, nowUs, limit)
+          const visit = original.call(this, nowUs, limit, siblings)
           const isOwing = (owed.get(this)?.length ?? 0) > 0
           return isOwing ? { ...visit, nextUs: nowUs + 250_000 } : visit
         } finally {
