@@ -44,6 +44,8 @@ const FIRST = [
 const TESTS = 'dist/test'
 const GROUPS = 'dist/test-groups'
 const FILE_TIMEOUT_S = 1200
+/** A file that prints nothing for so long hangs. The runner ends it, and shows where it was. */
+const SILENCE_S = 480
 /** Many tests wait for real processes and timers, so four more run than there are cores. */
 const JOBS = availableParallelism() + 4
 
@@ -156,12 +158,21 @@ async function runOne(file) {
     killSignal: 'SIGKILL',
   })
   const chunks = []
-  child.stdout.on('data', (chunk) => chunks.push(chunk))
+  const watchdog = setTimeout(() => {
+    const last = Buffer.concat(chunks).toString().split('\n').slice(-12).join('\n| ')
+    chunks.push(Buffer.from(`\nTIMEOUT: no output for ${SILENCE_S} s after\n| ${last}\n`))
+    child.kill('SIGKILL')
+  }, SILENCE_S * 1000)
+  child.stdout.on('data', (chunk) => {
+    chunks.push(chunk)
+    watchdog.refresh()
+  })
   child.stderr.on('data', (chunk) => chunks.push(chunk))
   const code = await new Promise((resolve) => {
     child.once('error', () => resolve(1))
     child.once('close', resolve)
   })
+  clearTimeout(watchdog)
   const output = Buffer.concat(chunks).toString()
   const summary = output.match(/^# \{ total: .*$/gm)?.at(-1) ?? ''
   const count = (kind) => Number(summary.match(new RegExp(`\\b${kind}: (\\d+)`))?.[1] ?? 0)

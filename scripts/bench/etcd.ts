@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { freePort } from '../../src/platform/free-port.js'
 import { EtcdClient } from './etcd-client.js'
-import { freePort, type Workplace } from './workplace.js'
+import type { Workplace } from './workplace.js'
 
 const MEMBERS = 3
 const START_TIMEOUT_MS = 20_000

@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { freePort } from '../../src/platform/free-port.js'
 import { RedisClient } from './redis-client.js'
-import { freePort, type Workplace } from './workplace.js'
+import type { Workplace } from './workplace.js'
 
 /** How Redis keeps its data: only in memory, or each write synced before it answers. */
 export type RedisDurability = 'none' | 'fsync-always'

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { freePort } from '../../src/platform/free-port.js'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
 import { type EtcdMember, startEtcd } from './etcd.js'
@@ -7,7 +8,6 @@ import { type LoadResult, load, ratePerSecond, together } from './load.js'
 import { milliseconds, perSecond, rounded } from './report.js'
 import { median, monotonicMs, percentile } from './statistics.js'
 import type { StrongLoad, StrongServerChild, StrongServerOptions } from './strong-server.js'
-import { freePort } from './workplace.js'
 
 const SERVER = new URL(import.meta.resolve('./strong-server.js'))
 const SERVERS = 3

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { freePort } from '../../src/platform/free-port.js'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
 import { CountingProxy } from './counting-proxy.js'
@@ -6,7 +7,6 @@ import { milliseconds, rounded } from './report.js'
 import { type Stalls, StallWatch } from './stall-watch.js'
 import { median } from './statistics.js'
 import type { SyncServerChild } from './sync-server.js'
-import { freePort } from './workplace.js'
 
 const CELLS = 1_000_000
 const CELLS_BEHIND = 100

@@ -1,5 +1,4 @@
 import { mkdir, mkdtemp, rm, rmdir } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { join, resolve } from 'node:path'
 
 /** In the working directory, whose disk is the one that would hold the data; /tmp is often in memory. */
@@ -36,17 +35,4 @@ export class Workplace {
     await rm(this.path, { recursive: true, force: true })
     await rmdir(resolve(PARENT)).catch(() => undefined)
   }
-}
-
-/** A TCP port of the loopback address that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((done, fail) => {
-    server.once('error', fail)
-    server.listen(0, '127.0.0.1', done)
-  })
-  const address = server.address()
-  await new Promise((done) => server.close(done))
-  if (address === null || typeof address === 'string') throw new Error('no port')
-  return address.port
 }

@@ -1,11 +1,14 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 
 /** Between two looks whether a server answers. */
 const LOOK_MS = 20
 /** A server that does not answer for so long has failed. */
 const START_TIMEOUT_MS = 60_000
 const MAX_COMPLAINT_LENGTH = 2_000
+/** PostgreSQL refuses to start until the last process of a killed predecessor has ended. */
+const STILL_IN_USE = /pre-existing shared memory block/
 const HOST = '127.0.0.1'
 
 export interface ProgramOptions {
@@ -32,6 +35,18 @@ export class ServerProgram {
 
   /** Resolves when it takes connections. @throws Error with what it has said, when it ends before */
   async start(): Promise<void> {
+    const endMs = performance.now() + START_TIMEOUT_MS
+    for (;;) {
+      try {
+        return await this.startOnce(endMs)
+      } catch (error) {
+        if (!STILL_IN_USE.test(String(error)) || performance.now() > endMs) throw error
+        await delay(LOOK_MS)
+      }
+    }
+  }
+
+  private async startOnce(endMs: number): Promise<void> {
     const { port, program, user, words } = this.options
     const child = spawn(program, words, { ...user, stdio: ['ignore', 'pipe', 'pipe'] })
     this.child = child
@@ -46,14 +61,13 @@ export class ServerProgram {
       const reason = error.code === 'ENOENT' ? 'is not installed' : `does not start: ${error.message}`
       failure = new Error(`the program ${program} ${reason}`)
     })
-    child.once('exit', () => {
+    child.once('close', () => {
       failure ??= new Error(`${program} has ended: ${said}`)
     })
-    const endMs = performance.now() + START_TIMEOUT_MS
     while (!(await takesConnections(port))) {
       if (failure) throw failure
       if (performance.now() > endMs) throw new Error(`${program} takes no connections: ${said}`)
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS))
+      await delay(LOOK_MS)
     }
   }
 
@@ -121,17 +135,5 @@ function takesConnections(port: number): Promise<boolean> {
     }
     socket.once('connect', end(true))
     socket.once('error', end(false))
-  })
-}
-
-/** A port of this machine that nobody has at the moment. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once('error', reject)
-    server.listen(0, HOST, () => {
-      const { port } = server.address() as { port: number }
-      server.close(() => resolve(port))
-    })
   })
 }

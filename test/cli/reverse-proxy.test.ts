@@ -1,9 +1,9 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { type AddressInfo, createServer } from 'node:net'
 import { delimiter, join } from 'node:path'
 import t, { type Test } from 'tap'
+import { freePort } from '../../src/platform/free-port.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -12,14 +12,6 @@ const program = (name: string) => PLACES.map((place) => join(place, name)).find(
 const NGINX = program('nginx')
 const OPENSSL = program('openssl')
 const skip = NGINX && OPENSSL ? false : 'service missing: the programs nginx and openssl are not installed'
-
-async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return port
-}
 
 /** An nginx with TLS that passes one path on, as an ingress does. */
 async function startProxy(

@@ -2,7 +2,8 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { freePort, RAFT, TestMesh, until } from './mesh.js'
+import { freePort } from '../../src/platform/free-port.js'
+import { RAFT, TestMesh, until } from './mesh.js'
 
 const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })

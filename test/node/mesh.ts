@@ -1,5 +1,4 @@
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
@@ -89,13 +88,4 @@ export function converged(...nodes: MeshNode[]): boolean {
   )
   const areNumbered = views.every((partitions) => partitions.every(({ unnumbered }) => unnumbered === 0))
   return areNumbered && texts.every((text) => text === texts[0])
-}
-
-/** For a server that comes back at its old address, where others dial it. */
-export async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as { port: number }
-  await new Promise((resolve) => server.close(resolve))
-  return port
 }

@@ -1,4 +1,5 @@
-import { freePort, ServerProgram } from '../../platform/server-program.js'
+import { freePort } from '../../platform/free-port.js'
+import { ServerProgram } from '../../platform/server-program.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /** With JetStream, which keeps the streams in the directory. */

@@ -1,4 +1,5 @@
-import { freePort, runProgram, ServerProgram, userInsteadOfRoot } from '../../platform/server-program.js'
+import { freePort } from '../../platform/free-port.js'
+import { runProgram, ServerProgram, userInsteadOfRoot } from '../../platform/server-program.js'
 import { giveDirectoryTo } from '../../platform/temporary-directory.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 

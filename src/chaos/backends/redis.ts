@@ -1,4 +1,5 @@
-import { freePort, ServerProgram } from '../../platform/server-program.js'
+import { freePort } from '../../platform/free-port.js'
+import { ServerProgram } from '../../platform/server-program.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /** As a careful owner runs it: it writes a log, and syncs that every second. */

@@ -1,11 +1,10 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
-import { createConnection, createServer } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import type { Test } from 'tap'
+import { freePort } from '../../../src/platform/free-port.js'
+import { ServerProgram } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a NATS cannot run here; false when they can. */
 export const withoutNatsServer = spawnSync('nats-server', ['--version']).error
@@ -14,7 +13,7 @@ export const withoutNatsServer = spawnSync('nats-server', ['--version']).error
 
 /** A NATS of the test's own, which it may kill. */
 export class PrivateNats {
-  private process: ChildProcess | undefined
+  private program: ServerProgram | undefined
 
   private constructor(
     readonly port: number,
@@ -40,17 +39,13 @@ export class PrivateNats {
     await this.kill()
     const place = ['--addr', '127.0.0.1', '--port', String(this.port)]
     const streams = hasStreams ? ['--jetstream', '--store_dir', this.directory] : []
-    this.process = spawn('nats-server', [...place, ...streams, ...options], { stdio: 'ignore' })
-    while (!(await takesConnections(this.port))) await delay(20)
+    const words = [...place, ...streams, ...options]
+    this.program = new ServerProgram({ program: 'nats-server', words, port: this.port })
+    await this.program.start()
   }
 
   async kill(): Promise<void> {
-    const { process } = this
-    this.process = undefined
-    if (!process || process.exitCode !== null) return
-    const ended = once(process, 'exit')
-    process.kill('SIGKILL')
-    await ended
+    await this.program?.kill()
   }
 
   /** Removes all that it has stored, while it does not run. */
@@ -72,20 +67,4 @@ export async function answers(servers: string): Promise<boolean> {
   } catch {
     return false
   }
-}
-
-function takesConnections(port: number): Promise<boolean> {
-  const socket = createConnection(port, '127.0.0.1')
-  return new Promise<boolean>((resolve) => {
-    socket.once('connect', () => resolve(true))
-    socket.once('error', () => resolve(false))
-  }).finally(() => socket.destroy())
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  return port
 }

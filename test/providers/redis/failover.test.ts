@@ -43,14 +43,14 @@ async function withoutReplica(
   replica: PrivateRedis,
   write: () => Promise<void>,
 ): Promise<void> {
-  replica.signal('SIGSTOP')
+  await replica.signal('SIGSTOP')
   const client = new Redis(master.url)
   await client.call('CLIENT', 'KILL', 'TYPE', 'replica')
   client.disconnect()
   await write()
   const written = await offsetOf(master, 'master_repl_offset')
   await master.kill()
-  replica.signal('SIGCONT')
+  await replica.signal('SIGCONT')
   t.ok((await offsetOf(replica, 'slave_repl_offset')) < written, 'the replica lacks the last writes')
 }
 

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import type { Test } from 'tap'
-import { freePort, PrivateRedis } from './private-redis.js'
+import { freePort } from '../../../src/platform/free-port.js'
+import { PrivateRedis } from './private-redis.js'
 
 const SLOTS = 16_384
 const MASTERS = 3

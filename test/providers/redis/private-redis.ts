@@ -1,12 +1,12 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import type { Test } from 'tap'
+import { freePort } from '../../../src/platform/free-port.js'
+import { ServerProgram } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a Redis cannot run here; false when they can. */
 export const withoutRedisServer = spawnSync('redis-server', ['--version']).error
@@ -15,7 +15,7 @@ export const withoutRedisServer = spawnSync('redis-server', ['--version']).error
 
 /** A Redis of the test's own, which it may kill. */
 export class PrivateRedis {
-  private process: ChildProcess | undefined
+  private program: ServerProgram | undefined
   private config: readonly string[] = []
 
   private constructor(
@@ -59,22 +59,18 @@ export class PrivateRedis {
     const fixed = ['--port', String(this.port), '--bind', '127.0.0.1', '--dir', this.directory]
     const isSentinel = options.includes('--sentinel')
     const words = [...this.config, ...fixed, ...(isSentinel ? [] : ['--save', '']), ...options]
-    this.process = spawn('redis-server', words, { stdio: 'ignore' })
+    this.program = new ServerProgram({ program: 'redis-server', words, port: this.port })
+    await this.program.start()
     while (!(await answers(this.url))) await delay(20)
   }
 
   /** 'SIGSTOP' freezes it, 'SIGCONT' lets it go on. */
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.process?.kill(signal)
+  async signal(signal: 'SIGSTOP' | 'SIGCONT'): Promise<void> {
+    await this.program?.signal(signal)
   }
 
   async kill(): Promise<void> {
-    const { process } = this
-    this.process = undefined
-    if (!process || process.exitCode !== null) return
-    const ended = once(process, 'exit')
-    process.kill('SIGKILL')
-    await ended
+    await this.program?.kill()
   }
 }
 
@@ -90,12 +86,4 @@ export async function answers(url: string): Promise<boolean> {
   } finally {
     client.disconnect()
   }
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  return port
 }

@@ -13,11 +13,12 @@ import {
   InvalidArgumentError,
   MeshNode,
 } from '../../../src/index.js'
+import { freePort } from '../../../src/platform/free-port.js'
 import { runScript } from '../../../src/providers/redis/redis-client.js'
 import { connectRedis } from '../../../src/providers/redis/redis-connection.js'
 import { FORGET } from '../../../src/providers/redis/redis-scripts.js'
 import { RedisBackend, type RedisBackendOptions } from '../../../src/redis.js'
-import { freePort, PrivateRedis, withoutRedisServer } from './private-redis.js'
+import { PrivateRedis, withoutRedisServer } from './private-redis.js'
 
 const SECRET = 'secret-word'
 const SERVER = { clusterId: 'test', serverId: 'a', onNews: () => undefined }

@@ -21,14 +21,14 @@ t.test('a MariaDB that is killed, and what is wrong with one', { skip }, async (
   await t.test('a frozen one is away', async (t) => {
     await server.run('drop database mesh; create database mesh')
     const session = await new MariaBackend({ url: server.url }).connect(who)
-    server.freeze()
+    await server.freeze()
     const answer = session.cells.positions('').then(
       () => 'answered',
       () => 'failed',
     )
     await session.close()
     t.equal(await answer, 'failed', 'what was under way ends with the session')
-    server.goOn()
+    await server.goOn()
   })
 })
 

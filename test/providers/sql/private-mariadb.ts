@@ -1,12 +1,11 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { createConnection } from 'mysql2/promise'
 import type { Test } from 'tap'
-import { freePort } from './free-port.js'
+import { freePort } from '../../../src/platform/free-port.js'
+import { runProgram, ServerProgram } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a MariaDB cannot run here; false when they can. */
 export const withoutMariaServer =
@@ -19,7 +18,7 @@ const USER = process.getuid?.() === 0 ? ['--user=root'] : []
 
 /** A MariaDB of the test's own, which it may kill. Its user `mesh` has the database `mesh`, and the password `secret-word`. */
 export class PrivateMaria {
-  private process: ChildProcess | undefined
+  private program: ServerProgram | undefined
 
   private constructor(
     readonly port: number,
@@ -35,10 +34,7 @@ export class PrivateMaria {
       rmSync(directory, { recursive: true, force: true })
     })
     const options = ['--no-defaults', '--auth-root-authentication-method=normal', '--skip-test-db', ...USER]
-    const { status, stderr } = spawnSync('mariadb-install-db', [...options, `--datadir=${directory}/data`], {
-      encoding: 'utf8',
-    })
-    if (status !== 0) throw new Error(`mariadb-install-db: ${stderr}`)
+    await runProgram('mariadb-install-db', [...options, ...server.places])
     await server.start()
     await server.run("create database mesh; grant all on mesh.* to mesh@'%' identified by 'secret-word'")
     return server
@@ -51,29 +47,27 @@ export class PrivateMaria {
   async start(port = this.port): Promise<void> {
     const options = [
       '--no-defaults',
-      `--datadir=${this.directory}/data`,
+      ...this.places,
       `--socket=${this.directory}/socket`,
       `--pid-file=${this.directory}/pid`,
       `--port=${port}`,
       '--bind-address=127.0.0.1',
       ...USER,
     ]
-    this.process = spawn('mariadbd', options, { stdio: 'ignore' })
-    for (;;) {
-      try {
-        await this.run('select 1', port)
-        return
-      } catch (error) {
-        if (this.process.exitCode !== null) throw error
-        await delay(50)
-      }
-    }
+    this.program = new ServerProgram({ program: 'mariadbd', words: options, port })
+    await this.program.start()
+    await this.run('select 1', port)
+  }
+
+  /** At its start a MariaDB removes all temporary tables in its directory, also those of other servers. */
+  private get places(): string[] {
+    return [`--datadir=${this.directory}/data`, `--tmpdir=${this.directory}`]
   }
 
   /** As root, in the database of the mesh if it is there. */
   async run(statements: string, port = this.port): Promise<void> {
     const options = { host: '127.0.0.1', port, user: 'root', multipleStatements: true }
-    const connection = await createConnection(options)
+    const connection = await createConnection({ ...options, connectTimeout: 60_000 })
     try {
       await connection.query('use mesh').catch(() => undefined)
       await connection.query(statements)
@@ -91,20 +85,15 @@ export class PrivateMaria {
   }
 
   async kill(): Promise<void> {
-    const { process } = this
-    this.process = undefined
-    if (!process || process.exitCode !== null || process.signalCode !== null) return
-    const ended = once(process, 'exit')
-    process.kill('SIGKILL')
-    await ended
+    await this.program?.kill()
   }
 
   /** It answers nothing until it goes on. */
-  freeze(): void {
-    this.process?.kill('SIGSTOP')
+  async freeze(): Promise<void> {
+    await this.program?.signal('SIGSTOP')
   }
 
-  goOn(): void {
-    this.process?.kill('SIGCONT')
+  async goOn(): Promise<void> {
+    await this.program?.signal('SIGCONT')
   }
 }

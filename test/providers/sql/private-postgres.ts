@@ -1,12 +1,12 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Client } from 'pg'
 import type { Test } from 'tap'
-import { freePort } from './free-port.js'
+import { freePort } from '../../../src/platform/free-port.js'
+import { runProgram, ServerProgram, userInsteadOfRoot } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a PostgreSQL cannot run here; false when they can. */
 export const withoutPostgresServer =
@@ -15,17 +15,14 @@ export const withoutPostgresServer =
     : false
 
 /** PostgreSQL does not run as root. */
-const owner = process.getuid?.() === 0 ? ownerOf('postgres') : undefined
-
-function ownerOf(name: string): { uid: number; gid: number } {
-  const id = (flag: string) => Number(spawnSync('id', [flag, name], { encoding: 'utf8' }).stdout)
-  return { uid: id('-u'), gid: id('-g') }
-}
+const owner = withoutPostgresServer ? undefined : await userInsteadOfRoot('postgres')
+/** The SQLSTATE of a server that still recovers. */
+const CANNOT_CONNECT_NOW = '57P03'
 
 /** A PostgreSQL of the test's own, which it may kill. Its user `mesh` owns the database, and has the password `secret-word`. */
 export class PrivatePostgres {
   readonly kind = 'PostgreSQL'
-  private process: ChildProcess | undefined
+  private program: ServerProgram | undefined
 
   private constructor(
     readonly port: number,
@@ -37,7 +34,7 @@ export class PrivatePostgres {
     const server = new PrivatePostgres(await freePort(), directory)
     t.teardown(async () => {
       await server.kill()
-      rmSync(directory, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true, maxRetries: 10 })
     })
     writeFileSync(join(directory, 'password'), 'secret-word\n')
     if (owner) {
@@ -46,16 +43,11 @@ export class PrivatePostgres {
     const options = [
       '--username=mesh',
       '--auth=scram-sha-256',
-      '--pwfile=password',
+      `--pwfile=${directory}/password`,
       '--no-sync',
       '--locale=C',
     ]
-    const { status, stderr } = spawnSync('initdb', ['--pgdata=data', ...options], {
-      ...owner,
-      cwd: directory,
-      encoding: 'utf8',
-    })
-    if (status !== 0) throw new Error(`initdb: ${stderr}`)
+    await runProgram('initdb', [`--pgdata=${directory}/data`, ...options], owner)
     await server.start()
     return server
   }
@@ -65,14 +57,16 @@ export class PrivatePostgres {
   }
 
   async start(port = this.port): Promise<void> {
-    const options = ['-D', 'data', '-p', String(port), '-h', '127.0.0.1', '-k', '', '-c', 'max_wal_size=64MB']
-    this.process = spawn('postgres', options, { ...owner, cwd: this.directory, stdio: 'ignore' })
+    const words = ['-D', `${this.directory}/data`, '-p', String(port), '-h', '127.0.0.1', '-k', '']
+    words.push('-c', 'max_wal_size=64MB')
+    this.program = new ServerProgram({ program: 'postgres', words, port, user: owner })
+    await this.program.start()
     for (;;) {
       try {
         await this.run('select 1', port)
         return
       } catch (error) {
-        if (this.process.exitCode !== null) throw error
+        if ((error as { code?: string }).code !== CANNOT_CONNECT_NOW) throw error
         await delay(50)
       }
     }
@@ -98,20 +92,6 @@ export class PrivatePostgres {
   }
 
   async kill(): Promise<void> {
-    const { process } = this
-    this.process = undefined
-    if (!process || process.exitCode !== null || process.signalCode !== null) return
-    const ended = once(process, 'exit')
-    process.kill('SIGKILL')
-    await ended
-  }
-
-  /** Answers nothing until it goes on. */
-  freeze(): void {
-    this.process?.kill('SIGSTOP')
-  }
-
-  goOn(): void {
-    this.process?.kill('SIGCONT')
+    await this.program?.kill()
   }
 }
