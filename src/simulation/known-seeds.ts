@@ -10,15 +10,7 @@ export interface KnownSeed extends Seed {
  * Every other seed that fails turns a run red. Remove a line once its defect is mended; then the seed goes to
  * past-seeds.ts.
  */
-export const KNOWN_SEEDS: readonly KnownSeed[] = [
-  {
-    workload: 'last-holder-hunt',
-    seed: 51402002039467,
-    invariant: 'W15',
-    reason:
-      'A memory-only server dies while its only peer catches up. The peer has half of the batch that moved a grant to a page. The grant counts twice: see docs/limits.md.',
-  },
-]
+export const KNOWN_SEEDS: readonly KnownSeed[] = []
 
 /** Why this seed is expected to break this invariant, if it is. */
 export function knownReason({ workload, seed }: Seed, invariant: string): string | undefined {

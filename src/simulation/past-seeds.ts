@@ -60,4 +60,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [122876230538283, 'grant-hunt', 'a pass reaches the disk just before a crash'],
   [112704409738493, 'last-holder-hunt', 'an operation is done, refused after a restart, and then recalled'],
   [119020320664968, 'backends', 'the last write meets the history of a second master'],
+  [51402002039467, 'last-holder-hunt', 'a piece has half of the write that moved a grant to a page'],
 ]

@@ -173,6 +173,7 @@ export const EXPECTED = {
     C3: 'must occur',
     C4: 'must occur',
     D6: 'must occur',
+    D7: 'must occur',
     E1: 'must occur',
     E2: 'must occur',
     E3: 'must occur',

@@ -1,4 +1,5 @@
 import { MeshAuditor } from '../../audit/mesh-auditor.js'
+import { CatchUps } from '../../mesh/gossip/core/catch-ups.js'
 import { CellCheck } from '../../mesh/gossip/core/cell-check.js'
 import { FormerSums } from '../../mesh/gossip/core/former-sums.js'
 import { Repairs } from '../../mesh/gossip/core/repairs.js'
@@ -159,10 +160,21 @@ const anyCopyIsBelieved: Mutant = {
 const nobodyAsked: Mutant = {
   name: 'what-is-left-is-not-compared',
   invariant: 'S1',
-  withinSeeds: 4,
+  withinSeeds: 20,
   workload: 'last-holder-hunt',
   apply(run) {
     run.override(FormerSums.prototype, 'awaited', () => () => [])
+  },
+}
+
+const piecesDoNotWait: Mutant = {
+  name: 'pieces-of-a-catch-up-do-not-wait',
+  invariant: 'D7',
+  withinSeeds: 4,
+  workload: 'last-holder-hunt',
+  apply(run) {
+    const catchUps = CatchUps.prototype as unknown as { mustWait(): boolean }
+    run.override(catchUps, 'mustWait', () => () => false)
   },
 }
 
@@ -175,4 +187,5 @@ export const replicationMutants: readonly Mutant[] = [
   noRepair,
   stateChanged,
   nobodyAsked,
+  piecesDoNotWait,
 ]

@@ -1,10 +1,12 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Peer } from '../../mesh/gossip/core/peer.js'
+import { CatchUps } from '../../mesh/gossip/core/catch-ups.js'
+import { DeltaSender } from '../../mesh/gossip/core/delta-sender.js'
+import type { Peer, Topic } from '../../mesh/gossip/core/peer.js'
 import { RecentDeltas } from '../../mesh/gossip/core/recent-deltas.js'
-import { Replicator } from '../../mesh/gossip/core/replicator.js'
+import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { hasAll } from '../../state/replica-state.js'
 import type { Server } from '../cluster/server.js'
-import { deltaOf } from '../run/delta-of.js'
 import type { Run } from '../run/run.js'
 import { cutBetween } from './cut-between.js'
 import { ask, wishOf, withdrawals } from './withdrawals.js'
@@ -17,12 +19,16 @@ const BATCH_MS = 60
 /** Time for new links, and for one of them to bring a part of what was written. */
 const HUNT_MS = 1_500
 const ROUND_MS = 4_000
+/** Time for the others to exchange what they have of the dead writer. */
+const SPREAD_MS = 1_000
+const USUAL_GRANTS = 64
 
 /**
  * The workload of withdrawals, and a server without a disk that dies while others are catching up with it. It writes
  * the same items several times. Meanwhile each of the others is cut off at another moment, so they hold different old
  * cells. When all are linked again, each link of the writer takes one delta and stalls. The writer dies as soon as
- * somebody has a part of its writes.
+ * somebody has a part of its writes. That part waits, and is dropped (D7). In a third of the runs it is merged, as that of a
+ * catch-up beyond the bounds is (D5).
  */
 export const lastHolderHunt: Workload = {
   ...withdrawals,
@@ -35,7 +41,7 @@ export const lastHolderHunt: Workload = {
     const writer = run.cluster.servers.at(-1)!
     let hunted: string | undefined
     const stalled = new WeakSet<Peer>()
-    const links = Replicator.prototype as unknown as { sendNews(peer: Peer): boolean }
+    const links = DeltaSender.prototype as unknown as { sendNews(peer: Peer): boolean }
     run.override(links, 'sendNews', (original) => {
       return function (this: typeof links, peer) {
         const isHunted = hunted !== undefined && run.cluster.kernel.owner?.server === writer.number
@@ -44,10 +50,17 @@ export const lastHolderHunt: Workload = {
         return original.call(this, peer)
       }
     })
-    run.probes.on('deltaMerged', ({ delta, peer, replica }) => {
-      if (replica !== hunted || peer !== writer.name || deltaOf(delta).horizon <= deltaOf(delta).to) return
-      hunted = undefined
-      run.cluster.after(0, () => fell(run, writer, random.integer(200, 1_000)))
+    // Without the wait, half of a write to several pages of grants could stay: see docs/limits.md.
+    const waits = run.options.listedGrants < USUAL_GRANTS
+    run.override(CatchUps.prototype, 'holds', (original) => {
+      return function (this: CatchUps, peer, delta, bytes) {
+        if (delta.replica === hunted && peer.server === writer.name && delta.horizon > delta.to) {
+          hunted = undefined
+          run.cluster.after(0, () => fell(run, writer, random.integer(200, 1_000)))
+          if (waits) run.cluster.after(SPREAD_MS, () => checkExact(run, delta))
+        }
+        return waits && original.call(this, peer, delta, bytes)
+      }
     })
     let round = 0
     for (let atMs = 1_000; atMs + ROUND_MS < run.options.safetyMs; atMs += ROUND_MS) {
@@ -62,6 +75,15 @@ export const lastHolderHunt: Workload = {
     }
     run.plannedEvents += round
   },
+}
+
+function checkExact(run: Run, { partition, replica }: Topic): void {
+  for (const { name, node, number } of run.cluster.servers) {
+    const state = node && inspect(node).partitions.get(partition)?.replica(replica)
+    if (!state) continue
+    run.checked('D7')
+    if (!hasAll(state)) run.fail('D7', `${name} has merged a part of a catch-up with ${replica}`, number)
+  }
 }
 
 function play(run: Run, writer: Server<MeshNode>, draw: SeededRandom): void {

@@ -37,6 +37,20 @@ t.test('servers without any link deposit, borrow, settle and audit', async (t) =
   t.equal(audit.servers.length, 3)
 })
 
+t.test('a write in any partition is offered at once, not at the next look', async (t) => {
+  await using mesh = new TestMesh()
+  const options = { backend: new MemoryBackend(), worlds: ['nether', 'end'], syncIntervalMs: 10_000 }
+  const one = await mesh.start('one', options)
+  const two = await mesh.start('two', options)
+  await met(mesh, one, two)
+  await mesh.pass(35_000)
+  for (const place of [{}, { world: 'nether' }, { world: 'end' }]) {
+    one.storage('vault', place).deposit(ITEM, 1)
+    await mesh.pass(100)
+    t.equal(two.storage('vault', place).quantity(ITEM), 1n, JSON.stringify(place))
+  }
+})
+
 t.test('a server gets what others wrote before they stopped', async (t) => {
   await using mesh = new TestMesh()
   const backend = new MemoryBackend()

@@ -8,6 +8,7 @@ import {
   MAX_HASHES_ASKED,
 } from '../../../state/definition-codec.js'
 import { DELTA_BYTES } from '../../../state/limits.js'
+import type { CatchUps } from './catch-ups.js'
 import type { Peer } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 
@@ -44,6 +45,7 @@ export class DefinitionExchange {
   constructor(
     private readonly ports: ReplicatorPorts,
     private readonly peers: ReadonlyMap<string, Peer>,
+    private readonly catchUps: CatchUps,
     /** Merges a delta that had to wait. */
     private readonly merge: (peer: Peer, delta: Delta, bytes: Uint8Array) => void,
   ) {}
@@ -67,7 +69,7 @@ export class DefinitionExchange {
     const partition = this.ports.partitions.get(name)
     if (!partition) return false
     const known = partition.known(replica)
-    return peer.waiting.length > 0 || (from <= known && (to > known || repair))
+    return peer.waiting.length + this.catchUps.countOf(peer) > 0 || (from <= known && (to > known || repair))
   }
 
   private missingIn(peer: Peer, { cells }: Delta): string[] {
@@ -148,7 +150,7 @@ export class DefinitionExchange {
   /** A round of anti-entropy. */
   tick(): void {
     this.askOthers()
-    if ([...this.peers.values()].every(({ waiting }) => waiting.length === 0))
+    if (this.catchUps.isEmpty && [...this.peers.values()].every(({ waiting }) => waiting.length === 0))
       this.ports.definitions.dropUnnamed()
   }
 

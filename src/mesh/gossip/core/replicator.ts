@@ -4,14 +4,15 @@ import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId, type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import type { Delta } from '../../../state/cell.js'
 import { deltaFromTuple } from '../../../state/delta-codec.js'
-import { encodeDelta } from '../../../state/delta-encoder.js'
 import type { Partition, ReplicaState } from '../../../state/partition.js'
 import { isExact } from '../../../state/replica-state.js'
 import { isOwnMemberCell } from '../../trust/core/observer-rule.js'
 import { type Acknowledgements, topicKey } from './acknowledgements.js'
 import { Acknowledger } from './acknowledger.js'
+import { CatchUps } from './catch-ups.js'
 import { ChecksumExchange } from './checksum-exchange.js'
 import { DefinitionExchange } from './definition-exchange.js'
+import { DeltaSender } from './delta-sender.js'
 import { collectParts, type KnownRows, knownRows } from './digest-parts.js'
 import { type AcknowledgeMessage, type DigestMessage, digestToTuple, rowsInParts } from './messages.js'
 import { MAX_GAPS, Peer, type PeerLink } from './peer.js'
@@ -19,9 +20,6 @@ import type { ReplicatorPorts } from './ports.js'
 import { RecentDeltas } from './recent-deltas.js'
 
 export type { ReplicatorPorts } from './ports.js'
-
-/** Deltas built in one turn for one peer; the rest follows on later turns, so that nothing stalls. */
-const DELTAS_PER_TURN = 2
 
 /**
  * Replication between this server and its linked peers: sends new writes at once, repairs by digests, acknowledges what
@@ -37,6 +35,8 @@ export class Replicator {
   readonly checksums: ChecksumExchange
   readonly definitions: DefinitionExchange
   private readonly known: KnownRows
+  private readonly catchUps: CatchUps
+  private readonly sender: DeltaSender
 
   /** The partitions' content must be durable: it is what a replay has found. */
   constructor(
@@ -45,8 +45,18 @@ export class Replicator {
   ) {
     this.acknowledger = new Acknowledger(ports, this.peers)
     this.known = knownRows(ports.partitions)
-    this.checksums = new ChecksumExchange(ports, this.peers, (peer) => this.pump(peer))
-    this.definitions = new DefinitionExchange(ports, this.peers, (...delta) => this.takeDelta(...delta))
+    this.checksums = new ChecksumExchange(ports, this.peers, (peer) => this.sender.pump(peer))
+    this.catchUps = new CatchUps(ports, {
+      merge: (peer, delta, bytes) => {
+        if (this.accepts(peer, delta)) this.merge(peer, delta, bytes)
+      },
+      requestDigest: (peer) => this.sendDigest(peer, { afterGap: false, wantsReply: true }),
+    })
+    this.definitions = new DefinitionExchange(ports, this.peers, this.catchUps, (...delta) =>
+      this.takeDelta(...delta),
+    )
+    const isLinked = (peer: Peer) => this.peers.get(peer.server) === peer || this.isBackend(peer)
+    this.sender = new DeltaSender(ports, this.recent, this.definitions, isLinked)
   }
 
   /** What each server's journal holds, as far as this one has heard. */
@@ -57,6 +67,8 @@ export class Replicator {
   /** `readsBackend`: the link goes over a backend, from which that server takes new writes as well. */
   linkUp(server: string, link: PeerLink, readsBackend = false): Peer {
     const peer = new Peer(server, link, readsBackend)
+    const replaced = this.peers.get(server)
+    if (replaced) this.catchUps.linkDown(replaced)
     this.peers.set(server, peer)
     this.definitions.linkChanged(server)
     this.sendDigest(peer, { afterGap: false, wantsReply: false })
@@ -66,7 +78,9 @@ export class Replicator {
 
   /** No effect when a newer link to that server has taken the place of this one. */
   linkDown(server: string, link: PeerLink): void {
-    if (this.peers.get(server)?.link !== link) return
+    const peer = this.peers.get(server)
+    if (peer?.link !== link) return
+    this.catchUps.linkDown(peer)
     this.peers.delete(server)
     this.checksums.linkDown(server)
     this.definitions.linkChanged(server)
@@ -80,20 +94,24 @@ export class Replicator {
   }
 
   backendDown(peer: Peer): void {
-    if (this.backends.get(peer.server) === peer) this.backends.delete(peer.server)
+    if (this.isBackend(peer)) this.backends.delete(peer.server)
+  }
+
+  private isBackend(peer: Peer): boolean {
+    return this.backends.get(peer.server) === peer
   }
 
   /** Sends a peer once more what it has of a replica, in as few deltas as possible. */
   sendAgain(peer: Peer, partition: string, replica: ReplicaId): void {
     peer.setPosition(partition, replica, 0)
     peer.markBehind(partition, replica)
-    this.pump(peer)
+    this.sender.pump(peer)
   }
 
   /** The peer's link has space again. */
   drained(peer: Peer): void {
     peer.blocked = false
-    this.pump(peer)
+    this.sender.pump(peer)
   }
 
   /** Own writes have become durable and visible; `encoded` are the very deltas, ready to send. */
@@ -126,7 +144,7 @@ export class Replicator {
   /** @throws FrameError */
   onDefinitionRequest(peer: Peer, hashes: readonly string[]): void {
     this.definitions.onRequest(peer, hashes)
-    this.pump(peer)
+    this.sender.pump(peer)
   }
 
   /** This server hosts other partitions than before, or takes part in one again. */
@@ -136,6 +154,7 @@ export class Replicator {
 
   /** One round of anti-entropy with a random peer, and deferred resets. */
   exchangeDigests(): void {
+    this.catchUps.tick()
     this.definitions.tick()
     for (const peer of this.peers.values()) {
       if (!peer.needsReset || !this.ports.canStore()) continue
@@ -161,7 +180,11 @@ export class Replicator {
     const digest = collectParts(peer, message, this.known)
     if (!digest) return
     const inFlight = digest.received < peer.deltasSent && !digest.afterGap
-    peer.hostsOnly(new Set(digest.partitions.map(({ partition }) => partition)))
+    // A backend stores every partition, and shows one at a time.
+    const hosted = this.isBackend(peer)
+      ? this.ports.partitions.keys()
+      : digest.partitions.map(({ partition }) => partition)
+    peer.hostsOnly(new Set(hosted))
     for (const { partition: name, rows } of digest.partitions) {
       const partition = this.ports.partitions.get(name)
       if (!partition) continue
@@ -179,9 +202,10 @@ export class Replicator {
       }
     }
     peer.ready = true
+    this.catchUps.onDigest(peer, digest)
     if (digest.wantsReply) this.sendDigest(peer, { afterGap: false, wantsReply: false })
     if (!peer.isObserver) this.ports.digestHeard(peer.server, digest)
-    this.pump(peer)
+    this.sender.pump(peer)
   }
 
   /**
@@ -194,26 +218,38 @@ export class Replicator {
     if (peer.isObserver && !isOwnMemberCell(peer.server, delta))
       throw new FrameError('an observer writes only its member cell')
     peer.deltasReceived += 1
-    const isStored = this.backends.get(peer.server) === peer
+    const isStored = this.isBackend(peer)
     const source = isStored ? (this.peers.get(serverOfReplica(delta.replica)) ?? this.randomPeer()) : peer
     if (!source || !this.definitions.holds(source, delta, bytes)) this.takeDelta(peer, delta, bytes)
   }
 
+  /** With a backend no piece waits: the backend keeps the pieces that it has got, and they are read by what is merged. */
   private takeDelta(peer: Peer, delta: Delta, bytes: Uint8Array): void {
+    if (!this.accepts(peer, delta)) return
+    if (this.backends.size > 0 || !this.catchUps.holds(peer, delta, bytes)) this.merge(peer, delta, bytes)
+    else peer.gaps.delete(topicKey(delta.partition, delta.replica))
+  }
+
+  /** Whether this server merges deltas of that replica. One of its own replica shows writes that it has lost. */
+  private accepts(peer: Peer, delta: Delta): boolean {
     const partition = this.ports.partitions.get(delta.partition)
     if (!partition) this.ports.reports?.unhosted?.(peer.server, delta)
-    if (!partition || partition.takes === 'nothing') return
-    if (delta.repair && !this.checksums.accepts(peer, delta)) return
-    if (partition.folds.isReleased(delta.replica)) return
-    if (!this.ports.takes(delta.partition, delta.replica, delta.to)) return
-    if (delta.replica === partition.ownReplica.replica) {
-      if (delta.repair) this.checksums.restoreOwn(partition, delta)
-      if (delta.horizon <= partition.ownReplica.known) return
+    if (!partition || partition.takes === 'nothing') return false
+    if (delta.repair && !this.checksums.accepts(peer, delta)) return false
+    if (partition.folds.isReleased(delta.replica)) return false
+    if (!this.ports.takes(delta.partition, delta.replica, delta.to)) return false
+    if (delta.replica !== partition.ownReplica.replica) return true
+    if (delta.repair) this.checksums.restoreOwn(partition, delta)
+    if (delta.horizon > partition.ownReplica.known) {
       // Once this server writes as another replica, it needs that delta after all.
       peer.needsReset = true
       this.ports.ownWritesLost(delta.replica, delta.horizon, delta.partition)
-      return
     }
+    return false
+  }
+
+  private merge(peer: Peer, delta: Delta, bytes: Uint8Array): void {
+    const partition = this.ports.partitions.get(delta.partition)!
     const known = partition.known(delta.replica)
     const topic = topicKey(delta.partition, delta.replica)
     if (delta.from > known) {
@@ -260,7 +296,7 @@ export class Replicator {
       if (origin !== this.ports.serverId && peer.linked.has(origin)) continue
       if (peer.position(partition.name, state.replica) >= state.known) continue
       peer.markBehind(partition.name, state.replica)
-      this.pump(peer)
+      this.sender.pump(peer)
     }
   }
 
@@ -278,84 +314,6 @@ export class Replicator {
     this.sendDigest(peer, { afterGap: true, wantsReply: false })
   }
 
-  /** Sends a peer what it lacks until its link is full or the turn is used up. */
-  private pump(peer: Peer): void {
-    const isThere = this.peers.get(peer.server) === peer || this.backends.get(peer.server) === peer
-    if (peer.blocked || peer.resuming || !isThere) return
-    for (let sent = 0; sent < DELTAS_PER_TURN; sent++) {
-      if (!this.sendNext(peer)) return
-    }
-    if (peer.wanted.size === 0 && peer.behind.size === 0 && peer.repairs.length === 0) return
-    peer.resuming = true
-    this.ports.soon(() => {
-      peer.resuming = false
-      this.pump(peer)
-    })
-  }
-
-  /** Definitions first: the peer has deltas that wait for them. Returns false when the link took nothing. */
-  private sendNext(peer: Peer): boolean {
-    if (peer.wanted.size === 0) return peer.behind.size > 0 ? this.sendNews(peer) : this.sendRepair(peer)
-    peer.blocked = !this.definitions.send(peer)
-    return !peer.blocked
-  }
-
-  /** Returns false when the link took nothing. */
-  private sendNews(peer: Peer): boolean {
-    const [key, { partition: name, replica }] = peer.behind.entries().next().value!
-    const partition = this.ports.partitions.get(name)
-    peer.behind.delete(key)
-    // Dropped since, here or there.
-    if (!partition || !peer.hosts(name)) return true
-    if (this.ports.observes && serverOfReplica(replica) !== this.ports.serverId) return true
-    const from = peer.position(name, replica)
-    const known = partition.known(replica)
-    const recent = this.recent.find(name, replica, from, known)
-    const piece = recent ?? this.encodeSince(peer, partition, replica, from, false)
-    if (!piece) return true
-    if (!peer.link.sendBulk(piece.bytes, { partition: name, replica, from, to: piece.to })) {
-      peer.blocked = true
-      peer.markBehind(name, replica)
-      return false
-    }
-    peer.sent(piece.bytes.length)
-    peer.setPosition(name, replica, piece.to)
-    if (piece.to < known) peer.markBehind(name, replica)
-    return true
-  }
-
-  private sendRepair(peer: Peer): boolean {
-    const repair = peer.repairs[0]
-    if (!repair) return false
-    const partition = this.ports.partitions.get(repair.partition)
-    const piece =
-      partition &&
-      peer.hosts(repair.partition) &&
-      this.encodeSince(peer, partition, repair.replica, repair.from, true)
-    if (!piece) {
-      peer.repairs.shift()
-      return true
-    }
-    if (!peer.link.sendBulk(piece.bytes)) {
-      peer.blocked = true
-      return false
-    }
-    peer.sent(piece.bytes.length)
-    repair.from = piece.to
-    return true
-  }
-
-  private encodeSince(
-    peer: Peer,
-    partition: Partition,
-    replica: ReplicaId,
-    from: number,
-    repair: boolean,
-  ): { to: number; bytes: Uint8Array } | undefined {
-    const delta = partition.deltaSince(replica, from, peer.deltaBytes, repair)
-    return delta && { to: delta.to, bytes: encodeDelta(delta) }
-  }
-
   private sendDigest(peer: Peer, flags: { afterGap: boolean; wantsReply: boolean }): void {
     const partitions = [...this.ports.partitions.values()].map((partition) => ({
       partition: partition.name,
@@ -366,7 +324,7 @@ export class Replicator {
     const parts = rowsInParts(partitions)
     for (const [position, part] of parts.entries()) {
       const more = position < parts.length - 1
-      const received = peer.deltasReceived - peer.waiting.length
+      const received = peer.deltasReceived - peer.waiting.length - this.catchUps.countOf(peer)
       this.send(peer, digestToTuple({ ...flags, received, partitions: part, more }))
     }
   }

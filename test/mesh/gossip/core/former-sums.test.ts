@@ -44,9 +44,22 @@ function meshOf(names: string): Network {
   return network
 }
 
+/** Pieces below the horizon wait until a digest of their sender shows that it has no more. */
+function linkAll(network: Network): void {
+  network.connectAll()
+  network.settle()
+  for (const server of [...network.servers, ...network.servers]) {
+    server.replicator.exchangeDigests()
+    network.settle()
+  }
+}
+
 function compare(network: Network, rounds = 3): void {
   for (let round = 0; round < rounds; round++) {
-    for (const server of network.servers) server.formerSums.ask(round === 0)
+    for (const server of network.servers) {
+      server.replicator.exchangeDigests()
+      server.formerSums.ask(round === 0)
+    }
     network.settle()
   }
 }
@@ -72,8 +85,7 @@ function halfDead(names: string): { network: Network; writer: Writer; b: Server;
 t.test('the last holder dies: what is left is joined, and then it is complete', async (t) => {
   const { network, b, c } = halfDead('bc')
   t.equal(c.quantity('y'), 0n, 'overwritten by a write that nobody has')
-  network.connectAll()
-  network.settle()
+  linkAll(network)
   t.same(completeness(network), [false, false])
   compare(network)
   t.same(completeness(network), [true, true])
@@ -92,8 +104,7 @@ t.test('nothing is complete before every known server has said what it holds', a
   t.same(completeness(network), [false, false, true])
   t.equal(b.state(), c.state(), 'those that are there hold the same')
   t.same(b.formerSums.awaited(b.partition(), b.partition().replica(DEAD)!), ['d'])
-  network.connectAll()
-  network.settle()
+  linkAll(network)
   t.same(completeness(network), [true, true, true])
   t.equal(b.quantity('y'), 2n, 'it had everything')
 })
@@ -111,8 +122,7 @@ t.test('a server that nobody knew brings more: all compare again', async (t) => 
   compare(network)
   t.same(completeness(network), [true, true, false])
   for (const server of [b, c]) server.mesh = ['b', 'c', 'd']
-  network.connectAll()
-  network.settle()
+  linkAll(network)
   t.same(completeness(network), [false, false, false], 'there were later writes')
   compare(network)
   t.same(completeness(network), [true, true, true])
@@ -121,8 +131,7 @@ t.test('a server that nobody knew brings more: all compare again', async (t) => 
 
 t.test('a restarted server compares again, and a live writer is waited for', async (t) => {
   const { network, b, c } = halfDead('bc')
-  network.connectAll()
-  network.settle()
+  linkAll(network)
   for (const server of network.servers) server.formers = new Set()
   compare(network)
   t.same(completeness(network), [false, false], 'the rest may come')
@@ -132,8 +141,7 @@ t.test('a restarted server compares again, and a live writer is waited for', asy
   c.sync()
   network.crash(b)
   t.same(completeness(network), [false, true])
-  network.connectAll()
-  network.settle()
+  linkAll(network)
   compare(network)
   t.same(completeness(network), [true, true])
 })
@@ -164,8 +172,7 @@ t.test('random histories: all end complete and equal, and nothing that anybody h
       one.formerSums.ask(false)
       for (let count = 0; count < 5; count++) network.deliver(one, other)
     }
-    network.connectAll()
-    network.settle()
+    linkAll(network)
     compare(network, 8)
     const [first] = network.servers
     const isKnown = first!.partition().known(DEAD) > 0

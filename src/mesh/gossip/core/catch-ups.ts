@@ -1,0 +1,207 @@
+import { decodeTuple } from '../../../base/codec/safe-cbor.js'
+import type { Delta } from '../../../state/cell.js'
+import { deltaFromTuple } from '../../../state/delta-codec.js'
+import { DELTA_BYTES } from '../../../state/limits.js'
+import { topicKey } from './acknowledgements.js'
+import type { DigestMessage } from './messages.js'
+import type { Peer, Topic } from './peer.js'
+import type { ReplicatorPorts } from './ports.js'
+
+/** Bytes of pieces that wait, of all peers. A catch-up that exceeds them is merged as it comes. */
+export const MAX_CATCH_UP_BYTES = 16 * 1024 * 1024
+/** The same after so many rounds of anti-entropy in which pieces came: links that are slow, or break often, must get on. */
+export const MAX_CATCH_UP_ROUNDS = 20
+/** After so many rounds without a piece, those that wait are dropped. Their sender begins again at the next digest. */
+export const IDLE_ROUNDS = 10
+/** After so many rounds without a piece, the count of rounds is dropped as well. */
+const FORGET_ROUNDS = 600
+
+/** Consecutive pieces of one replica from one peer. */
+interface CatchUp extends Topic {
+  readonly peer: Peer
+  /** Encoded: decoded cells take ten times the memory. */
+  readonly pieces: Uint8Array[]
+  /** So many of the first pieces may be merged. */
+  ready: number
+  to: number
+  horizon: number
+  lastRound: number
+}
+
+/** How long a topic has been waited for, over all links. */
+interface Wait {
+  rounds: number
+  lastRound: number
+}
+
+export interface CatchUpActions {
+  merge(peer: Peer, delta: Delta, bytes: Uint8Array): void
+  requestDigest(peer: Peer): void
+}
+
+/**
+ * Keeps the pieces of a catch-up back until the last one is here (invariant D7, decision 90). A piece lacks the cells that
+ * later writes have overwritten, so it may hold half of a batch. If its sender were lost for good, that half would stay.
+ * Pieces that wait are not journalled, acknowledged or sent on. Message and tick in, merges out; no time, no IO.
+ */
+export class CatchUps {
+  /** By peer and topic. An entry goes with its last piece. */
+  private readonly byPeer = new Map<Peer, Map<string, CatchUp>>()
+  /** By topic. An entry goes when a delta reaches its horizon, or after `FORGET_ROUNDS`. */
+  private readonly waits = new Map<string, Wait>()
+  private bytes = 0
+  private round = 0
+  private isResuming = false
+
+  constructor(
+    private readonly ports: Pick<ReplicatorPorts, 'partitions' | 'canStore' | 'soon'>,
+    private readonly actions: CatchUpActions,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.byPeer.size === 0
+  }
+
+  /** Deltas of that peer that are not merged yet. */
+  countOf(peer: Peer): number {
+    let count = 0
+    for (const { pieces } of this.byPeer.get(peer)?.values() ?? []) count += pieces.length
+    return count
+  }
+
+  /** Whether the delta waits, or was refused. If not, the caller merges it now, or finds a gap before it. */
+  holds(peer: Peer, delta: Delta, bytes: Uint8Array): boolean {
+    if (delta.repair || (this.isEmpty && this.waits.size === 0 && delta.to === delta.horizon)) return false
+    const topic = topicKey(delta.partition, delta.replica)
+    const catchUp = this.continued(peer, topic, delta) ?? this.begin(peer, topic, delta)
+    if (!catchUp) return false
+    // Pieces come faster than the journal takes them.
+    if (this.bytes > 2 * MAX_CATCH_UP_BYTES) {
+      peer.needsReset = true
+      return true
+    }
+    catchUp.pieces.push(Uint8Array.prototype.slice.call(bytes))
+    this.bytes += bytes.length
+    catchUp.to = delta.to
+    catchUp.horizon = Math.max(catchUp.horizon, delta.horizon)
+    catchUp.lastRound = this.round
+    if (!this.mustWait(topic, catchUp)) this.release(catchUp)
+    return true
+  }
+
+  /** A peer that is below the horizon itself cannot send the rest. What it has is merged, and compared (invariant D5). */
+  onDigest(peer: Peer, { partitions }: DigestMessage): void {
+    const catchUps = this.byPeer.get(peer)
+    if (!catchUps) return
+    for (const { partition, rows } of partitions) {
+      for (const { replica, first: known, second: horizon } of rows) {
+        const catchUp = known < horizon ? catchUps.get(topicKey(partition, replica)) : undefined
+        if (catchUp?.to === known) this.release(catchUp)
+      }
+    }
+  }
+
+  /** Pieces that are ready are still merged. */
+  linkDown(peer: Peer): void {
+    for (const catchUp of this.byPeer.get(peer)?.values() ?? []) this.dropUnready(catchUp)
+  }
+
+  /** A round of anti-entropy. */
+  tick(): void {
+    this.round += 1
+    for (const [topic, { lastRound }] of this.waits)
+      if (this.round - lastRound > FORGET_ROUNDS) this.waits.delete(topic)
+    for (const [peer, catchUps] of this.byPeer) {
+      for (const catchUp of catchUps.values()) {
+        const isKnown = catchUp.to <= this.positionOf(catchUp).known
+        if (isKnown || this.round - catchUp.lastRound > IDLE_ROUNDS) this.dropUnready(catchUp)
+      }
+      this.actions.requestDigest(peer)
+    }
+    this.resume()
+  }
+
+  /** A sender that begins again, or skips something, will not complete what waits. */
+  private continued(peer: Peer, topic: string, { from }: Delta): CatchUp | undefined {
+    const catchUp = this.byPeer.get(peer)?.get(topic)
+    if (!catchUp || from === catchUp.to) return catchUp
+    this.dropUnready(catchUp)
+    if (catchUp.ready === 0 || from > this.positionOf(catchUp).known) return undefined
+    catchUp.horizon = 0
+    return catchUp
+  }
+
+  private begin(peer: Peer, topic: string, delta: Delta): CatchUp | undefined {
+    const { partition, replica, from, to } = delta
+    const { known } = this.positionOf(delta)
+    if (from > known || to <= known || !this.mustWait(topic, delta)) return undefined
+    const catchUp = { peer, partition, replica, pieces: [], ready: 0, to, horizon: 0, lastRound: this.round }
+    this.byPeer.set(peer, (this.byPeer.get(peer) ?? new Map()).set(topic, catchUp))
+    return catchUp
+  }
+
+  /** Counts the round, if so. */
+  private mustWait(topic: string, span: Topic & Pick<Delta, 'to' | 'horizon'>): boolean {
+    if (span.horizon <= span.to) this.waits.delete(topic)
+    if (span.horizon <= Math.max(span.to, this.positionOf(span).horizon)) return false
+    const wait = this.waits.get(topic) ?? { rounds: 0, lastRound: this.round }
+    this.waits.set(topic, wait)
+    if (wait.lastRound < this.round) wait.rounds += 1
+    wait.lastRound = this.round
+    if (this.bytes > MAX_CATCH_UP_BYTES) wait.rounds = MAX_CATCH_UP_ROUNDS
+    return wait.rounds < MAX_CATCH_UP_ROUNDS
+  }
+
+  private positionOf({ partition, replica }: Topic): { known: number; horizon: number } {
+    return this.ports.partitions.get(partition)?.replica(replica) ?? { known: 0, horizon: 0 }
+  }
+
+  private release(catchUp: CatchUp): void {
+    catchUp.ready = catchUp.pieces.length
+    this.resume()
+  }
+
+  /** Merges about one full delta. The rest follows on later turns, or at a tick when the journal is full. */
+  private resume(): void {
+    let merged = 0
+    for (const catchUps of this.byPeer.values()) {
+      for (const catchUp of catchUps.values()) {
+        while (catchUp.ready > 0 && this.ports.canStore()) {
+          if (merged >= DELTA_BYTES) {
+            this.resumeSoon()
+            return
+          }
+          const bytes = catchUp.pieces.shift()!
+          catchUp.ready -= 1
+          this.removed(catchUp, [bytes])
+          merged += bytes.length
+          this.actions.merge(catchUp.peer, deltaFromTuple(decodeTuple(bytes)), bytes)
+        }
+      }
+    }
+  }
+
+  private resumeSoon(): void {
+    if (this.isResuming) return
+    this.isResuming = true
+    this.ports.soon(() => {
+      this.isResuming = false
+      this.resume()
+    })
+  }
+
+  private dropUnready(catchUp: CatchUp): void {
+    const dropped = catchUp.pieces.splice(catchUp.ready)
+    // No later piece continues the dropped ones.
+    if (dropped.length > 0) catchUp.to = -1
+    this.removed(catchUp, dropped)
+  }
+
+  private removed({ partition, peer, pieces, replica }: CatchUp, gone: readonly Uint8Array[]): void {
+    for (const { length } of gone) this.bytes -= length
+    if (pieces.length > 0) return
+    const catchUps = this.byPeer.get(peer)!
+    catchUps.delete(topicKey(partition, replica))
+    if (catchUps.size === 0) this.byPeer.delete(peer)
+  }
+}

@@ -1,0 +1,97 @@
+import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { encodeDelta } from '../../../state/delta-encoder.js'
+import type { Partition } from '../../../state/partition.js'
+import type { DefinitionExchange } from './definition-exchange.js'
+import type { Peer } from './peer.js'
+import type { ReplicatorPorts } from './ports.js'
+import type { RecentDeltas } from './recent-deltas.js'
+
+/** Deltas built in one turn for one peer; the rest follows on later turns, so that nothing stalls. */
+const DELTAS_PER_TURN = 2
+
+/** Reads what a peer lacks from the state, and sends it as fast as its link takes it. */
+export class DeltaSender {
+  constructor(
+    private readonly ports: ReplicatorPorts,
+    private readonly recent: RecentDeltas,
+    private readonly definitions: DefinitionExchange,
+    private readonly isLinked: (peer: Peer) => boolean,
+  ) {}
+
+  /** Sends a peer what it lacks until its link is full or the turn is used up. */
+  pump(peer: Peer): void {
+    if (peer.blocked || peer.resuming || !this.isLinked(peer)) return
+    for (let sent = 0; sent < DELTAS_PER_TURN; sent++) {
+      if (!this.sendNext(peer)) return
+    }
+    if (peer.wanted.size === 0 && peer.behind.size === 0 && peer.repairs.length === 0) return
+    peer.resuming = true
+    this.ports.soon(() => {
+      peer.resuming = false
+      this.pump(peer)
+    })
+  }
+
+  /** Definitions first: the peer has deltas that wait for them. Returns false when the link took nothing. */
+  private sendNext(peer: Peer): boolean {
+    if (peer.wanted.size === 0) return peer.behind.size > 0 ? this.sendNews(peer) : this.sendRepair(peer)
+    peer.blocked = !this.definitions.send(peer)
+    return !peer.blocked
+  }
+
+  /** Returns false when the link took nothing. */
+  private sendNews(peer: Peer): boolean {
+    const [key, { partition: name, replica }] = peer.behind.entries().next().value!
+    const partition = this.ports.partitions.get(name)
+    peer.behind.delete(key)
+    // Dropped since, here or there.
+    if (!partition || !peer.hosts(name)) return true
+    if (this.ports.observes && serverOfReplica(replica) !== this.ports.serverId) return true
+    const from = peer.position(name, replica)
+    const known = partition.known(replica)
+    const recent = this.recent.find(name, replica, from, known)
+    const piece = recent ?? this.encodeSince(peer, partition, replica, from, false)
+    if (!piece) return true
+    if (!peer.link.sendBulk(piece.bytes, { partition: name, replica, from, to: piece.to })) {
+      peer.blocked = true
+      peer.markBehind(name, replica)
+      return false
+    }
+    peer.sent(piece.bytes.length)
+    peer.setPosition(name, replica, piece.to)
+    if (piece.to < known) peer.markBehind(name, replica)
+    return true
+  }
+
+  private sendRepair(peer: Peer): boolean {
+    const repair = peer.repairs[0]
+    if (!repair) return false
+    const partition = this.ports.partitions.get(repair.partition)
+    const piece =
+      partition &&
+      peer.hosts(repair.partition) &&
+      this.encodeSince(peer, partition, repair.replica, repair.from, true)
+    if (!piece) {
+      peer.repairs.shift()
+      return true
+    }
+    if (!peer.link.sendBulk(piece.bytes)) {
+      peer.blocked = true
+      return false
+    }
+    peer.sent(piece.bytes.length)
+    repair.from = piece.to
+    return true
+  }
+
+  private encodeSince(
+    peer: Peer,
+    partition: Partition,
+    replica: ReplicaId,
+    from: number,
+    repair: boolean,
+  ): { to: number; bytes: Uint8Array } | undefined {
+    const delta = partition.deltaSince(replica, from, peer.deltaBytes, repair)
+    return delta && { to: delta.to, bytes: encodeDelta(delta) }
+  }
+}
