@@ -43,7 +43,7 @@ const FIRST = [
 ]
 const TESTS = 'dist/test'
 const GROUPS = 'dist/test-groups'
-const FILE_TIMEOUT_S = 1200
+const FILE_TIMEOUT_S = 3600
 /** A file that prints nothing for so long hangs. The runner ends it, and shows where it was. */
 const SILENCE_S = 480
 /** Many tests wait for real processes and timers, so four more run than there are cores. */

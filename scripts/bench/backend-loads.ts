@@ -61,6 +61,7 @@ async function measure({ report, workplace }: BenchmarkContext, type: string): P
   const { p999Ms } = await loader.ask('stalls')
   if ((await loader.ask('content')) !== (await writer.ask('content')))
     throw new Error(`${type}: loaded, but unequal`)
+  const healed = opened.program ? await afterOutage(writer, loader, proxy) : undefined
   await loader.stop()
 
   await writer.ask('deposit', CELLS_BEHIND)
@@ -81,10 +82,32 @@ async function measure({ report, workplace }: BenchmarkContext, type: string): P
       `${catchUpMs} ms after it has connected; ${bytes ?? 'no'} bytes over TCP, login included`,
     ],
   ])
+  if (healed) {
+    const found = `${healed.ms} ms after it has connected; ${healed.bytes} bytes over TCP, login included`
+    report.rows([[`${type}: one that was cut off lacks ${CELLS_BEHIND}`, found]])
+  }
   return {
+    [`${type}_reconnect_ms`]: healed?.ms ?? null,
+    [`${type}_reconnect_bytes`]: healed?.bytes ?? null,
     [`${type}_load_seconds`]: rounded(seconds, 2),
     [`${type}_load_stall_p999_ms`]: rounded(p999Ms, 1),
     [`${type}_catch_up_ms`]: catchUpMs,
     [`${type}_catch_up_bytes`]: bytes,
   }
+}
+
+/** The loader goes on running while it cannot reach the backend. */
+async function afterOutage(
+  writer: Child<SyncServerChild>,
+  loader: Child<SyncServerChild>,
+  proxy: CountingProxy,
+): Promise<{ ms: number; bytes: number }> {
+  proxy.cut()
+  await writer.ask('deposit', CELLS_BEHIND)
+  await delay(OFFER_MS)
+  const goal = await writer.ask('position')
+  proxy.bytes = 0
+  proxy.heal()
+  const ms = await loader.ask('catchUpMs', goal)
+  return { ms, bytes: proxy.bytes }
 }

@@ -5,6 +5,7 @@ export class CountingProxy {
   bytes = 0
   /** Port of the loopback address to pass on to. */
   target = 0
+  private isCut = false
   private readonly sockets = new Set<Socket>()
 
   private constructor(
@@ -21,7 +22,7 @@ export class CountingProxy {
     const address = server.address()
     if (address === null || typeof address === 'string') throw new Error('no port')
     const proxy = new CountingProxy(server, address.port)
-    server.on('connection', (socket) => proxy.pass(socket))
+    server.on('connection', (socket) => (proxy.isCut ? socket.destroy() : proxy.pass(socket)))
     return proxy
   }
 
@@ -29,8 +30,18 @@ export class CountingProxy {
     return `ws://127.0.0.1:${this.port}`
   }
 
-  async close(): Promise<void> {
+  /** Ends all connections, and refuses new ones until `heal`. */
+  cut(): void {
+    this.isCut = true
     for (const socket of this.sockets) socket.destroy()
+  }
+
+  heal(): void {
+    this.isCut = false
+  }
+
+  async close(): Promise<void> {
+    this.cut()
     await new Promise((resolve) => this.server.close(resolve))
   }
 

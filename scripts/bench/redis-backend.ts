@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import { type BackendSettings, MeshNode } from '../../src/index.js'
+import { RedisBackend } from '../../src/redis.js'
 import type { Task, WriterChild, WriterOptions } from './backend-writer.js'
 import type { BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
@@ -21,6 +22,8 @@ const WARM_UP_ROUNDS = 3
 /** Before a latency is measured the code of a server has run for a while. */
 const WARM_UPS = 500
 const PAUSE_MS = 2
+/** As large as the sealed delta of one deposit. */
+const PIECE = { partition: '', replica: 'writer@1', bytes: new Uint8Array(100) }
 
 const INCREMENT = `redis.call('PUBLISH', ARGV[2], redis.call('HINCRBY', KEYS[1], ARGV[1], 1)) return 1`
 
@@ -119,7 +122,15 @@ async function latencies(
   const node = await MeshNode.start({ clusterId: 'seen', serverId: 'writer', ...shared })
   workplace.onClose(() => node.stop())
   await observer.ask('watchMesh', { clusterId: 'seen', ...shared })
-  await observer.ask('watchRedis', port)
+  await observer.ask('watchByIoredis', port)
+  const url = `redis://127.0.0.1:${port}`
+  await observer.ask('watchSession', { clusterId: 'bare', url })
+  const session = await new RedisBackend({ url }).connect({
+    clusterId: 'bare',
+    serverId: 'writer',
+    onNews: () => undefined,
+  })
+  workplace.onClose(() => session.close())
   await node.ready
   const client = new Redis(port, '127.0.0.1')
   workplace.onClose(async () => client.disconnect())
@@ -134,19 +145,15 @@ async function latencies(
       await receipt.reached('QUORUM', { timeoutMs: TIMEOUT_MS })
       return seenMs - startedMs
     },
-    byHand: async (quantity: number) => {
-      const seen = sightings.next('redis', quantity)
-      const startedMs = monotonicMs()
-      const answered = client.evalsha(digest, 1, STORAGE, ITEM, CHANNEL)
-      const seenMs = await seen
-      await answered
-      return seenMs - startedMs
-    },
+    byHand: (quantity: number) =>
+      untilSeen(sightings.next('redis', quantity), () => client.evalsha(digest, 1, STORAGE, ITEM, CHANNEL)),
+    bare: (to: number) =>
+      untilSeen(sightings.next('session', to), () => session.cells.offer([{ ...PIECE, from: to - 1, to }])),
   }
-  const samples: Record<keyof typeof changes, number[]> = { ours: [], byHand: [] }
+  const samples: Record<keyof typeof changes, number[]> = { ours: [], byHand: [], bare: [] }
   const endMs = performance.now() + seconds * 1000
   for (let quantity = 1; quantity <= 2 * WARM_UPS || performance.now() < endMs; quantity++) {
-    for (const name of ['ours', 'byHand'] as const) {
+    for (const name of ['ours', 'byHand', 'bare'] as const) {
       if (quantity > WARM_UPS) await delay(PAUSE_MS)
       const latencyMs = await changes[name](quantity)
       if (quantity > WARM_UPS) samples[name].push(latencyMs)
@@ -155,6 +162,7 @@ async function latencies(
   const at = (share: number) => [percentile(samples.ours, share), percentile(samples.byHand, share)] as const
   const [p50, p50ByHand] = at(0.5)
   const [p99, p99ByHand] = at(0.99)
+  const bare = percentile(samples.bare, 0.5)
   report.line(`Redis: from a change until another process sees it, ${samples.ours.length} of each in turn`)
   report.rows([
     ['deposit, then storage.changes()', `p50 ${milliseconds(p50)}, p99 ${milliseconds(p99)}`],
@@ -163,13 +171,24 @@ async function latencies(
       `p50 ${milliseconds(p50ByHand)}, p99 ${milliseconds(p99ByHand)}`,
     ],
     ['ratio', `p50 ${ratio(p50, p50ByHand)}, p99 ${ratio(p99, p99ByHand)}`],
+    [
+      'append a ready piece and publish it, without nodes',
+      `p50 ${milliseconds(bare)}, ratio ${ratio(bare, p50ByHand)}`,
+    ],
   ])
   return {
     redis_seen_p50_ms: rounded(p50, 3),
     redis_seen_p99_ms: rounded(p99, 3),
     redis_seen_ratio_p50: ratio(p50, p50ByHand),
+    redis_seen_bare_ratio_p50: ratio(bare, p50ByHand),
     redis_seen_ratio_p99: ratio(p99, p99ByHand),
   }
+}
+
+async function untilSeen(seen: Promise<number>, change: () => Promise<unknown>): Promise<number> {
+  const startedMs = monotonicMs()
+  const [seenMs] = await Promise.all([seen, change()])
+  return seenMs - startedMs
 }
 
 function ratio(ours: number, theirs: number): number {

@@ -67,14 +67,19 @@ async function caughtUp({ replica, number }: { replica: string; number: number }
   while ((running().status().partitions[0]!.versionVector[replica] ?? 0) < number) await delay(POLL_MS)
 }
 
-/** Starts, and gives the milliseconds from the session with the backend until this server has that position. */
+/** The milliseconds from the session with the backend until this server has that position. */
+async function catchUpMs(goal: ReturnType<typeof position>): Promise<number> {
+  await caughtUp(goal)
+  return running().status().backend!.store!.forMs
+}
+
+/** Starts, and gives `catchUpMs`. */
 async function resume({
   goal,
   ...options
 }: SyncServerOptions & { readonly goal: ReturnType<typeof position> }): Promise<number> {
   await start(options)
-  await caughtUp(goal)
-  return running().status().backend!.store!.forMs
+  return catchUpMs(goal)
 }
 
 /** Equal on both servers once one has all that the other has. */
@@ -104,7 +109,19 @@ function memory(): { residentMb: number; peakMb: number } {
   }
 }
 
-const handlers = { start, resume, fill, deposit, position, caughtUp, content, watchStalls, stalls, memory }
+const handlers = {
+  start,
+  resume,
+  fill,
+  deposit,
+  position,
+  caughtUp,
+  catchUpMs,
+  content,
+  watchStalls,
+  stalls,
+  memory,
+}
 export type SyncServerChild = typeof handlers
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

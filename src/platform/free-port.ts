@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 
 const HOST = '127.0.0.1'
 /** Linux, macOS and Windows give outgoing connections higher ports, unless an operator has changed that. */
-const FIRST_PORT = 10_000
+const FIRST_PORT = 20_000
 const END_PORT = 32_768
 const MAX_TRIES = 1000
 

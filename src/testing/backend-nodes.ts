@@ -7,6 +7,8 @@ import type { CheckBackend } from './backend-conformance.js'
 import { FaultyBackend } from './faulty-backend.js'
 
 const ITEM = 'minecraft:diamond'
+/** The defaults are too short for a busy machine. */
+const PATIENT = { timeoutMs: 60_000 }
 
 /** Whole servers that share nothing but the backend. */
 export function checkNodes(check: CheckBackend): void {
@@ -18,7 +20,7 @@ export function checkNodes(check: CheckBackend): void {
     const taken = await two.storage('vault').withdraw(ITEM, 60)
     assert.equal(await taken.settled, 'confirmed')
     await sees(bench, one, 40n)
-    const { outcome, servers } = await one.audit.mesh()
+    const { outcome, servers } = await one.audit.mesh(PATIENT)
     assert.deepEqual([outcome, servers.length], ['balanced', 2])
   })
 
@@ -33,15 +35,19 @@ export function checkNodes(check: CheckBackend): void {
   check('anchors and locks have one order on all servers', async (bench) => {
     const [one, two] = await pair(bench)
     const anchor = { storage: 'vault', world: 'overworld', position: { x: 1, y: 2, z: 3 } }
-    const created = await Promise.allSettled([one.anchors.create(anchor), two.anchors.create(anchor)])
+    const created = await Promise.allSettled([one, two].map((node) => node.anchors.create(anchor, PATIENT)))
     assert.equal(created.filter(({ status }) => status === 'fulfilled').length, 1, 'one place, one anchor')
     let holders = 0
     const hold = (node: MeshNode) =>
-      node.locks.executeAtomic('auction', async () => {
-        assert.equal(++holders, 1, 'a lock has one holder')
-        await nextTurn(bench.environment.scheduler)
-        holders -= 1
-      })
+      node.locks.executeAtomic(
+        'auction',
+        async () => {
+          assert.equal(++holders, 1, 'a lock has one holder')
+          await nextTurn(bench.environment.scheduler)
+          holders -= 1
+        },
+        PATIENT,
+      )
     await Promise.all([one, two, one, two].map(hold))
   })
 

@@ -16,7 +16,7 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
 }
 
 /** Below the ports that the system gives out, and others for each run of the tests on this machine. */
-const PORT = 20_000 + (process.pid % 300) * 40
+const PORT = 6_000 + (process.pid % 300) * 40
 
 /** A DHT of its own, in a process of its own. */
 async function startDht(

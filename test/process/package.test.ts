@@ -102,7 +102,7 @@ t.test('an operator follows the README with the packed package, by addresses and
     return
   }
   await walkThrough(t, `${folder}/addresses`, { init: '--listen 127.0.0.1:0', join: '' })
-  const port = 10_000 + (process.pid % 1_000) * 8
+  const port = 18_000 + (process.pid % 250) * 8
   const dht = inShell(t, `${folder}/swarm`, `npx silo-mesh dht --host 127.0.0.1 --port ${port} --json`)
   const address = await dht.says(/127\.0\.0\.1:\d+/)
   await walkThrough(t, `${folder}/swarm`, { init: `--swarm --dht ${address}`, join: '--swarm' })

@@ -30,5 +30,5 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'vector-follows-the-last-delta-even-backwards': 26,
   'vote-for-a-log-that-is-behind': 6,
   'what-comes-back-in-a-cycle-stays': 4,
-  'what-is-left-is-not-compared': 4,
+  'what-is-left-is-not-compared': 16,
 }

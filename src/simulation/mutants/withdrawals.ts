@@ -273,6 +273,19 @@ const settlementMutants: readonly Mutant[] = [
     },
     ['C2'],
   ),
+  afterOverdraws(
+    mutant('a-compensation-returns-one-item-more', 'W8', 20, (run) => {
+      run.override(OwnWrites.prototype, 'batch', (original) => {
+        return function (this: OwnWrites, writes) {
+          const raised = writes.map((write) =>
+            write.compensated ? { ...write, compensated: addQuantities(write.compensated, 1) } : write,
+          )
+          original.call(this, raised)
+        }
+      })
+    }),
+    {},
+  ),
   mutant(
     'settles-and-spends-before-it-is-certain',
     'W7',

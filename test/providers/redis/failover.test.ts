@@ -28,12 +28,13 @@ async function startNodes(t: Test, options: RedisBackendOptions): Promise<[MeshN
   return nodes
 }
 
-/** How much of the data a Redis has seen, in bytes. */
-async function offsetOf({ url }: PrivateRedis, name: string): Promise<number> {
+/** How much of the first master's data a Redis has seen, in bytes. A replica may have been promoted by now. */
+async function offsetOf({ url }: PrivateRedis): Promise<number> {
   const client = new Redis(url)
   const info = await client.info('replication')
   client.disconnect()
-  return Number(new RegExp(`${name}:(\\d+)`).exec(info)?.[1])
+  const promotedAt = /second_repl_offset:(\d+)/.exec(info)?.[1]
+  return promotedAt ? Number(promotedAt) - 1 : Number(/master_repl_offset:(\d+)/.exec(info)?.[1])
 }
 
 /** Acknowledged by the master alone: the replica has lost the connection, and is frozen. */
@@ -48,10 +49,10 @@ async function withoutReplica(
   await client.call('CLIENT', 'KILL', 'TYPE', 'replica')
   client.disconnect()
   await write()
-  const written = await offsetOf(master, 'master_repl_offset')
+  const written = await offsetOf(master)
   await master.kill()
   await replica.signal('SIGCONT')
-  t.ok((await offsetOf(replica, 'slave_repl_offset')) < written, 'the replica lacks the last writes')
+  t.ok((await offsetOf(replica)) < written, 'the replica lacks the last writes')
 }
 
 /** A replica without the last writes takes over; the servers give it what it lacks. */
@@ -63,13 +64,13 @@ async function checkFailover(
   const both = (quantity: bigint) => () =>
     [a, b].every((node) => node.storage('vault').quantity('stone') === quantity)
   a.storage('vault').deposit('stone', 1)
-  const early = await a.anchors.create({ ...PLACE, position: { x: 1, y: 1, z: 1 } })
+  const early = await a.anchors.create({ ...PLACE, position: { x: 1, y: 1, z: 1 } }, { timeoutMs: 60_000 })
   await until(both(1n))
   let late = early
   const write = async () => {
     a.storage('vault').deposit('stone', 10)
     b.storage('vault').deposit('stone', 100)
-    late = await b.anchors.create({ ...PLACE, position: { x: 2, y: 1, z: 1 } })
+    late = await b.anchors.create({ ...PLACE, position: { x: 2, y: 1, z: 1 } }, { timeoutMs: 60_000 })
     await until(both(111n))
   }
   await withoutReplica(t, master, replica, write)

@@ -34,6 +34,8 @@ else {
     let output = ''
     child.stdout.on('data', (text) => {
       output += text
+      // The runner ends a file that is silent for long.
+      t.comment(`${output.length} characters of output`)
     })
     const [code] = await once(child, 'close')
     t.equal(code, 0, output)
