@@ -46,6 +46,8 @@ const GROUPS = 'dist/test-groups'
 const FILE_TIMEOUT_S = 3600
 /** A file that prints nothing for so long hangs. The runner ends it, and shows where it was. */
 const SILENCE_S = 480
+/** The same after its last line: a test has left something running. */
+const EXIT_S = 60
 /** Many tests wait for real processes and timers, so four more run than there are cores. */
 const JOBS = availableParallelism() + 4
 
@@ -158,14 +160,16 @@ async function runOne(file) {
     killSignal: 'SIGKILL',
   })
   const chunks = []
-  const watchdog = setTimeout(() => {
+  const end = () => {
     const last = Buffer.concat(chunks).toString().split('\n').slice(-12).join('\n| ')
-    chunks.push(Buffer.from(`\nTIMEOUT: no output for ${SILENCE_S} s after\n| ${last}\n`))
+    chunks.push(Buffer.from(`\nTIMEOUT: it hangs after\n| ${last}\n`))
     child.kill('SIGKILL')
-  }, SILENCE_S * 1000)
+  }
+  let watchdog = setTimeout(end, SILENCE_S * 1000)
   child.stdout.on('data', (chunk) => {
     chunks.push(chunk)
-    watchdog.refresh()
+    clearTimeout(watchdog)
+    watchdog = setTimeout(end, (/^# time=/m.test(chunk) ? EXIT_S : SILENCE_S) * 1000)
   })
   child.stderr.on('data', (chunk) => chunks.push(chunk))
   const code = await new Promise((resolve) => {

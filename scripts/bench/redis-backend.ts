@@ -20,7 +20,8 @@ const FRESH_KEYS = 20_000
 /** For the compiler. */
 const WARM_UP_ROUNDS = 3
 /** Before a latency is measured the code of a server has run for a while. */
-const WARM_UPS = 500
+const WARM_UPS = 5000
+const MIN_SAMPLES = 500
 const PAUSE_MS = 2
 /** As large as the sealed delta of one deposit. */
 const PIECE = { partition: '', replica: 'writer@1', bytes: new Uint8Array(100) }
@@ -152,7 +153,7 @@ async function latencies(
   }
   const samples: Record<keyof typeof changes, number[]> = { ours: [], byHand: [], bare: [] }
   const endMs = performance.now() + seconds * 1000
-  for (let quantity = 1; quantity <= 2 * WARM_UPS || performance.now() < endMs; quantity++) {
+  for (let quantity = 1; quantity <= WARM_UPS + MIN_SAMPLES || performance.now() < endMs; quantity++) {
     for (const name of ['ours', 'byHand', 'bare'] as const) {
       if (quantity > WARM_UPS) await delay(PAUSE_MS)
       const latencyMs = await changes[name](quantity)

@@ -16,16 +16,24 @@ export async function freePort(): Promise<number> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const port = randomInt(FIRST_PORT, END_PORT)
     const reservation = createSocket('udp4').unref()
-    if ((await binds(reservation, port)) && (await canListen(port))) return port
+    if ((await binds(reservation, port, HOST)) && (await canListen(port))) return port
     reservation.close()
   }
   throw new Error(`no port of ${HOST} between ${FIRST_PORT} and ${END_PORT} is free`)
 }
 
-function binds(socket: Socket, port: number): Promise<boolean> {
+/** Whether nobody has that UDP port just now. Default `host`: all addresses of this machine. */
+export async function isUdpPortFree(port: number, host?: string): Promise<boolean> {
+  const socket = createSocket('udp4')
+  const isFree = await binds(socket, port, host)
+  await new Promise<void>((resolve) => socket.close(resolve))
+  return isFree
+}
+
+function binds(socket: Socket, port: number, host: string | undefined): Promise<boolean> {
   return new Promise((resolve) => {
     socket.on('error', () => resolve(false))
-    socket.bind(port, HOST, () => resolve(true))
+    socket.bind(port, host, () => resolve(true))
   })
 }
 

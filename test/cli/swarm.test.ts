@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readdir, readFile } from 'node:fs/promises'
 import t, { type Test } from 'tap'
+import { udpPorts } from '../udp-ports.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -15,8 +16,7 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
   while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 100))
 }
 
-/** Below the ports that the system gives out, and others for each run of the tests on this machine. */
-const PORT = 6_000 + (process.pid % 300) * 40
+const PORT = await udpPorts()
 
 /** A DHT of its own, in a process of its own. */
 async function startDht(

@@ -1,12 +1,13 @@
 import t from 'tap'
 import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { startDhtNodes } from '../../src/platform/hyperswarm/dht-nodes.js'
+import { udpPorts } from '../udp-ports.js'
 
 const common = { clusterId: 'skyblock', secret: new Uint8Array(32).fill(3) }
 const topic = 'a-topic-that-nobody-can-guess'
 
 t.test('two servers without any address find each other by the topic', async (t) => {
-  const nodes = await startDhtNodes({ host: '127.0.0.1', port: 47310, others: [] })
+  const nodes = await startDhtNodes({ host: '127.0.0.1', port: await udpPorts(), others: [] })
   t.teardown(() => nodes.close())
   const swarm = { topic, dht: [nodes.addresses[0]!] }
   const start = async (serverId: string, options: Partial<MeshNodeOptions> = {}) => {

@@ -6,11 +6,12 @@ import { openHyperdhtSwarm } from '../../src/platform/hyperswarm/hyperdht-swarm.
 import { keyPairFromSeed } from '../../src/platform/key-pair.js'
 import { networkConformance } from '../../src/testing/network-conformance.js'
 import { defineIn } from '../define-in.js'
+import { udpPorts } from '../udp-ports.js'
 
 const keyPair = (number: number): KeyPair => keyPairFromSeed(new Uint8Array(32).fill(number))
 
 t.test('conformance', async (t) => {
-  const nodes = await startDhtNodes({ host: '127.0.0.1', port: 47110, others: [] })
+  const nodes = await startDhtNodes({ host: '127.0.0.1', port: await udpPorts(), others: [] })
   t.teardown(() => nodes.close())
   networkConformance(defineIn(t), async () => {
     const swarm = await openHyperdhtSwarm({ dht: nodes.addresses, port: 0 })

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
 import { ROOT } from '../project.js'
+import { udpPorts } from '../udp-ports.js'
 import { inShell, walkThrough } from './walk-through.js'
 
 /** A busy machine takes minutes. */
@@ -102,7 +103,7 @@ t.test('an operator follows the README with the packed package, by addresses and
     return
   }
   await walkThrough(t, `${folder}/addresses`, { init: '--listen 127.0.0.1:0', join: '' })
-  const port = 18_000 + (process.pid % 250) * 8
+  const port = await udpPorts()
   const dht = inShell(t, `${folder}/swarm`, `npx silo-mesh dht --host 127.0.0.1 --port ${port} --json`)
   const address = await dht.says(/127\.0\.0\.1:\d+/)
   await walkThrough(t, `${folder}/swarm`, { init: `--swarm --dht ${address}`, join: '--swarm' })

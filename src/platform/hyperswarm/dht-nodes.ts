@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { AddressInUseError, InvalidArgumentError } from '../../base/model/errors.js'
+import { isUdpPortFree } from '../free-port.js'
 import { loadHyperdht } from './load-hyperdht.js'
 import { hostAndPort } from './probe-dht.js'
 
@@ -31,10 +32,14 @@ export async function startDhtNodes({ host, port, others }: DhtNodesOptions): Pr
   if (!isIPv4(host) || host === '0.0.0.0')
     throw new InvalidArgumentError(`${host}: the nodes need the IPv4 address at which servers reach them`)
   const ports = Array.from({ length: DHT_NODES }, (_, index) => port + index)
+  const local = isOfThisMachine(host) ? { host } : {}
+  const taken = `a UDP port of ${host}:${port} to ${ports.at(-1)} is taken: give another --port`
+  // A node whose port is taken cannot be destroyed, and keeps the process alive.
+  for (const each of ports) if (!(await isUdpPortFree(each, local.host))) throw new AddressInUseError(taken)
   const known = [...ports.map((each) => ({ host, port: each })), ...others.map(hostAndPort)]
   const nodes = ports.map((own) => {
     const bootstrap = known.filter((node) => node.host !== host || node.port !== own)
-    return Dht.bootstrapper(own, host, { ...(isOfThisMachine(host) && { host }), bootstrap })
+    return Dht.bootstrapper(own, host, { ...local, bootstrap })
   })
   const close = async () => {
     await Promise.all(nodes.map((node) => node.destroy({ force: true })))
@@ -43,8 +48,7 @@ export async function startDhtNodes({ host, port, others }: DhtNodesOptions): Pr
     await Promise.all(nodes.map((node) => node.bind()))
   } catch (error) {
     await Promise.allSettled(nodes.map((node) => node.destroy({ force: true })))
-    const range = `${host}:${port} to ${port + DHT_NODES - 1}`
-    throw new AddressInUseError(`a UDP port of ${range} is taken: give another --port`, { cause: error })
+    throw new AddressInUseError(taken, { cause: error })
   }
   await Promise.all(nodes.map((node) => node.fullyBootstrapped()))
   return { addresses: ports.map((each) => `${host}:${each}`), close }

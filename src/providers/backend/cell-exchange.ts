@@ -8,7 +8,11 @@ import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { DeltaSpan, Peer, PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { Replicator } from '../../mesh/gossip/core/replicator.js'
+import type { Delta } from '../../state/cell.js'
+import { deltaFromTuple } from '../../state/delta-codec.js'
+import { encodeDelta } from '../../state/delta-encoder.js'
 import type { Partition } from '../../state/partition.js'
+import { splitDelta } from '../../state/split-delta.js'
 import { Rewriting } from './core/rewriting.js'
 import { placeOf, RowCheck, type WrongRow } from './row-check.js'
 import type { Seal } from './seal.js'
@@ -20,6 +24,12 @@ export const MAX_OFFERED_BYTES = 1024 * 1024
 const READ_BYTES = 512 * 1024
 /** Bytes of deltas after which the event loop gets a turn: one large delta, or many small ones. */
 const BYTES_PER_TURN = 16 * 1024
+/**
+ * A server that has just started runs code that is not compiled yet: a full piece blocked its event loop for 100 ms. So it
+ * merges its first large pieces in slices. Each slice has one cell more than the one before, up to `LAST_SLICE_CELLS`.
+ */
+const FIRST_SLICE_CELLS = 16
+const LAST_SLICE_CELLS = 400
 /** How often replicas that are part of others by now are removed from the backend. */
 const FORGET_INTERVAL_MS = 60_000
 
@@ -50,6 +60,7 @@ export class CellExchange implements PeerLink {
    * entry that was written many times is there once.
    */
   private isOffering = false
+  private sliceCells = FIRST_SLICE_CELLS
   private forgottenMs = 0
   private isLookDue = false
   private checkedMs: number
@@ -227,13 +238,28 @@ export class CellExchange implements PeerLink {
       }
       try {
         if (messageTypeOf(bytes) !== MessageType.delta) throw new FrameError('no delta')
-        replicator.onDelta(peer, decodeTuple(bytes), bytes)
+        const tuple = decodeTuple(bytes)
+        if (bytes.length <= BYTES_PER_TURN || this.sliceCells > LAST_SLICE_CELLS)
+          replicator.onDelta(peer, tuple, bytes)
+        else await this.takeInSlices(peer, deltaFromTuple(tuple))
       } catch (error) {
         if (!(error instanceof FrameError)) throw error
         const place = { backend: name, partition, replica, to, error }
         logger.error(place, 'a piece in the backend cannot be read')
         return
       }
+    }
+  }
+
+  private async takeInSlices(peer: Peer, delta: Delta): Promise<void> {
+    const { environment, replicator } = this.options
+    for (let rest: Delta | undefined = delta; rest; ) {
+      await nextTurn(environment.scheduler)
+      if (this.peer !== peer) return
+      const [slice, next] = splitDelta(rest, this.sliceCells++)
+      const bytes = encodeDelta(slice)
+      replicator.onDelta(peer, decodeTuple(bytes), bytes)
+      rest = next
     }
   }
 

@@ -62,6 +62,20 @@ t.test('a server gets what others wrote before they stopped', async (t) => {
   t.equal(two.storage('vault').quantity(ITEM), 7n)
 })
 
+t.test('a new server merges its first large pieces in slices, and journals them', async (t) => {
+  await using mesh = new TestMesh()
+  const backend = new MemoryBackend()
+  const one = await mesh.start('one', { backend })
+  await mesh.passUntil(one.ready)
+  for (let item = 0; item < 3000; item++) one.storage('vault').deposit(`minecraft:item_${item}`, 1)
+  await mesh.passUntil(one.stop())
+  const two = await mesh.start('two', { backend })
+  await mesh.pass(1_000)
+  await mesh.passUntil(two.stop())
+  const again = await mesh.start('two', { backend: new MemoryBackend() })
+  t.equal([...again.storage('vault').items()].length, 3000)
+})
+
 t.test('a server that lost its disk finds its former writes in the backend', async (t) => {
   await using mesh = new TestMesh()
   const backend = new MemoryBackend()
