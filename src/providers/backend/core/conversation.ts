@@ -10,6 +10,8 @@ const LOW_WATER_BYTES = 16 * 1024
 /** A packet is sent again after three times the usual round trip, within these limits, and then ever more rarely. */
 const MIN_RESEND_MS = 200
 const MAX_RESEND_MS = 4_000
+/** When a packet was sent so often and nothing has come since, new ones wait for an answer. */
+const SILENT_AFTER_TIMES = 3
 /** The other side is taken for gone when it has not answered for so long. */
 export const NO_ANSWER_MS = 15_000
 
@@ -114,11 +116,14 @@ export class Conversation {
 
   tick(nowMs: number): void {
     const resendMs = Math.min(MAX_RESEND_MS, Math.max(MIN_RESEND_MS, 3 * this.roundTripMs))
+    const [oldest] = this.underWay.values()
     for (const each of this.underWay.values()) {
       if (Math.min(nowMs - each.firstMs, nowMs - this.heardMs) > NO_ANSWER_MS) {
         this.finish('no answer over the backend')
         return
       }
+      // As in TCP (RFC 6298, section 5), a silent side gets only the oldest one again: all would fill its mailbox.
+      if (each !== oldest && this.heardMs <= each.sentMs) continue
       if (nowMs - each.sentMs < Math.min(MAX_RESEND_MS, resendMs * 2 ** (each.times - 1))) continue
       each.sentMs = nowMs
       each.times += 1
@@ -137,6 +142,8 @@ export class Conversation {
   }
 
   private sendQueued(nowMs: number): void {
+    const [oldest] = this.underWay.values()
+    if (oldest && oldest.times >= SILENT_AFTER_TIMES && this.heardMs <= oldest.firstMs) return
     while (this.underWay.size < MAX_PACKETS_UNDER_WAY && this.bytesUnderWay < MAX_BYTES_UNDER_WAY) {
       const packet = this.queue.shift()
       if (packet === undefined) return

@@ -149,3 +149,16 @@ t.test('envelopes are read as they were written, and others are refused', async 
       t.throws(() => decodeEnvelope(encoded.subarray(0, length)), { code: 'FRAME_MALFORMED' })
   }
 })
+
+t.test('a silent side gets few packets, and all messages when it is back', async (t) => {
+  const pair = new Pair()
+  const messages = Array.from({ length: 100 }, (_, number) => numbered(number))
+  for (const message of messages) {
+    pair.sides[0]!.send(message, pair.nowMs)
+    pair.pass(100)
+  }
+  t.ok(pair.flying.length < 15, `${pair.flying.length} packets`)
+  pair.flying.length = 0
+  pair.heal()
+  t.same(pair.heard[1], messages)
+})
