@@ -94,6 +94,7 @@ function isSeveral(made: Cell | readonly Cell[]): made is readonly Cell[] {
 
 /** The changes in the order in which they are numbered: those of one span next to each other. */
 export function numberingOrder(generation: Generation): readonly OwnChange[] {
+  if (!generation.some(({ span }) => span)) return generation
   const ordered: OwnChange[] = []
   for (const change of generation) {
     if (!change.span) ordered.push(change)

@@ -71,6 +71,8 @@ const MAX_FLUSH_BACKLOG_BYTES = MAX_PENDING_BYTES / 2
  */
 export class Committer {
   private readonly groups = new Map<Generation, WriteGroup>()
+  /** The entry of `groups` that was used last: nearly every write belongs to it, and saves a lookup. */
+  private latest: { readonly generation: Generation; readonly group: WriteGroup } | undefined
   /** Per partition the group of its newest write. */
   private readonly newest = new WeakMap<Partition, WriteGroup>()
   private readonly overloaded = new Set<Partition>()
@@ -100,6 +102,10 @@ export class Committer {
    */
   groupOf(partition: Partition): WriteGroup {
     const generation = partition.own.openGeneration
+    return this.latest?.generation === generation ? this.latest.group : this.findGroup(partition, generation)
+  }
+
+  private findGroup(partition: Partition, generation: Generation): WriteGroup {
     if (generation.length === 0) {
       // What was written in a generation of its own waits for its flush, too.
       if (!partition.own.isEmpty) this.schedule()
@@ -113,6 +119,7 @@ export class Committer {
       this.newest.set(partition, group)
       this.schedule()
     }
+    this.latest = { generation, group }
     return group
   }
 
@@ -309,6 +316,7 @@ export class Committer {
   }
 
   private land(flight: Flight): void {
+    this.latest = undefined
     for (const partition of this.overloaded) {
       if (partition.own.sealedCount < this.maxSealed) this.overloaded.delete(partition)
     }
