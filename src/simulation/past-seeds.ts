@@ -61,4 +61,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [112704409738493, 'last-holder-hunt', 'an operation is done, refused after a restart, and then recalled'],
   [119020320664968, 'backends', 'the last write meets the history of a second master'],
   [51402002039467, 'last-holder-hunt', 'a piece has half of the write that moved a grant to a page'],
+  [66389524472169, 'copy-hunt', 'a copy spends a deposit that its original has yet to number'],
+  [104910935315156, 'mixed', 'a grant comes while a leaving server waits for a silent receiver'],
 ]

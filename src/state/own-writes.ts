@@ -3,12 +3,13 @@ import type { ReplicaId } from '../base/model/identity.js'
 import { type Cell, isCounterCell, type ObjectValue } from './cell.js'
 import type { CellTable } from './cell-table.js'
 import { additionBytes, type ChangeSpan, changeBytes, longLists } from './change-spans.js'
-import { addQuantities } from './column.js'
+import { addQuantities, subtractQuantities } from './column.js'
 import { valueBytes } from './delta-size.js'
 import { type JournalNote, JournalNotes } from './journal-notes.js'
 import { MAX_BATCH_WRITES, MAX_COUNTER_BYTES, MAX_GRANTING_BYTES, MAX_SPAN_BYTES } from './limits.js'
 import type { Quantity } from './rights.js'
 import type { EntryRow } from './rows.js'
+import { WithheldRights } from './withheld-rights.js'
 
 /** One change of an entry within a generation: amounts to add for a counter, the whole value otherwise. */
 export interface OwnChange {
@@ -65,6 +66,7 @@ export class OwnWrites {
   /** Grants not yet in the table: entry → receiver → amount. */
   private readonly pendingGrants = new Map<EntryRow, Map<ReplicaId, Quantity>>()
   readonly notes = new JournalNotes()
+  readonly withheld = new WithheldRights()
 
   constructor(private readonly table: CellTable) {}
 
@@ -203,7 +205,7 @@ export class OwnWrites {
 
   /** Own rights as of now, own writes under way and grants that have arrived included; negative is a debt. */
   rights(entry: EntryRow): Quantity {
-    return this.table.ownRights(entry)
+    return subtractQuantities(this.table.ownRights(entry), this.withheld.of(entry))
   }
 
   /**

@@ -165,7 +165,7 @@ export class Partition {
   rightsOf(entry: EntryRow): Map<ReplicaId, Quantity> {
     const rights = this.folds.rights(entry)
     if (this.self) rights.set(this.self.replica, this.own.rights(entry))
-    return rights
+    return this.own.withheld.addTo(rights, entry)
   }
 
   /** Own writes that are not in the table yet, but for those that were taken without a number. */

@@ -82,6 +82,7 @@ t.test('writes that had no number yet when the directory was copied count once',
   await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   t.equal(diamonds(again), 11n, 'they are left to the original')
   t.equal(diamonds(copy), 16n)
+  t.equal(copy.storage('vault').tryWithdraw(DIAMOND, 2), undefined, 'and so are their rights')
   await copy.stop()
   const original = await servers.start('b', { peers })
   await original.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)

@@ -104,9 +104,9 @@ export class ItemAuditor {
 
   /** Of all replicas: the own ones as they are kept, those of the others from their cells. */
   private rights(entry: EntryRow): Quantity {
-    const { folds, table, own } = this.partition
+    const { folds, table } = this.partition
     const self = this.partition.ownReplica
-    let sum = own.rights(entry)
+    let sum = table.ownRights(entry)
     for (const cell of this.counting(entry)) {
       const value = folds.valueInFull(cell)
       const isOwn = table.replicaOf(cell) === self.index

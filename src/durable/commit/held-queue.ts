@@ -1,11 +1,14 @@
 import type { SiloMeshError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { CellKind, type ObjectCell } from '../../state/cell.js'
+import { addQuantities } from '../../state/column.js'
 import { cutCells } from '../../state/delta-size.js'
 import { DELTA_BYTES } from '../../state/limits.js'
 import { areNumbered, numberedPart } from '../../state/numbered-marks.js'
 import type { Generation } from '../../state/own-writes.js'
 import type { Partition } from '../../state/partition.js'
+import type { EntryRow } from '../../state/rows.js'
+import type { Withheld } from '../../state/withheld-rights.js'
 import { asRecord, HELD_LIMITS, HeldWrites } from './held-writes.js'
 import type { UnnumberedWrites } from './journal-records.js'
 import type { Milestone, WritePosition } from './write-group.js'
@@ -75,6 +78,15 @@ export class HeldQueue {
     }
     partition.readoptUnnumbered(left)
     held.add(partition.own.take())
+    partition.own.withheld.find ??= (entry) => this.withheld(partition, entry)
+  }
+
+  /** The rights in writes that are left to another process. */
+  private withheld(partition: Partition, entry: EntryRow): Withheld | undefined {
+    if (partition.writtenElsewhere.size === 0) return undefined
+    const left = this.of(partition).filter(({ isLeft }) => isLeft)
+    const amount = left.map((held) => held.rightsTo(entry)).reduce(addQuantities, 0)
+    return amount > 0 ? [left[0]!.origin.replica, amount] : undefined
   }
 
   /** The next writes of a partition to be numbered; undefined when none wait. */

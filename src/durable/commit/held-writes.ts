@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { type Cell, CellKind, type ObjectValue } from '../../state/cell.js'
 import { longLists } from '../../state/change-spans.js'
-import { addQuantities } from '../../state/column.js'
+import { addQuantities, subtractQuantities } from '../../state/column.js'
 import { cellBytes, valueBytes } from '../../state/delta-size.js'
 import { DELTA_BYTES } from '../../state/limits.js'
 import { areNumbered, numberedPart } from '../../state/numbered-marks.js'
@@ -14,6 +14,7 @@ import {
   type OwnChange,
 } from '../../state/own-writes.js'
 import type { Partition } from '../../state/partition.js'
+import { counterContribution, type Quantity } from '../../state/rights.js'
 import type { EntryRow } from '../../state/rows.js'
 import type { UnnumberedWrites } from './journal-records.js'
 import { Milestone, type WritePosition } from './write-group.js'
@@ -80,6 +81,13 @@ export class HeldWrites {
   get isLeft(): boolean {
     const { partition, replica } = this.origin
     return partition.writtenElsewhere.has(replica)
+  }
+
+  /** What they add to the own rights to an entry. */
+  rightsTo(entry: EntryRow): Quantity {
+    const change = this.changes.get(entry)
+    if (!change) return 0
+    return [...(change.granted?.values() ?? [])].reduce(subtractQuantities, counterContribution(change))
   }
 
   /** Whether later writes of this server may be merged with these. */

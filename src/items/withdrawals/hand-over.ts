@@ -81,7 +81,10 @@ export class HandOver {
       const isInTime = await this.until(isDone, untilMs - environment.clock.monotonicMs())
       const servers = given.filter((one) => !isHeld(...one)).map(([server]) => server)
       if (servers.length > 0) logger.warn({ servers }, 'not known to hold the rights that they were given')
-      if (!isInTime) return false
+      if (isInTime) continue
+      // What came during the wait goes out with the last writes, without an answer.
+      await this.give(untilMs)
+      return false
     }
     return this.hasNothing
   }

@@ -11,6 +11,8 @@ const FOLDS_FORMER_REPLICAS = true
 const YOUNG_LIVES = 20
 /** Entries that a node may have by chance when the checker looks at it. */
 const SLACK = 40
+/** Rows that wait to be used again: a fold may just have freed the cells of several replicas. */
+const FREE_ROWS = 120
 
 /** Most entries that a server may keep for each replica that is neither folded nor retired. */
 const FOR_A_REPLICA: Readonly<Record<string, number>> = {
@@ -55,7 +57,7 @@ export function noGrowth(run: Run): Checker {
     if (BOUNDED.has(place)) return Number.POSITIVE_INFINITY
     const replicas = FOLDS_FORMER_REPLICAS ? names() : lives()
     const ofThePast = replicas * (FOR_A_REPLICA[place] ?? 0) + names() * (FOR_A_NAME[place] ?? 0)
-    return (young.get(place) ?? 0) + ofThePast + SLACK
+    return (young.get(place) ?? 0) + ofThePast + (place === 'FreeRows.chunks[]' ? FREE_ROWS : SLACK)
   }
 
   return {

@@ -31,6 +31,7 @@ export function naiveRights(partition: Partition, storage: string, item: string)
     add(replica, grant)
   }
   add(self, underWay)
+  for (const [holder, amount] of own.withheld.addTo(new Map(), entry)) add(holder, BigInt(amount))
   return rights
 }
 
