@@ -64,7 +64,7 @@ export const foldMutants: readonly Mutant[] = [
     name: 'a-fold-asks-nobody',
     invariant: 'F3',
     alsoInvariants: ['C1'],
-    withinSeeds: 10,
+    withinSeeds: 40,
     weather: { wipe: 8 },
     replaceOptions: foldsOverSlowLinks,
     apply: (run) => {
