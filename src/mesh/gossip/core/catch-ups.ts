@@ -1,7 +1,6 @@
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import type { Delta } from '../../../state/cell.js'
 import { deltaFromTuple } from '../../../state/delta-codec.js'
-import { DELTA_BYTES } from '../../../state/limits.js'
 import { topicKey } from './acknowledgements.js'
 import type { DigestMessage } from './messages.js'
 import type { Peer, Topic } from './peer.js'
@@ -15,6 +14,8 @@ export const MAX_CATCH_UP_ROUNDS = 20
 export const IDLE_ROUNDS = 10
 /** After so many rounds without a piece, the count of rounds is dropped as well. */
 const FORGET_ROUNDS = 600
+/** No further piece is merged in one call after so many bytes. The first pieces are small, for code that is not compiled yet. */
+const BYTES_AT_ONCE = 4 * 1024
 
 /** Consecutive pieces of one replica from one peer. */
 interface CatchUp extends Topic {
@@ -161,13 +162,13 @@ export class CatchUps {
     this.resume()
   }
 
-  /** Merges about one full delta. The rest follows on later turns, or at a tick when the journal is full. */
+  /** Merges a piece, or a few small ones. The rest follows on later turns, or at a tick when the journal is full. */
   private resume(): void {
     let merged = 0
     for (const catchUps of this.byPeer.values()) {
       for (const catchUp of catchUps.values()) {
         while (catchUp.ready > 0 && this.ports.canStore()) {
-          if (merged >= DELTA_BYTES) {
+          if (merged >= BYTES_AT_ONCE) {
             this.resumeSoon()
             return
           }

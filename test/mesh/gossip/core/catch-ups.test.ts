@@ -57,6 +57,7 @@ t.test('a sender that is lost during a catch-up leaves no half of a batch', asyn
   network.settle()
   t.same([seen(), b.records.length], [[10n, 0n], journalled])
   deliver(network, a, b)
+  network.settle()
   t.same(seen(), [1n, 10n])
 })
 
