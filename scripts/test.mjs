@@ -1,8 +1,8 @@
 /**
  * Builds the tests and runs them.
  *
- *   npm test                                all of them
- *   npm test -- test/state/partition.test.ts
+ *   npm test                                all of them but `test/package`, which `npm run package-checks` runs
+ *   npm test -- test/state/partition.test.ts   with source maps, which cost a tenth of the time
  *   npm test -- --core                      only the folders in CORE: what depends on the version of Node
  *   npm test -- --platform                  only the folders in PLATFORM: what calls Node itself
  *   npm test -- --no-build                  runs what dist/ holds
@@ -18,7 +18,6 @@ import { availableParallelism } from 'node:os'
 
 const OWN_PROCESS = [
   'cli/swarm',
-  'process/package',
   'providers/sql/sqlite',
   'providers/redis/missing-package',
   'platform/odd-file-systems',
@@ -26,6 +25,17 @@ const OWN_PROCESS = [
 ]
 /** Folders whose files take long together: they share so many processes. */
 const PROCESSES = { node: 2, cli: 2, providers: 4 }
+/** Folders whose files take less time than the start of a process: they share that of another folder. */
+const SHARED_WITH = {
+  admin: 'docs',
+  scripts: 'chaos',
+  terminal: 'base',
+  audit: 'items',
+  virtual: 'base',
+  testing: 'persistence',
+}
+/** These tests pack the project and install it from a registry. */
+const PACKAGE = 'package'
 const CORE = ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'platform', 'virtual', 'node']
 const PLATFORM = ['base', 'platform']
 /** What takes longest starts first, so that no core waits for it at the end. */
@@ -40,6 +50,8 @@ const FIRST = [
   'test-groups/state',
   'test-groups/structure',
   'test-groups/items',
+  'test-groups/docs',
+  'test-groups/durable',
 ]
 const TESTS = 'dist/test'
 const GROUPS = 'dist/test-groups'
@@ -67,6 +79,7 @@ if (!flags.includes('--no-build')) {
 }
 // Compiled with the tests.
 const { SHORT_RUN_FLAGS } = await import('../dist/scripts/short-run-flags.js')
+const SOURCE_MAP_FLAGS = asked.length > 0 ? ['--enable-source-maps'] : []
 const files =
   asked.length > 0 ? asked.map((file) => file.replace(/^(?:dist\/)?(.*)\.ts$/, 'dist/$1.js')) : allFiles()
 process.exitCode = flags.includes('--coverage') ? underTap(files) : await runAll(files)
@@ -74,7 +87,7 @@ process.exitCode = flags.includes('--coverage') ? underTap(files) : await runAll
 function allFiles() {
   const found = readdirSync(TESTS, { recursive: true })
     .map((name) => name.replaceAll('\\', '/'))
-    .filter((name) => name.endsWith('.test.js'))
+    .filter((name) => name.endsWith('.test.js') && !name.startsWith(`${PACKAGE}/`))
     .filter((name) => !flags.includes('--core') || CORE.includes(name.split('/')[0]))
     .filter((name) => !flags.includes('--platform') || PLATFORM.includes(name.split('/')[0]))
     .sort()
@@ -90,7 +103,8 @@ function grouped(names) {
   const groups = new Map()
   const counts = new Map()
   for (const name of names) {
-    const [folder] = name.split('/')
+    const [own] = name.split('/')
+    const folder = SHARED_WITH[own] ?? own
     if (OWN_PROCESS.includes(name.replace('.test.js', ''))) {
       alone.push(`${TESTS}/${name}`)
       continue
@@ -153,7 +167,7 @@ async function runAll(files) {
 async function runOne(file) {
   const startedMs = performance.now()
   const env = { ...process.env, TAP_TIMEOUT: String(FILE_TIMEOUT_S) }
-  const child = spawn(process.execPath, ['--enable-source-maps', ...SHORT_RUN_FLAGS, file], {
+  const child = spawn(process.execPath, [...SOURCE_MAP_FLAGS, ...SHORT_RUN_FLAGS, file], {
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: (FILE_TIMEOUT_S + 30) * 1000,

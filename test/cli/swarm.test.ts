@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readdir, readFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { udpPorts } from '../udp-ports.js'
 import { silo, temporaryDirectory } from './harness.js'
@@ -12,8 +13,9 @@ async function json(words: readonly string[]): Promise<Record<string, never>> {
   return JSON.parse(stdout)
 }
 
+/** A DHT takes seconds, and each look costs the servers more than their links do. */
 async function until(isTrue: () => Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 100))
+  while (!(await isTrue())) await delay(1_000)
 }
 
 const PORT = await udpPorts()
