@@ -120,6 +120,15 @@ export interface ProbeEvents {
     readonly receiver: string
     readonly total: number | bigint
   }
+  /** This server has stopped giving its rights away, before it leaves or drops a world. */
+  handOverEnded: {
+    /** Those in which a linked server could take rights. */
+    readonly partitions: readonly string[]
+    /** Nothing is left here, and the receivers hold what they got. */
+    readonly isGiven: boolean
+    /** Its time was over. */
+    readonly isLate: boolean
+  }
   /** The donor has answered this server that it has granted it `total` in all, ever. */
   rightsReceived: {
     readonly partition: string

@@ -29,7 +29,7 @@ export const SETTLE_BEFORE_LEAVING_MS = 2_000
 /** How long it waits until a server that it has just met has introduced itself. */
 const MEET_MS = 2_000
 /** How long it waits until those that get its rights hold them. */
-export const HAND_OVER_MS = 5_000
+const HAND_OVER_MS = 5_000
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
@@ -71,8 +71,21 @@ export class HandOver {
    * nothing is left here.
    */
   async giveRights(): Promise<boolean> {
-    const { environment, isHeld, logger } = this.options
+    const { environment, partitions, receivers } = this.options
     const untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
+    const isGiven = await this.giveAll(untilMs)
+    environment.probe?.handOverEnded?.({
+      partitions: [...partitions.values()]
+        .filter((each) => receivers(each).length > 0)
+        .map(({ name }) => name),
+      isGiven,
+      isLate: environment.clock.monotonicMs() >= untilMs,
+    })
+    return isGiven
+  }
+
+  private async giveAll(untilMs: number): Promise<boolean> {
+    const { environment, isHeld, logger } = this.options
     // What this server had asked for may still arrive meanwhile.
     for (let given = await this.give(untilMs); given.length > 0; given = await this.give(untilMs)) {
       // One that leaves as well answers no more.

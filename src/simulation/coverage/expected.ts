@@ -130,6 +130,7 @@ export const EXPECTED = {
     rightsRequested: 'must occur',
     rightsAnswered: 'must occur',
     rightsHandedOver: 'must occur',
+    handOverEnded: 'must occur',
     rightsReceived: 'must occur',
     withdrawalDecided: 'must occur',
     itemsMoved: 'must occur',
