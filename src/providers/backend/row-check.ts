@@ -4,8 +4,8 @@ import { isComplete } from '../../state/replica-state.js'
 import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
-/** Bytes that one look at the rows reads, about. A store that has more is gone through in several. */
-const LOOK_BYTES = 8 * 1024 * 1024
+/** Bytes of a partition that one look at the rows reads, about. Own writes wait meanwhile, so more takes several looks. */
+export const LOOK_BYTES = 8 * 1024 * 1024
 const READ_BYTES = 1024 * 1024
 
 /** A row of the backend that somebody has altered or deleted. */
@@ -18,6 +18,14 @@ export interface WrongRow {
   readonly what: 'altered' | 'missing'
 }
 
+/** Where a look goes on: with the rows of this replica that end above `end`. */
+interface Cursor {
+  readonly replica: string
+  readonly end: number
+}
+
+const START: Cursor = { replica: '', end: 0 }
+
 /** Names a piece for its seal. */
 export function placeOf({ from, partition, replica, to }: Omit<CellPiece, 'bytes'>): string {
   return `cells ${JSON.stringify([partition, replica, from, to])}`
@@ -28,7 +36,7 @@ export function placeOf({ from, partition, replica, to }: Omit<CellPiece, 'bytes
  * Each look goes on where the last one ended.
  */
 export class RowCheck {
-  private next = ''
+  private readonly cursors = new WeakMap<Partition, Cursor>()
 
   constructor(private readonly seal: Seal) {}
 
@@ -45,43 +53,50 @@ export class RowCheck {
       const state = partition.replica(replica as Parameters<Partition['replica']>[0])
       return state !== undefined && state.known >= to && isComplete(state)
     })
-    const sorted = known.sort((left, right) => (left.replica < right.replica ? -1 : 1))
-    const at = sorted.findIndex(({ replica }) => replica >= this.next)
+    const cursor = this.cursors.get(partition) ?? START
+    const ahead = known
+      .filter(({ replica }) => replica >= cursor.replica)
+      .sort((left, right) => (left.replica < right.replica ? -1 : 1))
     const wrong: WrongRow[] = []
     let left = LOOK_BYTES
-    for (const position of [...sorted.slice(Math.max(at, 0)), ...sorted.slice(0, Math.max(at, 0))]) {
-      this.next = position.replica
-      if (left <= 0) return wrong
-      const { bytes, row } = await this.check(call, partition.name, position)
-      left -= bytes
-      if (row && (await this.isStill(call, position, row))) wrong.push(row)
+    for (const position of ahead) {
+      const { replica, to } = position
+      for (let end = replica === cursor.replica ? cursor.end : 0; end < to; ) {
+        this.cursors.set(partition, { replica, end })
+        if (left <= 0) return wrong
+        const query = { partition: partition.name, replica, after: end, maxBytes: READ_BYTES }
+        const pieces = await call(({ cells }) => cells.read(query))
+        const found = this.firstWrong(pieces, end, to)
+        if (found) {
+          const row = { partition: partition.name, replica, ...found }
+          if (await this.isStill(call, position, row)) wrong.push(row)
+          break
+        }
+        for (const piece of pieces) {
+          left -= piece.bytes.length
+          end = Math.max(end, piece.to)
+        }
+      }
     }
-    this.next = ''
+    this.cursors.delete(partition)
     return wrong
   }
 
-  private async check(
-    call: Call,
-    partition: string,
-    { replica, to }: CellPosition,
-  ): Promise<{ readonly bytes: number; readonly row: WrongRow | undefined }> {
-    let end = 0
-    let bytes = 0
-    const rowOf = (what: WrongRow['what'], from: number, until: number) => {
-      return { bytes, row: { partition, replica, from, to: until, what } }
+  /** `pieces` should continue `after`, on the way to the position `to`. */
+  private firstWrong(
+    pieces: readonly CellPiece[],
+    after: number,
+    to: number,
+  ): Pick<WrongRow, 'from' | 'to' | 'what'> | undefined {
+    if (pieces.length === 0) return { from: after, to, what: 'missing' }
+    let end = after
+    for (const piece of pieces) {
+      if (piece.from > end) return { from: end, to: piece.from, what: 'missing' }
+      if (!this.seal.open(placeOf(piece), piece.bytes))
+        return { from: piece.from, to: piece.to, what: 'altered' }
+      end = Math.max(end, piece.to)
     }
-    while (end < to) {
-      const query = { partition, replica, after: end, maxBytes: READ_BYTES }
-      const pieces = await call(({ cells }) => cells.read(query))
-      if (pieces.length === 0) return rowOf('missing', end, to)
-      for (const piece of pieces) {
-        bytes += piece.bytes.length
-        if (piece.from > end) return rowOf('missing', end, piece.from)
-        if (!this.seal.open(placeOf(piece), piece.bytes)) return rowOf('altered', piece.from, piece.to)
-        end = Math.max(end, piece.to)
-      }
-    }
-    return { bytes, row: undefined }
+    return undefined
   }
 
   /** A store that has gone back lacks rows, too, and is offered them anyway. */

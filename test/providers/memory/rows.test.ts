@@ -7,6 +7,7 @@ import {
   ForeignStoreError,
   MemoryBackend,
 } from '../../../src/index.js'
+import { LOOK_BYTES } from '../../../src/providers/backend/row-check.js'
 import { TestMesh } from '../../../src/testing.js'
 
 const ITEM = 'minecraft:diamond'
@@ -16,13 +17,18 @@ const OPERATOR = { clusterId: 'test', serverId: 'operator', onNews: () => undefi
 class EditedBackend implements Backend {
   readonly name = 'memory'
   deleted: number | undefined
+  bytesRead = 0
   private readonly store = new MemoryBackend()
 
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
     const session = await this.store.connect(options)
     const cells: CellStore = {
       ...session.cells,
-      read: async (query) => (await session.cells.read(query)).filter(({ from }) => from !== this.deleted),
+      read: async (query) => {
+        const pieces = await session.cells.read(query)
+        for (const { bytes } of pieces) this.bytesRead += bytes.length
+        return pieces.filter(({ from }) => from !== this.deleted)
+      },
       forget: async (partition, replica) => {
         this.deleted = undefined
         await session.cells.forget(partition, replica)
@@ -62,6 +68,25 @@ for (const what of ['altered', 'missing'] as const) {
     t.equal(two.storage('vault').quantity(ITEM), 30n)
   })
 }
+
+t.test('a look at the rows of a large replica is bounded, and the next one goes on there', async (t) => {
+  await using mesh = new TestMesh()
+  const backend = new EditedBackend()
+  const one = await mesh.start('one', { backend, checksumIntervalMs: 30_000 })
+  await mesh.passUntil(one.ready)
+  const value = new Uint8Array(60_000)
+  for (let key = 0; key * value.length < 1.5 * LOOK_BYTES; key++) one.state.set(`key-${key}`, value)
+  await mesh.pass(5_000)
+  const { cells } = await backend.connect(OPERATOR)
+  const query = { partition: '', replica: one.status().replica, after: 0, maxBytes: 2 * LOOK_BYTES }
+  backend.deleted = (await cells.read(query)).at(-10)!.from
+  backend.bytesRead = 0
+  await mesh.pass(30_000)
+  t.ok(backend.bytesRead >= LOOK_BYTES && backend.bytesRead < 1.2 * LOOK_BYTES, `${backend.bytesRead} bytes`)
+  t.not(backend.deleted, undefined, 'the first look ends before the missing row')
+  await mesh.pass(30_000)
+  t.equal(backend.deleted, undefined, 'the second one finds it')
+})
 
 t.test('the store of another mesh is refused, and nothing is written there', async (t) => {
   await using mesh = new TestMesh()
