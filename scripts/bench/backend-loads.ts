@@ -15,13 +15,16 @@ const OFFER_MS = 3_000
 
 type Result = Readonly<Record<string, number | null>>
 
-/** What `sync` measures between two servers, from a private server of each backend. */
+/** What `sync` measures between two servers, from a private server of each backend. SILO_BENCH_BACKENDS names fewer. */
 export const backendLoads: Benchmark = {
   description: 'loading 1,000,000 cells from each backend, and catching up by 100',
   defaultSeconds: 1,
   async run(context) {
     const results: Result[] = []
-    for (const type of Object.keys(PRIVATE_BACKENDS)) results.push(await measure(context, type))
+    const types = process.env.SILO_BENCH_BACKENDS?.split(',') ?? Object.keys(PRIVATE_BACKENDS)
+    const unknown = types.find((type) => !(type in PRIVATE_BACKENDS))
+    if (unknown !== undefined) throw new Error(`SILO_BENCH_BACKENDS names no backend: ${unknown}`)
+    for (const type of types) results.push(await measure(context, type))
     return Object.assign({}, ...results)
   },
 }

@@ -1,7 +1,7 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import { decodeTuple, messageTypeOf } from '../../base/codec/safe-cbor.js'
 import { FrameError } from '../../base/model/errors.js'
-import { isReplicaId } from '../../base/model/identity.js'
+import { isReplicaId, type ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import { type CellPiece, type CellPosition, MAX_PIECES_OFFERED } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
@@ -206,16 +206,33 @@ export class CellExchange implements PeerLink {
   ): Promise<void> {
     for (const { replica, to } of positions) {
       if (!isReplicaId(replica) || replica === partition.ownReplica.replica) continue
-      for (let known = partition.known(replica); known < to; ) {
-        if (partition.folds.isReleased(replica)) break
-        const query = { partition: partition.name, replica, after: known, maxBytes: READ_BYTES }
-        const pieces = await call(({ cells }) => cells.read(query))
-        if (this.peer !== peer) return
-        await this.take(peer, pieces)
-        // Otherwise it waits for a definition, or the journal is full: the next exchange asks again.
-        if (partition.known(replica) <= known) break
-        known = partition.known(replica)
+      if (partition.known(replica) >= to) continue
+      // An acknowledgement for each piece would cost the backend more than the pieces do.
+      const acknowledge = this.options.replicator.deferAcknowledgements(partition.name, replica)
+      try {
+        await this.readUpTo(call, peer, partition, replica, to)
+      } finally {
+        acknowledge()
       }
+      if (this.peer !== peer) return
+    }
+  }
+
+  private async readUpTo(
+    call: Call,
+    peer: Peer,
+    partition: Partition,
+    replica: ReplicaId,
+    to: number,
+  ): Promise<void> {
+    for (let known = partition.known(replica); known < to && !partition.folds.isReleased(replica); ) {
+      const query = { partition: partition.name, replica, after: known, maxBytes: READ_BYTES }
+      const pieces = await call(({ cells }) => cells.read(query))
+      if (this.peer !== peer) return
+      await this.take(peer, pieces)
+      // It waits for a definition, or the journal is full: the next exchange asks again.
+      if (partition.known(replica) <= known) return
+      known = partition.known(replica)
     }
   }
 

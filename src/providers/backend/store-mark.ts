@@ -11,9 +11,11 @@ const MARKS = 'marks'
  */
 export async function requireOwnStore({ cells }: BackendSession, mark: string): Promise<void> {
   const marks = async () => (await cells.positions(MARKS)).map(({ replica }) => replica).sort()
-  if ((await marks()).length === 0)
+  let [first] = await marks()
+  if (first === undefined) {
     await cells.offer([{ partition: MARKS, replica: mark, from: 0, to: 1, bytes: Buffer.from(mark) }])
-  const [first] = await marks()
+    first = (await marks())[0]
+  }
   if (first === undefined) throw new BackendRefusedError('the backend does not keep what servers store there')
   if (first !== mark)
     throw new ForeignStoreError(

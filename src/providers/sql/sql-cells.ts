@@ -43,7 +43,7 @@ export class SqlCells implements CellStore {
       .orderBy('ends')
     // One statement sees one state. Two would show a gap when a piece is replaced between them.
     const rows = await following
-      .select(['begins', 'ends', 'bytes'])
+      .select(['begins', 'ends', this.engine.bytes.as('bytes')])
       .where('ends', '<=', lastWithin(db, following.select(['ends as position', 'size']), maxBytes))
       .execute()
     return rows.map(({ begins, ends, bytes }) => {

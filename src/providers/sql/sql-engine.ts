@@ -15,6 +15,8 @@ export interface SqlEngine {
   readonly columns: ColumnTypes
   /** Milliseconds by the clock of the database. */
   readonly nowMs: RawBuilder<number>
+  /** The column `bytes`, as a query selects it. */
+  readonly bytes: RawBuilder<Uint8Array>
   /** Whether `select … for update` exists. Without it a transaction has the whole database. */
   readonly locksRows: boolean
   /** Connects. @throws BackendRefusedError when the database cannot be used as it is */

@@ -26,7 +26,7 @@ export class SqlLog implements CommandLog {
           .on('number', '>=', from)
           .on('number', '<=', lastWithin(db, following, maxBytes)),
       )
-      .select(['begins', 'ends', 'bytes'])
+      .select(['begins', 'ends', this.engine.bytes.$castTo<Uint8Array | null>().as('bytes')])
       .where('logs.cluster', '=', this.cluster)
       .orderBy('number')
       .execute()

@@ -64,7 +64,7 @@ export class SqlMessages implements MessageStore {
       .orderBy('id')
       .limit(MAX_MESSAGES_SENT)
     const rows = await waiting
-      .select(['id', 'bytes'])
+      .select(['id', this.engine.bytes.as('bytes')])
       .where('id', '<=', lastWithin(db, waiting.select(['id as position', 'size']), RECEIVED_BYTES))
       .execute()
     if (rows.length === 0) return []

@@ -1,6 +1,6 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import { Acknowledgements } from './acknowledgements.js'
+import { Acknowledgements, topicKey } from './acknowledgements.js'
 import { type AcknowledgeMessage, acknowledgeToTuple, type PartitionRows, rowsInParts } from './messages.js'
 import type { Peer } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
@@ -21,6 +21,8 @@ export class Acknowledger {
   readonly table: Acknowledgements
   /** Merged but not yet durable here, in order of journal position; bounded by what the journal takes. */
   private readonly undurable: Stored[] = []
+  /** Replicas that are being loaded, each with the acknowledgement that waits for the end of that. */
+  private readonly deferred = new Map<string, PartitionRows | undefined>()
 
   constructor(
     private readonly ports: ReplicatorPorts,
@@ -37,6 +39,20 @@ export class Acknowledger {
 
   stored(delta: Stored): void {
     this.undurable.push(delta)
+  }
+
+  /**
+   * Many deltas of a replica follow: one acknowledgement at the end says the same as one for each. The caller must call
+   * the returned function at that end. Reminders go on meanwhile.
+   */
+  defer(partition: string, replica: ReplicaId): () => void {
+    const topic = topicKey(partition, replica)
+    if (!this.deferred.has(topic)) this.deferred.set(topic, undefined)
+    return () => {
+      const rows = this.deferred.get(topic)
+      this.deferred.delete(topic)
+      if (rows) this.acknowledge(rows)
+    }
   }
 
   /** A new link: its server may wait for what was lost with an earlier one, or what it forgot in a crash. */
@@ -66,13 +82,15 @@ export class Acknowledger {
 
   /** The journal is durable up to `position`: acknowledge what came from others. */
   durable(position: number): void {
-    const news = new Map<string, AcknowledgeMessage['partitions'][number]>()
+    const news = new Map<string, PartitionRows>()
     let done = 0
     for (const { position: at, partition, replica, to } of this.undurable) {
       if (at > position) break
       done += 1
       if (!this.raise(this.ports.serverId, partition, replica, to)) continue
-      news.set(`${partition}\n${replica}`, { partition, rows: [{ replica, first: to, second: 0 }] })
+      const topic = topicKey(partition, replica)
+      const waiting = this.deferred.has(topic) ? this.deferred : news
+      waiting.set(topic, { partition, rows: [{ replica, first: to, second: 0 }] })
     }
     if (done > 0) this.undurable.splice(0, done)
     for (const rows of news.values()) this.acknowledge(rows)
@@ -113,7 +131,7 @@ export class Acknowledger {
   }
 
   /** Sends the rows to their writer when it is linked, and to all linked servers otherwise. */
-  private acknowledge(rows: AcknowledgeMessage['partitions'][number]): void {
+  private acknowledge(rows: PartitionRows): void {
     const origin = serverOfReplica(rows.rows[0]!.replica)
     // Own writes of an earlier incarnation: nobody waits for them.
     if (origin === this.ports.serverId) return

@@ -125,6 +125,11 @@ export class Replicator {
     this.acknowledger.durable(position)
   }
 
+  /** Holds back acknowledgements of a replica until the caller calls the returned function. */
+  deferAcknowledgements(partition: string, replica: ReplicaId): () => void {
+    return this.acknowledger.defer(partition, replica)
+  }
+
   /** A peer has reported the servers that it is linked with. */
   onLinked(peer: Peer, servers: readonly string[]): void {
     const before = peer.linked

@@ -30,6 +30,7 @@ interface Variables {
 export class MariaEngine implements SqlEngine {
   readonly db: Kysely<SqlTables>
   readonly locksRows = true
+  readonly bytes = sql.ref<Uint8Array>('bytes')
   readonly nowMs: RawBuilder<number> = sql`floor(unix_timestamp(current_timestamp(3)) * 1000)`
   readonly columns: ColumnTypes
   private readonly poller: SqlPoller

@@ -6,6 +6,7 @@ import type { ColumnTypes } from '../migrations.js'
 import type { SqlEngine, SqlStore } from '../sql-engine.js'
 import { SqlPoller } from '../sql-poller.js'
 import type { SqlTables } from '../sql-tables.js'
+import { BYTES_AS_BASE64 } from './base64-bytes.js'
 import type { PostgresConnections } from './postgres-connections.js'
 import { explainPostgres, isPostgresConflict } from './postgres-errors.js'
 
@@ -24,6 +25,7 @@ export interface PostgresEngineOptions extends BackendConnectOptions {
 export class PostgresEngine implements SqlEngine {
   readonly db: Kysely<SqlTables>
   readonly locksRows = true
+  readonly bytes = BYTES_AS_BASE64
   readonly nowMs: RawBuilder<number> = sql`floor(extract(epoch from clock_timestamp()) * 1000)::bigint`
   readonly columns: ColumnTypes
   private readonly channel: string

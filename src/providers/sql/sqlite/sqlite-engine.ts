@@ -21,6 +21,7 @@ export interface SqliteFile {
 /** SQLite, in a thread of its own. All processes of a machine that open the same file share it. */
 export class SqliteEngine implements SqlEngine {
   readonly locksRows = false
+  readonly bytes = sql.ref<Uint8Array>('bytes')
   readonly nowMs: RawBuilder<number> = sql`cast((julianday('now') - 2440587.5) * 86400000 as integer)`
   readonly columns: ColumnTypes
   readonly db: Kysely<SqlTables>

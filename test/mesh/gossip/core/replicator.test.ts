@@ -73,6 +73,25 @@ t.test('only what is durable is acknowledged', async (t) => {
   t.same(network.told(), ['b>a ack by b: a@1:2'])
 })
 
+t.test('deltas that a server loads in a row get one acknowledgement, at their end', async (t) => {
+  const network = linked('ab')
+  const [a, b] = network.servers
+  const end = b!.replicator.deferAcknowledgements('', 'a@1')
+  for (const item of ['stone', 'dirt', 'sand']) a!.write(item)
+  network.settle()
+  network.told()
+  b!.replicator.durable(1)
+  b!.replicator.durable(2)
+  network.settle()
+  t.same(network.told(), [])
+  end()
+  network.settle()
+  t.same(network.told(), ['b>a ack by b: a@1:2'], 'only what is durable')
+  b!.replicator.durable(3)
+  network.settle()
+  t.same(network.told(), ['b>a ack by b: a@1:3'])
+})
+
 t.test('everybody linked: a write crosses each link of its writer once, and no other', async (t) => {
   const network = linked('abcd')
   for (const server of network.servers) for (let write = 0; write < 5; write++) server.write(`item${write}`)
