@@ -8,7 +8,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   const { settlements, startupCheck, targets, transfers, upkeep } = core
   for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
     part.stop()
-  for (const part of [core.trust.upkeep, core.departedNames]) part.stop()
+  for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity]) part.stop()
   consistency.stopReads()
   core.home.stop()
   await core.registry.stop()

@@ -38,12 +38,12 @@ export class Folds implements FoldView {
   private readonly awaiting = new Set<ReplicaState>()
   /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
   private readonly released = new Map<string, { readonly last: ReplicaId; readonly by: ReplicaState }>()
-  /** Dropped states whose cells are being removed. */
-  private leaving = 0
 
   constructor(
     private readonly table: CellTable,
     private readonly stateAt: (index: ReplicaIndex) => ReplicaState,
+    /** Dropped states whose cells are being removed. */
+    private readonly leaving: readonly ReplicaState[],
   ) {}
 
   get isEmpty(): boolean {
@@ -55,7 +55,7 @@ export class Folds implements FoldView {
    * `forgetRetired` has forgotten the fold.
    */
   get hasLeaving(): boolean {
-    return this.leaving > 0
+    return this.leaving.length > 0
   }
 
   /** The partition has a new replica. */
@@ -66,12 +66,10 @@ export class Folds implements FoldView {
   /** Its cells are being removed. */
   dropping(state: ReplicaState): void {
     this.awaiting.delete(state)
-    this.leaving += 1
   }
 
   /** All its cells are gone. */
   dropped(state: ReplicaState, states: readonly (ReplicaState | undefined)[]): void {
-    this.leaving -= 1
     for (const { last } of state.folds) this.removeSuccessor(serverOfReplica(last), state)
     for (const other of states) {
       if (other) other.coveredBy = other.coveredBy.filter(({ by }) => by !== state)

@@ -49,7 +49,7 @@ export class OwnSweep {
     const { ownReplica, states } = this.partition
     // Folded cells count again when those of their successor go. They are dropped first.
     const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
-    const hasFormers = states.areLeaving || isTakingOver || formerReplicas(this.partition).length > 0
+    const hasFormers = states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
     if (this.replica !== ownReplica || hasFormers) return
     if (this.isWalking) this.walk(limit)
     else if (this.target > ownReplica.sweptTo) this.sweep()

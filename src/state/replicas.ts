@@ -17,7 +17,7 @@ export class Replicas {
   readonly folds: Folds
 
   constructor(private readonly table: CellTable) {
-    this.folds = new Folds(table, (index) => this.at(index))
+    this.folds = new Folds(table, (index) => this.at(index), this.leaving)
   }
 
   /**
@@ -82,11 +82,6 @@ export class Replicas {
   forgetRetired(last: ReplicaId): void {
     this.folds.forgetRetired(last, this.present)
     this.dropReleased()
-  }
-
-  /** Cells of dropped replicas are still here. */
-  get areLeaving(): boolean {
-    return this.leaving.length > 0
   }
 
   /** Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. */

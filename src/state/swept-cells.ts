@@ -51,7 +51,7 @@ export class SweptCells {
     for (const state of this.states.all) {
       if (state.removedTo >= state.sweptTo) continue
       // As long as cells of dropped replicas are here, those of their successors say that they do not count.
-      if (left <= 0 || this.states.areLeaving || !hasAll(state)) continue
+      if (left <= 0 || this.states.folds.hasLeaving || !hasAll(state)) continue
       left = this.removeOf(state, left)
       this.watchers.swept()
     }

@@ -3,7 +3,7 @@ import { type ReplicaId, replicaId } from '../../base/model/identity.js'
 import { CertificateError } from '../../base/model/network-errors.js'
 import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
 import type { Channel, ChannelHandler, Listener } from '../../base/ports/environment.js'
-import { pause } from '../../base/util/deadline.js'
+import { armLimit, pause } from '../../base/util/deadline.js'
 import { Admission } from './admission.js'
 import { checkAdvertised } from './advertised-address.js'
 import { BACKEND_SCHEMES, serverAtBackend } from './backend-address.js'
@@ -166,9 +166,10 @@ export class LinkManager {
     this.events.push(() =>
       owner.refused(serverId, 'name-in-use', 'another process has the name of this server', 'remote'),
     )
-    environment.scheduler.after(forMs, () => {
+    armLimit(environment.scheduler, { timeoutMs: forMs, signal: this.stopping.signal }, (why) => {
+      if (why === 'aborted') return
       this.admission.hasGivenWay = false
-      if (!this.stopping.signal.aborted) this.dialler.retryNow()
+      this.dialler.retryNow()
     })
   }
 

@@ -18,7 +18,7 @@ export interface Rivals {
 
 export interface NameClaimOptions {
   readonly rivals: Rivals
-  readonly scheduler: Scheduler
+  readonly scheduler: Pick<Scheduler, 'after'>
   readonly logger: Logger
   /** Nobody else has the name now: this server takes a later incarnation than that one, whose process may return. */
   readonly onFree: (rival: ReplicaId) => void

@@ -63,10 +63,10 @@ export class Presence {
    * server writes its cell again, and by that write peers recognise the backup (RAFT-9).
    */
   strongWritten(): void {
+    if (this.departed) return
     this.traceTimer ??= this.options.environment.scheduler.after(TRACE_MS, () => {
       this.traceTimer = undefined
-      const isUsable = !this.departed && this.options.durables.journalStatus === 'ok'
-      if (isUsable && this.options.decidesAlone()) this.announce()
+      if (this.options.durables.journalStatus === 'ok' && this.options.decidesAlone()) this.announce()
     })
   }
 

@@ -1,5 +1,6 @@
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import type { Partition } from '../../state/partition.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 import type { FormerWrites } from './former-writes.js'
@@ -45,12 +46,16 @@ export class StartupCheck {
   /** What the first peer had and this server lacked. */
   private missing: { partition: Partition; replica: string; number: number }[] | undefined
 
-  constructor(private readonly options: StartupCheckOptions) {}
+  private readonly timers: TimerScope
+
+  constructor(private readonly options: StartupCheckOptions) {
+    this.timers = new TimerScope(options.scheduler)
+  }
 
   start(): void {
     if (this.options.others().length > 0) {
       // Writes without a number pile up on a disk.
-      if (this.isTrusted && this.options.hasDisk) this.options.scheduler.after(ALONE_MS, () => this.verify())
+      if (this.isTrusted && this.options.hasDisk) this.timers.after(ALONE_MS, () => this.verify())
       return
     }
     this.options.formerWrites.graceIsOver()
@@ -59,7 +64,7 @@ export class StartupCheck {
   }
 
   stop(): void {
-    this.graceTimer?.cancel()
+    this.timers.stop()
   }
 
   heardFrom(server: string, digest: DigestMessage): void {
@@ -69,7 +74,7 @@ export class StartupCheck {
       if (partition) this.options.formerWrites.areOthersHere(partition)
     }
     if (this.isTrusted) this.verify()
-    this.graceTimer ??= this.options.scheduler.after(this.options.graceMs, () => this.graceIsOver())
+    this.graceTimer ??= this.timers.after(this.options.graceMs, () => this.graceIsOver())
     if (this.ready || this.missing) return
     this.missing = digest.partitions.flatMap(({ partition: name, rows }) => {
       const partition = this.options.partitions.get(name)

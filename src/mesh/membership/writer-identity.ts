@@ -2,6 +2,7 @@ import { ConflictError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import type { FormerWrites } from './former-writes.js'
@@ -45,13 +46,23 @@ export class WriterIdentity {
   private leftToOthers: readonly ReplicaId[] = []
 
   private readonly nameClaim: NameClaim
+  private readonly timers: TimerScope
 
   constructor(private readonly options: WriterIdentityOptions) {
     this.isNew = options.durables.incarnation.starts === 1
     for (const partition of options.durables.partitions.byName.values()) {
       for (const { replica } of partition.replicas()) options.formerWrites.heardOf(replica)
     }
-    this.nameClaim = new NameClaim({ ...options, onFree: (rival) => this.becomeLater(rival) })
+    this.timers = new TimerScope(options.scheduler)
+    this.nameClaim = new NameClaim({
+      ...options,
+      scheduler: this.timers,
+      onFree: (rival) => this.becomeLater(rival),
+    })
+  }
+
+  stop(): void {
+    this.timers.stop()
   }
 
   /** The peers have said what they know, or there is nothing that they could know better. */
@@ -67,7 +78,7 @@ export class WriterIdentity {
     if (this.isChanging || isStopping() || replica !== durables.incarnation.replica) return
     this.lost = { replica, owed: new Map() }
     this.owe(partition, number)
-    this.options.scheduler.after(this.options.patienceMs, () => {
+    this.timers.after(this.options.patienceMs, () => {
       this.lost = undefined
       this.begin()
     })
@@ -143,7 +154,7 @@ export class WriterIdentity {
    * one can be repeated (RAFT-9). Nor are they waited for later, for more than a moment, until somebody has joined.
    */
   start(isRecovery: boolean): void {
-    const { durables, isStopping, patienceMs, scheduler } = this.options
+    const { durables, patienceMs } = this.options
     if (isRecovery) {
       // An operator who gives up the others for good wants this directory to go on, wherever it is now.
       durables.settleInPlace()
@@ -155,8 +166,8 @@ export class WriterIdentity {
     if (this.isNew && durables.incarnation.place) this.meet()
     if (durables.isCopy) return
     if (durables.raftDisk.isAloneSinceRecovery(durables.incarnation.replica)) {
-      scheduler.after(patienceMs, () => {
-        if (!this.hasLostWrites && !isStopping()) this.startVoting()
+      this.timers.after(patienceMs, () => {
+        if (!this.hasLostWrites) this.startVoting()
       })
     }
   }
@@ -207,8 +218,7 @@ export class WriterIdentity {
   }
 
   private meet(): void {
-    const { patienceMs, scheduler } = this.options
-    this.firstMeeting ??= scheduler.after(patienceMs, () => (this.isNew = false))
+    this.firstMeeting ??= this.timers.after(this.options.patienceMs, () => (this.isNew = false))
   }
 
   /**
