@@ -1,4 +1,4 @@
-import { v5, v7 } from 'uuid'
+import { parse, v5, v7 } from 'uuid'
 import type { Environment } from '../ports/environment.js'
 
 /**
@@ -16,9 +16,10 @@ export function uuidV7Ms(uuid: string): number {
 }
 
 /** Of the names that `nameBasedUuid` hashes; never to be changed. */
-const NAME_SPACE = '4c8b2d0a-6a53-4b0e-8f0c-1d1f5b7c9e23'
+const NAME_SPACE = parse('4c8b2d0a-6a53-4b0e-8f0c-1d1f5b7c9e23')
 
 /** A UUIDv5: the same for the same name, on every server. */
 export function nameBasedUuid(name: string): string {
-  return v5(name, NAME_SPACE)
+  // The package would encode a text itself, character by character.
+  return v5(Buffer.from(name), NAME_SPACE)
 }
