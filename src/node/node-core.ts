@@ -155,7 +155,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       scheduler,
       patienceMs: 2 * config.rejoinGraceMs,
       rivals: createRivals({ config, durables, view: this.view }, () => this.links),
-      isStopping: () => this.stopping !== undefined,
       onMayVote: () => this.startStrong(),
       onIncarnation: (incarnation, before) => this.incarnationChanged(incarnation, before),
     })

@@ -63,4 +63,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [51402002039467, 'last-holder-hunt', 'a piece has half of the write that moved a grant to a page'],
   [66389524472169, 'copy-hunt', 'a copy spends a deposit that its original has yet to number'],
   [104910935315156, 'mixed', 'a grant comes while a leaving server waits for a silent receiver'],
+  [13336421063149, 'long-lives', 'a memory-only server stops before it may number its writes'],
 ]

@@ -27,6 +27,32 @@ t.test('it also does so when the other one has yet to say that it is a member', 
   t.equal(a.storage('vault').withdrawNow('minecraft:dirt', 10).kind, 'backed')
 })
 
+t.test(
+  'it waits until it may number its writes, which takes a while when its clock is not set',
+  async (t) => {
+    const mesh = new TestMesh(t)
+    const { a, away } = await mesh.linked({ a: {}, away: {} })
+    await away.stop()
+    const real = createRealEnvironment()
+    const environment = { ...real, clock: { ...real.clock, wallMs: () => performance.now() } }
+    const mini = await mesh.startInMemory('mini', { peers: [a.address], environment, rejoinGraceMs: 1_000 })
+    mini.storage('vault').deposit('minecraft:dirt', 10)
+    await mini.ready
+    await mini.stop()
+    t.equal(a.storage('vault').withdrawNow('minecraft:dirt', 10).kind, 'backed')
+  },
+)
+
+t.test('one that reaches nobody says that its writes are lost', async (t) => {
+  const warnings: unknown[] = []
+  const log = () => undefined
+  const logger = { debug: log, info: log, warn: (...words: unknown[]) => warnings.push(words), error: log }
+  const mini = await new TestMesh(t).startInMemory('mini', { peers: ['ws://127.0.0.1:1'], logger })
+  mini.storage('vault').deposit('minecraft:dirt', 10)
+  await mini.stop()
+  t.match(JSON.stringify(warnings), /"entries":1\b[^\]]*stops with writes that it could not send/)
+})
+
 /** What this server writes, its member cell first of all, reaches others only after so long. */
 function slowDisk(appendMs: number): Environment {
   const real = createRealEnvironment()

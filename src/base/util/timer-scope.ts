@@ -3,7 +3,7 @@ import type { Scheduler, Timer } from '../ports/environment.js'
 /** Timers that end with their owner. One that outlived a stopped node would keep its whole state in memory. */
 export class TimerScope implements Pick<Scheduler, 'after'> {
   private readonly pending = new Set<Timer>()
-  private isStopped = false
+  isStopped = false
 
   constructor(private readonly scheduler: Pick<Scheduler, 'after'>) {}
 

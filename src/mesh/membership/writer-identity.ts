@@ -16,7 +16,6 @@ export interface WriterIdentityOptions {
   /** How long to wait for the lost writes to come back before writing goes on without them. */
   readonly patienceMs: number
   readonly rivals: Rivals
-  readonly isStopping: () => boolean
   /** The strong group, and all that needs it, may begin; called once. */
   readonly onMayVote: () => void
   /** This server writes as another replica from here on; `before` is the one that lost writes. */
@@ -73,9 +72,9 @@ export class WriterIdentity {
 
   /** A peer knows writes of this replica that are gone here. */
   writesLost(replica: string, number: number, partition: string): void {
-    const { durables, isStopping, logger } = this.options
+    const { durables, logger } = this.options
     if (replica === this.lost?.replica) this.owe(partition, number)
-    if (this.isChanging || isStopping() || replica !== durables.incarnation.replica) return
+    if (this.isChanging || this.timers.isStopped || replica !== durables.incarnation.replica) return
     this.lost = { replica, owed: new Map() }
     this.owe(partition, number)
     this.timers.after(this.options.patienceMs, () => {
@@ -99,8 +98,8 @@ export class WriterIdentity {
   }
 
   private becomeLater(rival?: ReplicaId): void {
-    const { durables, isStopping, logger } = this.options
-    if (this.isChanging || isStopping()) return
+    const { durables, logger } = this.options
+    if (this.isChanging || this.timers.isStopped) return
     const { replica } = durables.incarnation
     logger.warn({ replica }, 'peers know a later incarnation of this server: new incarnation')
     this.change(replica, rival === undefined ? [] : [rival])
@@ -120,8 +119,9 @@ export class WriterIdentity {
 
   /** Takes the new incarnation that a full disk refused before: peers may never report the need for it again. */
   journalRecovered(): void {
-    const { durables, isStopping } = this.options
-    if (this.hasLostWrites && !this.isChanging && !isStopping()) this.change(durables.incarnation.replica)
+    const { durables } = this.options
+    if (this.hasLostWrites && !this.isChanging && !this.timers.isStopped)
+      this.change(durables.incarnation.replica)
   }
 
   private change(replica: string, writtenElsewhere: readonly ReplicaId[] = []): void {
@@ -196,8 +196,8 @@ export class WriterIdentity {
 
   /** A process that runs on the original of this directory may write as the same replica (invariant I4). */
   private leaveToOriginal(): void {
-    const { durables, isStopping, logger } = this.options
-    if (this.isChanging || isStopping()) return
+    const { durables, logger } = this.options
+    if (this.isChanging || this.timers.isStopped) return
     const { replica } = durables.incarnation
     logger.error(
       { replica },

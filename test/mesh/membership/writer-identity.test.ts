@@ -91,7 +91,6 @@ function restored(adopted: boolean, starts = 2) {
       canHear: () => true,
       giveWay: () => undefined,
     },
-    isStopping: () => false,
     onMayVote: () => undefined,
     onIncarnation: () => undefined,
   })
