@@ -15,9 +15,9 @@ import type { Lock, LockOptions } from '../../base/model/lock.js'
 import type { Logger } from '../../base/model/logger.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Environment } from '../../base/ports/environment.js'
-import { Deadline } from '../../base/util/deadline.js'
+import { Deadline, pause } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
-import type { LeasePool } from './lease-pool.js'
+import type { LeasePool, LeaseUse } from './lease-pool.js'
 import { LockCleanup, type Waiter } from './lock-cleanup.js'
 import { LockGates } from './lock-gates.js'
 import { gateKey, lockPrefix } from './lock-keys.js'
@@ -25,6 +25,7 @@ import type { StrongStore } from './strong-store.js'
 
 export const DEFAULT_LOCK_TIMEOUT_MS = 10_000
 export const MAX_LOCK_TIMEOUT_MS = 24 * 60 * 60 * 1000
+const GRANT_RETRY_MS = 100
 /** Locks that one server holds, waits for or still has to release. */
 export const MAX_LOCAL_LOCKS = 512
 
@@ -154,14 +155,7 @@ export class Locks {
   /** Undefined when the lease was lost on the way: then from the end of the queue, with a new one. */
   private async attempt(prefix: string, deadline: Deadline) {
     deadline.restMs()
-    const using = this.options.leases.use()
-    const use = await deadline.wait(using).catch((error: unknown) => {
-      using.then(
-        (late) => late.end(),
-        () => undefined,
-      )
-      throw error
-    })
+    const use = await this.useLease(deadline)
     const { lease } = use
     const waiter: Waiter = { key: `${prefix}${lease.id}-${++this.waiters}`, use, state: 'absent' }
     try {
@@ -180,6 +174,28 @@ export class Locks {
     void this.cleanup.remove(waiter)
     await deadline.wait(lease.verify())
     return undefined
+  }
+
+  /** One grant may take half a term, and the caller may wait for longer. A lease that was granted unseen just expires. */
+  private async useLease(deadline: Deadline): Promise<LeaseUse> {
+    const { environment, leases } = this.options
+    let failure: Error | undefined
+    for (;;) {
+      let using: Promise<LeaseUse> | undefined
+      try {
+        if (failure) await deadline.wait(pause(environment.scheduler, GRANT_RETRY_MS))
+        using = leases.use()
+        return await deadline.wait(using)
+      } catch (error) {
+        using?.then(
+          (late) => late.end(),
+          () => undefined,
+        )
+        if (error instanceof LockTimeoutError && failure instanceof NoQuorumError) throw failure
+        if (!isLateGrant(error)) throw error
+        failure = error
+      }
+    }
   }
 
   /** Puts the waiter at the end of the queue. */
@@ -256,6 +272,12 @@ export class Locks {
       end()
     }
   }
+}
+
+function isLateGrant(error: unknown): error is Error {
+  return (
+    error instanceof NoQuorumError || error instanceof OutcomeUnknownError || error instanceof LockLostError
+  )
 }
 
 function checkOptions(options: LockOptions): number {

@@ -204,3 +204,19 @@ t.test('a world comes to a server, and goes, with its hosts in the backend', asy
   await mesh.passUntil(two.worlds.drop('nether'))
   t.equal(chest.quantity('minecraft:diamond'), 7n)
 })
+
+t.test('a lock waits for as long as its caller allows, also for its lease', async (t) => {
+  await using mesh = new TestMesh()
+  const backend = new FaultyBackend(new MemoryBackend())
+  const one = await mesh.start('one', { backend })
+  await mesh.passUntil(one.anchors.create(at(1)))
+  backend.isAway = true
+  await mesh.pass(2_000)
+  const lock = (timeoutMs: number) =>
+    one.locks.executeAtomic('auction', () => 'held', { timeoutMs }).catch((error) => error)
+  const [short, long] = [lock(8_000), lock(60_000)]
+  await mesh.pass(20_000)
+  t.type(await short, NoQuorumError)
+  backend.heal()
+  t.equal(await mesh.passUntil(long), 'held')
+})
