@@ -203,6 +203,8 @@ export interface ProbeEvents {
     readonly to: number
     readonly what: 'altered' | 'missing'
   }
+  /** A command in the log of a backend, or its snapshot, was altered or deleted by hand. This server replaces the log. */
+  storedLogWrong: { readonly index: number | undefined }
   /** This leader proposes to end leases that nobody has renewed. */
   leasesExpired: { readonly count: number }
 }

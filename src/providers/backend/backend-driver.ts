@@ -58,7 +58,9 @@ export class BackendDriver implements Relay, Site {
   private readonly seal: Seal
   private readonly keeper: SessionKeeper
   private readonly cells: CellExchange
-  private readonly tasks: Readonly<Record<'cells' | 'keys' | 'sending' | 'receiving', OneAtATime>>
+  private readonly tasks: Readonly<
+    Record<'cells' | 'keys' | 'checking' | 'sending' | 'receiving', OneAtATime>
+  >
   private outbox: ServerMessage[] = []
   private timer: Timer | undefined
 
@@ -101,7 +103,8 @@ export class BackendDriver implements Relay, Site {
     })
     this.tasks = {
       cells: new OneAtATime(scheduler, () => keeper.use((call) => this.cells.exchange(call))),
-      keys: new OneAtATime(scheduler, () => keeper.use((call) => this.exchangeKeys(call))),
+      keys: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.exchange(call))),
+      checking: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.check(call))),
       sending: new OneAtATime(scheduler, () => this.send()),
       receiving: new OneAtATime(scheduler, () => this.receive()),
     }
@@ -169,6 +172,7 @@ export class BackendDriver implements Relay, Site {
   private poll(): void {
     const { environment, syncIntervalMs } = this.options
     this.look()
+    this.tasks.checking.ask()
     this.timer = environment.scheduler.after(syncIntervalMs, () => this.poll())
   }
 
@@ -178,16 +182,19 @@ export class BackendDriver implements Relay, Site {
     this.tasks.receiving.ask()
   }
 
-  private async exchangeKeys(call: Call): Promise<void> {
+  private async withKeys(work: (store: BackendStore, call: Call) => Promise<void>): Promise<void> {
     const { store } = this
+    if (!store) return
     const requireHome = () => {
       if (this.store !== store) throw new HomeLeft()
     }
     try {
-      await store?.exchange((method) => {
-        requireHome()
-        return call(method).finally(requireHome)
-      })
+      await this.keeper.use((call) =>
+        work(store, (method) => {
+          requireHome()
+          return call(method).finally(requireHome)
+        }),
+      )
     } catch (error) {
       if (!(error instanceof HomeLeft)) throw error
     }

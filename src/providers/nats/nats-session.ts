@@ -76,7 +76,8 @@ export class NatsSession implements BackendSession {
     const shared = { num_replicas: replicas, allow_direct: true }
     const { allCells, commands } = this.subjects
     await this.cellStream.create({ ...shared, subjects: [allCells], max_msgs_per_subject: 1 })
-    const { created } = await this.keyStream.create({ ...shared, subjects: [commands] })
+    // Readers search the log by sequence, so nobody may delete a single message of it.
+    const { created } = await this.keyStream.create({ ...shared, subjects: [commands], deny_delete: true })
     // A single server of NATS has a new id after each start. In a cluster each connection may lead to another one.
     const { cluster, server_id } = connection.info!
     this.identity = cluster === undefined ? `${created} ${server_id}` : created

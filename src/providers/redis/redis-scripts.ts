@@ -21,7 +21,11 @@ local own = ARGV[2] .. '-' .. ARGV[3]
 for _, span in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], '(' .. ARGV[2], '+inf')) do
   local first, last = string.match(span, '^(%d+)-(%d+)$')
   first, last = tonumber(first), tonumber(last)
-  if span ~= own and from >= first and to <= last then return 1 end
+  if span ~= own and from >= first and to <= last then
+    -- Only when somebody has lowered or deleted the position.
+    if to > known then redis.call('ZADD', KEYS[1], ARGV[3], ARGV[1]) end
+    return 1
+  end
   if first >= from and last <= to then
     redis.call('ZREM', KEYS[2], span)
     redis.call('HDEL', KEYS[3], span)
@@ -34,7 +38,7 @@ if ARGV[5] then redis.call(ARGV[5], ARGV[6], ARGV[7] .. ARGV[4]) end
 return 1`,
 }
 
-/** KEYS: pieces and bytes of the replica. ARGV: after, largest number of bytes. Gives spans and bytes in turns. */
+/** KEYS: pieces and bytes of the replica. ARGV: after, largest number of bytes. Gives spans and bytes in turns, without deleted ones. */
 export const READ: RedisScript = {
   keys: 2,
   text: `
@@ -46,9 +50,11 @@ while bytes < tonumber(ARGV[2]) do
   for _, span in ipairs(spans) do
     if bytes >= tonumber(ARGV[2]) then break end
     local piece = redis.call('HGET', KEYS[2], span)
-    found[#found + 1] = span
-    found[#found + 1] = piece
-    bytes = bytes + #piece
+    if piece then
+      found[#found + 1] = span
+      found[#found + 1] = piece
+      bytes = bytes + #piece
+    end
   end
   if #spans < 64 then break end
   at = at + 64
@@ -102,6 +108,7 @@ local index = tonumber(ARGV[2])
 if index < tonumber(first) then return found end
 while index <= tonumber(last) and bytes < tonumber(ARGV[3]) do
   local command = redis.call('HGET', KEYS[2], string.format('%.0f', index))
+  if not command then break end
   found[#found + 1] = command
   bytes = bytes + #command
   index = index + 1

@@ -53,10 +53,11 @@ export class SqlCells implements CellStore {
 
   async offer(pieces: readonly CellPiece[]): Promise<boolean> {
     const groups = groupsOf(pieces)
-    const areTaken = await inTransaction(this.engine, async (db) => {
+    const areTaken = await inTransaction(this.engine, async (db, isRepeated) => {
       const known = await this.lock(db, groups)
       let isWhole = true
-      for (const group of groups) if (!(await this.take(db, group, known.get(keyOf(group))))) isWhole = false
+      for (const group of groups)
+        if (!(await this.take(db, group, known.get(keyOf(group)), isRepeated))) isWhole = false
       return isWhole
     })
     await this.engine.wake()
@@ -93,6 +94,7 @@ export class SqlCells implements CellStore {
     db: Kysely<SqlTables>,
     { area, replica, pieces }: Group,
     known: number | undefined,
+    isRepeated: boolean,
   ): Promise<boolean> {
     const { cluster } = this
     const own = { cluster, area, replica }
@@ -126,6 +128,13 @@ export class SqlCells implements CellStore {
         .updateTable('positions')
         .set(({ eb }) => ({ ends: position, pieces: eb('pieces', '+', added.length - removed.length) }))
         .where(({ and }) => and(own))
+        .execute()
+    // Pieces beyond the position are in the way after somebody has lowered or deleted it by hand.
+    if (isRepeated)
+      await db
+        .deleteFrom('pieces')
+        .where(({ and }) => and(own))
+        .where('ends', '>', known ?? 0)
         .execute()
     for (const part of inParts(added)) {
       const rows = part.map(({ from, to, bytes }) => {

@@ -41,14 +41,14 @@ export interface SqlEngine {
 /** Two servers that create the same row conflict once. A deadlock has one victim, so each round lets another one through. */
 const MAX_ATTEMPTS = 10
 
-/** Runs a transaction, and again when another one was in its way. */
+/** Runs a transaction, and again when another one was in its way, or a row that it inserts was there. */
 export async function inTransaction<Result>(
   engine: SqlEngine,
-  body: (transaction: Transaction<SqlTables>) => Promise<Result>,
+  body: (transaction: Transaction<SqlTables>, isRepeated: boolean) => Promise<Result>,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await engine.transact(body)
+      return await engine.transact((transaction) => body(transaction, attempt > 1))
     } catch (error) {
       if (attempt === MAX_ATTEMPTS || !engine.isConflict(error)) throw error
     }

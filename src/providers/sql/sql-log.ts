@@ -53,6 +53,8 @@ export class SqlLog implements CommandLog {
           .insertInto('logs')
           .values({ cluster, begins: after + 1, ends })
           .execute()
+        // They are left when somebody has deleted the row of the log by hand.
+        await db.deleteFrom('commands').where('cluster', '=', cluster).execute()
       }
       const rows = commands.map((bytes, at) => {
         return { cluster, number: after + 1 + at, size: bytes.length, bytes: bufferOf(bytes) }

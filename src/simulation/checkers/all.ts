@@ -31,6 +31,7 @@ import { persistedFirst } from './persisted-first.js'
 import { registryWhole } from './registry-whole.js'
 import { restoredMembers } from './restored-members.js'
 import { rightsHandedOver } from './rights-handed-over.js'
+import { rowsRepaired } from './rows-repaired.js'
 import { settledWithdrawals } from './settled-withdrawals.js'
 import { soundCompensations } from './sound-compensations.js'
 import { soundMembers } from './sound-members.js'
@@ -91,5 +92,6 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   anchorsFound,
   crossedOnce,
   storedCells,
+  rowsRepaired,
   epochsApart,
 ]

@@ -104,6 +104,7 @@ export const EXPECTED = {
     'store-full': 'must occur',
     'store-cut': 'must occur',
     'store-split': 'must occur',
+    'store-edited': 'must occur',
     /** Bad memory: a cell is altered, with its checksum or without. */
     alter: 'must occur',
   } satisfies Record<FaultKind | 'alter', Expectation>,
@@ -144,7 +145,8 @@ export const EXPECTED = {
     leasesExpired: 'must occur',
     epochBegun: 'must occur',
     storeWentBack: 'must occur',
-    storedRowWrong: 'not yet: nobody alters rows in simulated stores',
+    storedRowWrong: 'must occur',
+    storedLogWrong: 'must occur',
   } satisfies Record<CountedEvent, Expectation>,
 
   /** Ways that an event can go. */
@@ -169,6 +171,7 @@ export const EXPECTED = {
     B1: 'must occur',
     B2: 'must occur',
     B3: 'must occur',
+    B4: 'must occur',
     C1: 'must occur',
     C2: 'must occur',
     C3: 'must occur',

@@ -78,6 +78,8 @@ export interface StoreTrouble {
     | 'store-cut'
     /** `server` goes on with the former one, and all others with its replacement. */
     | 'store-split'
+    /** Somebody alters a command of its log, or a piece of cells. */
+    | 'store-edited'
   readonly server: number
   /** How much it loses, counted in time. */
   readonly backMs: number

@@ -2,6 +2,9 @@ import { BackendDriver } from '../../providers/backend/backend-driver.js'
 import { CellExchange } from '../../providers/backend/cell-exchange.js'
 import { StoreEpochs } from '../../providers/backend/core/store-epochs.js'
 import { BackendStore } from '../../providers/backend/keys/backend-store.js'
+import { LogCheck } from '../../providers/backend/keys/log-check.js'
+import { LogUpkeep, type LogUpkeepOptions } from '../../providers/backend/keys/log-upkeep.js'
+import { RowCheck } from '../../providers/backend/row-check.js'
 import { BackendCallError, type Call } from '../../providers/backend/session-keeper.js'
 import { HomeStore } from '../../structure/home/home-store.js'
 import { Sessions } from '../../structure/kv/sessions.js'
@@ -32,7 +35,27 @@ function only(
 
 const BACKENDS = { workload: 'backends', withinSeeds: 4 }
 
+const EDITED = {
+  ...BACKENDS,
+  invariant: 'B4',
+  alsoInvariants: ['C2', 'C3', 'O1'],
+  replaceOptions: (drawn: RunOptions) => ({
+    ...only([{ ...trouble, kind: 'store-edited', atMs: 12_000, forMs: 1 }], { snapshotEvery: 4_096 })(drawn),
+    node: { ...drawn.node, checksumIntervalMs: 2_000 },
+  }),
+}
+
 export const backendMutants: readonly Mutant[] = [
+  {
+    ...EDITED,
+    name: 'nobody-reads-old-commands',
+    apply: (run) => run.override(LogCheck.prototype, 'look', () => async () => undefined),
+  },
+  {
+    ...EDITED,
+    name: 'nobody-reads-old-pieces',
+    apply: (run) => run.override(RowCheck.prototype, 'look', () => async () => []),
+  },
   {
     ...BACKENDS,
     name: 'a-store-that-went-back-is-not-noticed',
@@ -71,11 +94,11 @@ export const backendMutants: readonly Mutant[] = [
       snapshotEvery: 8,
     }),
     apply(run) {
-      run.override(BackendStore.prototype as unknown as Methods, 'leaveSnapshot', () => {
+      run.override(LogUpkeep.prototype as unknown as Methods, 'leaveSnapshot', () => {
         return async function (this: unknown, ...[call]: never[]) {
-          const { appliedIndex } = this as BackendStore
-          Object.assign(this as object, { isSnapshotDue: false })
-          await (call as unknown as Call)(({ keys }) => keys.truncate(appliedIndex + 1))
+          const { options } = Object.assign(this as { options: LogUpkeepOptions }, { isSnapshotDue: false })
+          const { metadata } = await options.image()
+          await (call as unknown as Call)(({ keys }) => keys.truncate(metadata.index + 1))
         }
       })
     },

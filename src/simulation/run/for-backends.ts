@@ -24,7 +24,7 @@ export function useLogSizes(run: Run): void {
   if (!store) return
   run.override(BackendStore.prototype, 'start', (original) => {
     return function (this: BackendStore) {
-      this.sizes = { snapshotEvery: store.snapshotEvery, retained: Math.ceil(store.snapshotEvery / 4) }
+      this.upkeep.sizes = { snapshotEvery: store.snapshotEvery, retained: Math.ceil(store.snapshotEvery / 4) }
       original.call(this)
     }
   })
@@ -65,9 +65,11 @@ export function forBackends(
   const { names } = options
   const safetyMs = Math.max(options.safetyMs, 25_000)
   const isCalm = store.loses === 'calmly'
+  const isEdited = isCalm && random.fork('edits').chance(0.5)
+  const drawCalm = isEdited ? drawEdits : drawLosses
   const faults = [
     ...(isCalm ? [] : options.faults.filter(({ kind }) => store.isLinked || !LINKS.has(kind))),
-    ...(isCalm ? drawLosses(random, safetyMs) : drawTroubles(random, names.length, safetyMs, store)),
+    ...(isCalm ? drawCalm(random, safetyMs) : drawTroubles(random, names.length, safetyMs, store)),
   ].sort((left, right) => left.atMs - right.atMs)
   return {
     ...options,
@@ -76,6 +78,7 @@ export function forBackends(
     faults: faults.map((fault, id) => ({ ...fault, id })),
     peers: names.map((_, server) => names.map((_, other) => other).filter((other) => other !== server)),
     ...(isCalm && { startSpreadMs: 0 }),
+    ...(isEdited && { node: { ...options.node, checksumIntervalMs: 2_000 } }),
     worlds: names.map(() => []),
     places: [
       { storage: 'vault', world: undefined },
@@ -125,6 +128,15 @@ function drawLosses(random: SeededRandom, safetyMs: number): Drawn[] {
   for (let atMs = CALM_MS; atMs < safetyMs - CALM_MS / 2; atMs += CALM_MS)
     losses.push({ ...trouble(random, random.pick(LOSSES)), atMs, forMs: random.integer(100, 2_000) })
   return losses
+}
+
+/** Only while all servers run: an altered row that no server has is lost. */
+function drawEdits(random: SeededRandom, safetyMs: number): Drawn[] {
+  return Array.from({ length: random.integer(1, 4) }, () => ({
+    ...trouble(random, 'store-edited'),
+    atMs: random.integer(CALM_MS / 2, safetyMs - CALM_MS / 2),
+    forMs: 1,
+  }))
 }
 
 function trouble(random: SeededRandom, kind: StoreTrouble['kind']): Drawn {

@@ -1,4 +1,11 @@
-import { MAX_MESSAGES_SENT, MAX_MESSAGES_WAITING, type ServerMessage } from '../../base/ports/backend.js'
+import {
+  type CellPiece,
+  type LogPage,
+  MAX_MESSAGES_SENT,
+  MAX_MESSAGES_WAITING,
+  type ServerMessage,
+} from '../../base/ports/backend.js'
+import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { placeOf } from '../../providers/backend/row-check.js'
 import { Seal } from '../../providers/backend/seal.js'
 import { MemoryCells } from '../../providers/memory/memory-cells.js'
@@ -7,18 +14,70 @@ import { CellKind } from '../../state/cell.js'
 import { encodeDelta } from '../../state/delta-encoder.js'
 import { Partition } from '../../state/partition.js'
 
+/** Share of edits that hit the newest row, which some server has yet to read. */
+const NEWEST_SHARE = 0.3
+
 /** What a simulated store holds at one moment. */
 export class Contents {
   readonly #mailboxes = new Map<string, Uint8Array[]>()
+  readonly #altered = new Set<Uint8Array>()
 
   constructor(
     readonly cells = new MemoryCells(),
-    readonly log = new MemoryLog(),
+    public log = new MemoryLog(),
   ) {}
 
   /** Without messages: no store keeps these when it goes back. */
   copy(): Contents {
     return new Contents(this.cells.copy(), this.log.copy())
+  }
+
+  get isEdited(): boolean {
+    return this.#altered.size > 0
+  }
+
+  /** Alters one command and one piece, as somebody might by hand. */
+  edit(random: SeededRandom): void {
+    const pick = <Row>(rows: readonly Row[]) =>
+      random.chance(NEWEST_SHARE) ? rows.at(-1)! : random.pick(rows)
+    const altered = (bytes: Uint8Array) => {
+      const longer = Uint8Array.of(0, ...bytes)
+      this.#altered.add(longer)
+      return longer
+    }
+    const { commands, first } = this.#wholeLog()
+    if (commands.length > 0) {
+      const victim = pick(commands)
+      this.log = new MemoryLog()
+      this.log.append({
+        after: first - 1,
+        commands: commands.map((bytes) => (bytes === victim ? altered(bytes) : bytes)),
+      })
+    }
+    const pieces = this.#pieces()
+    if (pieces.length === 0) return
+    const piece = pick(pieces)
+    this.cells.offer([{ ...piece, bytes: altered(piece.bytes) }])
+  }
+
+  /** Names those that are still here. */
+  alteredRows(): string[] {
+    const { commands, first } = this.#wholeLog()
+    const pieces = this.#pieces().filter(({ bytes }) => this.#altered.has(bytes))
+    return [
+      ...commands.flatMap((bytes, at) => (this.#altered.has(bytes) ? [`command ${first + at}`] : [])),
+      ...pieces.map(({ from, replica, to }) => `piece (${from}, ${to}] of ${replica}`),
+    ]
+  }
+
+  #wholeLog(): LogPage {
+    const { first } = this.log.read({ from: 0, maxBytes: 0 })
+    return this.log.read({ from: first, maxBytes: Number.POSITIVE_INFINITY })
+  }
+
+  #pieces(): CellPiece[] {
+    const all = { partition: '', after: 0, maxBytes: Number.POSITIVE_INFINITY }
+    return this.cells.positions('').flatMap(({ replica }) => this.cells.read({ ...all, replica }))
   }
 
   send(messages: readonly ServerMessage[]): void {

@@ -91,6 +91,7 @@ export class SimulatedStore implements StoreTarget {
     else if (kind === 'store-loses' || kind === 'store-older') this.#restart(this.#contentsBefore(backMs))
     else if (kind === 'store-empty') this.#restart(new Contents())
     else if (kind === 'store-split') this.#split(server)
+    else if (kind === 'store-edited') this.contents.edit(this.#random)
     else if (kind === 'store-stranger') this.#disconnect(() => true)
     return true
   }

@@ -5,6 +5,7 @@ import { connect } from '@nats-io/transport-node'
 import t from 'tap'
 import { MeshNode, type Storage } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
+import { checkEdit } from '../edited-by-hand.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
 
 async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
@@ -84,4 +85,16 @@ t.test('pieces that somebody removed by hand come back from the servers', { skip
   t.same(await session.cells.positions(''), [], 'so its owner offers everything again')
   t.ok(await session.cells.offer([piece]))
   t.equal((await session.cells.read({ partition: '', replica: 'a@1', after: 0, maxBytes: 100 })).length, 1)
+})
+
+t.test('the log refuses to lose one message, and gets back a purged beginning', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const open = () => new NatsBackend({ url: `nats://${nats.address}` })
+  await checkEdit(t, open, async () => {
+    const connection = await connect({ servers: nats.address })
+    t.teardown(() => connection.close())
+    const { streams } = await jetstreamManager(connection)
+    await t.rejects(streams.deleteMessage('silo-_test-keys', 2), /not permitted/)
+    t.match(await streams.purge('silo-_test-keys', { seq: 3 }), { purged: 2 })
+  })
 })

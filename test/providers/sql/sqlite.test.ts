@@ -73,6 +73,19 @@ function defineTests(): void {
     await session.close()
   })
 
+  t.test('a position that was deleted by hand comes back with the next offer', async (t) => {
+    const file = newFile()
+    const session = await new SqliteBackend({ file }).connect(who)
+    const piece = { partition: '', replica: 'a@1', from: 0, to: 2, bytes: Uint8Array.of(1) }
+    await session.cells.offer([piece])
+    const database = await openDatabase(file)
+    database.prepare('delete from silo_positions').run([])
+    database.close()
+    t.ok(await session.cells.offer([piece]))
+    t.same(await session.cells.positions(''), [{ replica: 'a@1', to: 2, pieces: 1 }])
+    await session.close()
+  })
+
   t.test('what is wrong with a file has an error that says what to do', async (t) => {
     const text = join(folder, 'text.sqlite')
     writeFileSync(text, 'no database at all, but text that somebody needs'.repeat(100))

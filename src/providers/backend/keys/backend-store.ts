@@ -21,18 +21,12 @@ import { followLog, type LogTarget, type Restored } from './follow-log.js'
 import { giveBack } from './give-back.js'
 import { encodeCommand, LogCodec } from './log-codec.js'
 import { LogCopy, type LogCopyOptions, type LogEnd } from './log-copy.js'
-import { type FoundSnapshot, forgetSnapshot, forgetSnapshots, storeSnapshot } from './log-snapshots.js'
+import { type FoundSnapshot, forgetSnapshot, storeSnapshot } from './log-snapshots.js'
+import { LogUpkeep } from './log-upkeep.js'
 import { ReadState } from './read-state.js'
 
 /** Commands that wait for the backend; further ones are refused for the moment, and tried again. */
 export const MAX_COMMANDS_QUEUED = 4096
-/** When the log is cut. The simulator has smaller sizes, or it would never see that. */
-const LOG_SIZES = {
-  /** Who appends a command at a multiple of this leaves a snapshot, and cuts the log. */
-  snapshotEvery: 4096,
-  /** Commands that stay behind a snapshot, so that a server that is a little behind needs none. */
-  retained: 1024,
-}
 /** Calls by which a lost log is given back at once; a log that is longer takes another session. */
 const MAX_GIVEN_BACK = 1_000
 /** How often this server looks for leases that nobody renews, and whether the next epoch is due. */
@@ -43,6 +37,8 @@ export interface BackendStoreOptions extends LogCopyOptions {
   readonly logger: Logger
   readonly serverId: string
   readonly seal: Seal
+  /** How often the server looks whether the log was altered. */
+  readonly checksumIntervalMs: number
   /** There is something to do: `exchange` should be called. */
   readonly onWork: () => void
   /** The backend has another history of the strong keys. What this server holds by them is lost. */
@@ -58,7 +54,7 @@ export interface BackendStoreOptions extends LogCopyOptions {
  */
 export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   machine: StateMachine
-  sizes = LOG_SIZES
+  readonly upkeep: LogUpkeep
   private readonly codec: LogCodec
   private readonly copy: LogCopy
   private readonly epochs = new StoreEpochs()
@@ -70,7 +66,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private readCount = 0
   private upSinceMs: number | undefined
   private leasesCheckedMs = 0
-  private isSnapshotDue = false
+  private reportedIndex = 0
   /** The end of a snapshot that has come from the backend: no command is there to compare it with. */
   private trustedIndex = 0
   private timer: Timer | undefined
@@ -79,6 +75,12 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     super(options.environment, options.serverId)
     this.codec = new LogCodec(options.seal, options.environment.random)
     this.copy = new LogCopy(options)
+    this.upkeep = new LogUpkeep({
+      ...options,
+      codec: this.codec,
+      image: () => this.copy.image(this.machine),
+      append: (call, data) => this.append(call, data),
+    })
     this.machine = this.copy.machine()
     this.pace = 1 - options.environment.random.uniform() / 4
   }
@@ -149,6 +151,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   down(): void {
     this.upSinceMs = undefined
     this.trustedIndex = 0
+    this.upkeep.down()
     this.commands = []
     for (const requestId of this.reads.splice(0))
       this.client.readOutcome({ requestId, status: 'refused', reason: 'no-leader' })
@@ -198,7 +201,12 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       this.commands.unshift(...waiting.slice(stored))
       if (!(await this.catchUp(call)) || isOver() || !this.isOpen) return
     }
-    if (this.isSnapshotDue) await this.leaveSnapshot(call)
+    await this.upkeep.work(call)
+  }
+
+  /** Looks whether a new server could read the log, if that is due. It may run during an exchange. @throws BackendCallError */
+  async check(call: Call): Promise<void> {
+    if (this.isOpen) await this.upkeep.check(call, this.appliedIndex)
   }
 
   /** Returns whether everything in the log is applied, and the log is one to go on with. */
@@ -222,9 +230,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const stored = await call(({ keys }) => keys.append({ after, commands }))
     if (this.upSinceMs !== upSinceMs) return stored
     this.apply(commands.slice(0, stored).map((bytes, at) => this.codec.decode(after + 1 + at, bytes)!))
-    const { snapshotEvery } = this.sizes
-    if (Math.floor(after / snapshotEvery) < Math.floor((after + stored) / snapshotEvery))
-      this.isSnapshotDue = true
+    this.upkeep.appended(after, stored)
     return stored
   }
 
@@ -338,16 +344,9 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   }
 
   altered(index: number): void {
-    this.options.logger.error({ index }, 'a command in the log of the backend was altered')
-  }
-
-  private async leaveSnapshot(call: Call): Promise<void> {
-    this.isSnapshotDue = false
-    const { metadata, bytes } = await this.copy.image(this.machine)
-    const before = metadata.index - this.sizes.retained
-    await storeSnapshot(call, this.codec, metadata, bytes)
-    await call(({ keys }) => keys.truncate(before))
-    await forgetSnapshots(call, metadata.index)
+    if (index === this.reportedIndex) return
+    this.reportedIndex = index
+    this.options.logger.error({ index }, 'a command in the log of the backend was altered or deleted')
   }
 
   apply(commands: readonly LogCommand[]): void {

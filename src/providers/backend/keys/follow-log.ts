@@ -20,7 +20,7 @@ export interface LogTarget {
   apply(commands: readonly LogCommand[]): void
   /** The snapshot takes the place of everything before. `isPutBack`: it is the state of a server, not that of the log. */
   restore(snapshot: FoundSnapshot, isPutBack: boolean): Restored
-  /** A command of the log was altered; a later snapshot takes its place, if there is one. */
+  /** A command of the log was altered or deleted; a later snapshot takes its place, if there is one. */
   altered(index: number): void
 }
 
@@ -32,10 +32,12 @@ export type Followed = 'current' | 'incomplete' | 'another' | LogPage
 
 /** Brings a state up to the end of the log. @throws BackendCallError, FrameError */
 export async function followLog(call: Call, target: LogTarget, codec: LogCodec): Promise<Followed> {
+  /** The last command of the target is altered in the log, or missing: there is nothing to compare. */
+  let unreadable = 0
   while (true) {
     const { isEndTrusted } = target
     const { index, term } = target.end
-    const isCompared = index > 0 && !isEndTrusted
+    const isCompared = index > 0 && !isEndTrusted && index !== unreadable
     const from = isCompared ? index : index + 1
     const page = await call(({ keys }) => keys.read({ from, maxBytes: READ_BYTES }))
     if (page.last < index) return page
@@ -49,7 +51,13 @@ export async function followLog(call: Call, target: LogTarget, codec: LogCodec):
     if (isCompared) {
       const own = rows.shift()
       if (own && own.term !== term) return 'another'
+      if (!own && page.last > index) {
+        unreadable = index
+        continue
+      }
     }
+    // The next command was deleted by hand.
+    if (rows.length === 0 && page.last > index) rows.push(undefined)
     const known = rows.findIndex((row) => row === undefined || isSnapshotComing(row))
     target.apply((known < 0 ? rows : rows.slice(0, known)) as LogCommand[])
     if (known >= 0) {

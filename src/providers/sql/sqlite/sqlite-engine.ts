@@ -5,7 +5,7 @@ import { pauseMs } from '../pause.js'
 import type { SqlEngine, SqlStore } from '../sql-engine.js'
 import { type SqlTables, TablePrefix } from '../sql-tables.js'
 import { ImmediateSqliteDialect, openDatabase } from './sqlite-driver.js'
-import { explainSqlite } from './sqlite-errors.js'
+import { explainSqlite, isSqliteConflict } from './sqlite-errors.js'
 
 /** How long a transaction waits for those of other processes. */
 const BUSY_MS = 5_000
@@ -74,8 +74,8 @@ export class SqliteEngine implements SqlEngine {
   }
 
   /** Transactions come one after the other. */
-  isConflict(): boolean {
-    return false
+  isConflict(error: unknown): boolean {
+    return isSqliteConflict(error)
   }
 
   async hasTable(db: Kysely<SqlTables>, name: string): Promise<boolean> {

@@ -20,6 +20,11 @@ const MEANINGS: readonly (readonly [number, string, new (message: string) => Err
 ]
 const FOREIGN = /no such (column|table)/
 
+/** Transactions run one at a time. Only a row that is there already can be in the way. */
+export function isSqliteConflict(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('UNIQUE constraint failed')
+}
+
 export function explainSqlite(error: unknown): Error {
   if (error instanceof SiloMeshError) return error
   const { code, errcode = 0, message } = error as { code?: unknown; errcode?: number; message: string }
