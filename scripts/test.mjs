@@ -18,6 +18,7 @@ import { availableParallelism } from 'node:os'
 
 const OWN_PROCESS = [
   'cli/swarm',
+  'providers/nats/cluster',
   'providers/sql/sqlite',
   'providers/redis/missing-package',
   'platform/odd-file-systems',

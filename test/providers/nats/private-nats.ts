@@ -1,5 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
+import { mkdtemp } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import type { Test } from 'tap'
@@ -18,6 +22,8 @@ export class PrivateNats {
   private constructor(
     readonly port: number,
     private readonly directory: string,
+    /** Options of every start. */
+    private readonly always: readonly string[] = [],
   ) {}
 
   static async start(t: Test): Promise<PrivateNats> {
@@ -25,6 +31,26 @@ export class PrivateNats {
     t.teardown(() => nats.kill())
     await nats.start()
     return nats
+  }
+
+  /** Three servers of one cluster. Resolves when it can create a stream on all of them. */
+  static async startCluster(t: Test): Promise<PrivateNats[]> {
+    const directory = await mkdtemp(join(tmpdir(), 'silo-mesh-nats-'))
+    const routes: string[] = []
+    for (let count = 0; count < 3; count++) routes.push(`nats://127.0.0.1:${await freePort()}`)
+    const servers: PrivateNats[] = []
+    t.teardown(async () => {
+      await Promise.all(servers.map((server) => server.kill()))
+      rmSync(directory, { recursive: true, force: true })
+    })
+    for (const [number, route] of routes.entries()) {
+      const cluster = ['--cluster_name', 'test', '--cluster', route, '--routes', routes.join(',')]
+      const name = `nats-${number}`
+      servers.push(new PrivateNats(await freePort(), join(directory, name), ['--name', name, ...cluster]))
+      await servers.at(-1)!.start()
+    }
+    while (!(await replicatesStreams(servers[0]!.address))) await delay(200)
+    return servers
   }
 
   get address(): string {
@@ -39,7 +65,7 @@ export class PrivateNats {
     await this.kill()
     const place = ['--addr', '127.0.0.1', '--port', String(this.port)]
     const streams = hasStreams ? ['--jetstream', '--store_dir', this.directory] : []
-    const words = [...place, ...streams, ...options]
+    const words = [...place, ...streams, ...this.always, ...options]
     this.program = new ServerProgram({ program: 'nats-server', words, port: this.port })
     await this.program.start()
   }
@@ -51,6 +77,19 @@ export class PrivateNats {
   /** Removes all that it has stored, while it does not run. */
   empty(): void {
     rmSync(`${this.directory}/jetstream`, { recursive: true, force: true })
+  }
+}
+
+async function replicatesStreams(servers: string): Promise<boolean> {
+  const connection = await connect({ servers, reconnect: false })
+  try {
+    const { streams } = await jetstreamManager(connection)
+    await streams.add({ name: 'first', subjects: ['first'], num_replicas: 3 })
+    return true
+  } catch {
+    return false
+  } finally {
+    await connection.close()
   }
 }
 

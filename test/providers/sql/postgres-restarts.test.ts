@@ -31,6 +31,8 @@ t.test('what is wrong with a PostgreSQL has an error that says what to do', { sk
   await fails('BACKEND_REFUSED', url.replace(/postgres$/, 'nowhere'), /Create it/)
   await fails('BACKEND_TLS', `${url}?sslmode=require`, /ssl/)
   await server.run("create role guest login password 'secret-word'")
+  // Before version 15 everybody may create tables there.
+  await server.run('revoke create on schema public from public')
   const guest = url.replace('mesh:', 'guest:')
   await fails('BACKEND_PERMISSION', guest, /create tables/)
   await server.run('create table other_version (a int); create table third_pieces (a int)')
