@@ -9,6 +9,7 @@ import { listing } from './listing.js'
 import { local } from './local.js'
 import { previous } from './previous.js'
 import { propagation } from './propagation.js'
+import { sqliteStalls } from './sqlite-stalls.js'
 import { strong } from './strong.js'
 import { sync } from './sync.js'
 import { withdraw } from './withdraw.js'
@@ -25,6 +26,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['local', local],
   ['previous', previous],
   ['propagation', propagation],
+  ['sqlite', sqliteStalls],
   ['strong', strong],
   ['sync', sync],
   ['withdraw', withdraw],

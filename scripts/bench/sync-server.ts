@@ -18,6 +18,7 @@ export interface SyncServerOptions {
 /** Deposits in a turn: a few milliseconds of work. */
 const TURN_DEPOSITS = 4096
 const POLL_MS = 5
+const TICK_MS = 50
 
 let node: MeshNode | undefined
 let watch: StallWatch | undefined
@@ -55,6 +56,16 @@ async function deposit(cells: number): Promise<void> {
     storage.deposit(itemKey(Math.floor((count * counters) / cells)), 1)
   }
   await running().flush()
+}
+
+/** As a game does: some deposits in each tick, to counters that are there. */
+async function play({ depositsATick, seconds }: { depositsATick: number; seconds: number }): Promise<void> {
+  const storage = running().storage('vault')
+  for (let tick = 0; tick * TICK_MS < seconds * 1000; tick++) {
+    for (let count = 0; count < depositsATick; count++)
+      storage.deposit(itemKey(Math.floor(Math.random() * counters)), 1)
+    await delay(TICK_MS)
+  }
 }
 
 /** Which replica this server writes as, and how far it is. */
@@ -114,6 +125,7 @@ const handlers = {
   resume,
   fill,
   deposit,
+  play,
   position,
   caughtUp,
   catchUpMs,
