@@ -65,4 +65,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [104910935315156, 'mixed', 'a grant comes while a leaving server waits for a silent receiver'],
   [13336421063149, 'long-lives', 'a memory-only server stops before it may number its writes'],
   [255, 'backends', 'a command is altered that lies before the snapshot'],
+  [23147578847744, 'partial-view-hunt', 'items were passed to a former replica that has no cell of them'],
 ]

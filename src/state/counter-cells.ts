@@ -50,6 +50,12 @@ export class CounterCells implements Shrinkable {
     return this.extras.get(row)?.granted ?? NO_GRANTS
   }
 
+  /** Replicas to which the counter has granted rights, or passed items. */
+  receivers(row: CellRow): string[] {
+    const { granted = NO_GRANTS, passed = [] } = this.extras.get(row) ?? {}
+    return [...granted.map(([receiver]) => receiver), ...passed.map(({ receiver }) => receiver)]
+  }
+
   /** Whether the counter has passed items, or taken some. */
   hasPassed(row: CellRow): boolean {
     if (this.extras.size === 0) return false

@@ -29,7 +29,8 @@ export class CounterWrites {
     const takesOver = state.folds.length > 0 && state.folds.some(isBetween(before, cell.number))
     const { self } = this.folds
     const hasFolded = self !== undefined && self.folds.length > 0
-    if (takesOver || (hasFolded && cell.value.granted.length > 0)) this.foldWork.add(entry)
+    if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
+      this.foldWork.add(entry)
     const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)

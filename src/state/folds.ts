@@ -297,9 +297,7 @@ export class Folds implements FoldView {
     for (const row of table.cellsOf(entry)) {
       const isOwn = table.replicaOf(row) === self.index
       if (!isOwn && (folds.length === 0 || !this.counts(row))) continue
-      const { granted, passed = [] } = table.counterValue(row)
-      if (isOwn && passed.some(({ receiver }) => this.holderOf(entry, receiver) !== receiver)) return true
-      for (const [receiver] of granted) {
+      for (const receiver of table.counters.receivers(row)) {
         const holder = this.holderOf(entry, receiver)
         const isTaken = isAmong(holder, folds)
         if (isOwn ? isTaken || holder !== receiver : isTaken && holder !== self.replica) return true

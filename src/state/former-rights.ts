@@ -81,7 +81,7 @@ export class FormerRights {
   }
 
   /**
-   * Cells that are new since the last pass, and those of others that have granted something to a former replica.
+   * Cells that are new since the last pass, and those of others that have granted or passed something to a former replica.
    * Undefined for what was only looked at.
    */
   private *rows(formers: readonly ReplicaState[]): IterableIterator<CellRow | undefined> {
@@ -92,9 +92,8 @@ export class FormerRights {
     const { ownReplica, table } = this.partition
     const ownNames = `${serverOfReplica(ownReplica.replica)}@`
     for (const row of table.counters.rowsWithGrants()) {
-      const { granted } = table.counterValue(row)
       let isNamed = false
-      for (const [position, [receiver]] of granted.entries()) {
+      for (const [position, receiver] of table.counters.receivers(row).entries()) {
         if (receiver.startsWith(ownNames)) this.meet(receiver)
         isNamed ||= names.has(receiver)
         if (position % GRANTS_AT_ONCE === GRANTS_AT_ONCE - 1) yield undefined

@@ -155,10 +155,7 @@ export class Passing {
     const isFormer = (replica: ReplicaId) => this.isFormer(replica)
     for (const row of this.table.cellsOf(entry)) {
       if (this.table.replicaOf(row) === self.index) continue
-      const { counters } = this.table
-      const { passed = [] } = counters.passes(row)
-      if (counters.grants(row).some(([receiver]) => isFormer(receiver))) return true
-      if (passed.some(({ receiver }) => isFormer(receiver))) return true
+      if (this.table.counters.receivers(row).some(isFormer)) return true
     }
     return false
   }

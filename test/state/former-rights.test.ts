@@ -1,6 +1,8 @@
 import t from 'tap'
 import { CellKind } from '../../src/state/cell.js'
 import { FormerRights } from '../../src/state/former-rights.js'
+import { Freeing } from '../../src/state/freeing.js'
+import { OwnFold } from '../../src/state/own-fold.js'
 import { Partition } from '../../src/state/partition.js'
 import type { EntryRow } from '../../src/state/rows.js'
 
@@ -31,6 +33,21 @@ class Replica {
 
   claim(): this {
     this.rights.step(100)
+    return this.flush()
+  }
+
+  /** Takes over a replica, without a claim before. */
+  fold(last: string): this {
+    const fold = new OwnFold(this.partition)
+    fold.begin(last)
+    while (fold.doneAt === undefined) {
+      this.flush()
+      fold.step(100, 0)
+    }
+    return this
+  }
+
+  flush(): this {
     while (!this.partition.own.isEmpty) this.partition.completeFlush(this.partition.prepareFlush(10_000)!)
     return this
   }
@@ -86,4 +103,31 @@ t.test('a former replica that received rights and left no write', async (t) => {
   const present = new Replica('a@2').hear(donor).claim().claim().claim()
   t.equal(present.held('a@1'), 0)
   t.equal(present.held('a@2'), 3)
+})
+
+/** It has lent four items and spent them too. Nothing was left, so freeing has passed them. Then it has paid its debt. */
+function giverOfAPass(): Replica {
+  const giver = new Replica('b@1').write((own, entry) => own.deposit(entry, 4))
+  giver.write((own, entry) => own.grant(entry, 'a@1', 4)).write((own, entry) => own.withdraw(entry, 4))
+  const freeing = new Freeing(giver.partition)
+  for (let pass = 0; pass < 3; pass++) {
+    freeing.begin()
+    freeing.step(100)
+    giver.flush()
+  }
+  return giver.write((own, entry) => own.deposit(entry, 4))
+}
+
+t.test('items that were passed to a replica without a cell go to its successor', async (t) => {
+  const giver = giverOfAPass()
+  const { ownReplica, table } = giver.partition
+  t.match(table.counterValue(table.findCell(giver.entry, ownReplica.index)), {
+    passed: [{ receiver: 'a@1', amount: 4 }],
+  })
+  t.equal(new Replica('a@2').hear(giver).claim().claim().held('a@2'), 4, 'by a claim')
+  t.equal(new Replica('a@2').hear(giver).fold('a@1').held('a@2'), 4, 'by the fold')
+  t.equal(new Replica('c@1').hear(giver).fold('a@1').held('c@1'), 4, 'by the fold of a retired server')
+  const late = new Replica('a@2').fold('a@1').hear(giver)
+  new OwnFold(late.partition).step(100, 0)
+  t.equal(late.flush().held('a@2'), 4, 'also when the pass comes after the fold')
 })

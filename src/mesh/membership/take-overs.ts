@@ -92,10 +92,6 @@ export class TakeOvers {
 /** For each row that may name a replica, whether it names one of that server. */
 function* rowsThatName({ table }: Partition, last: ReplicaId): IterableIterator<boolean> {
   const { counters } = table
-  for (const row of counters.rowsWithGrants()) {
-    const { passed = [] } = counters.passes(row)
-    const isNamed = (receiver: ReplicaId) => isUpTo(receiver, last)
-    yield counters.grants(row).some(([receiver]) => isNamed(receiver)) ||
-      passed.some(({ receiver }) => isNamed(receiver))
-  }
+  for (const row of counters.rowsWithGrants())
+    yield counters.receivers(row).some((receiver) => isUpTo(receiver, last))
 }
