@@ -284,6 +284,15 @@ t.test('pure paths import no port, no driver and no package with effects', async
   t.notOk(isPure('durable/journal/disk-journal.ts'))
 })
 
+t.test('checkers read the probe, and replace no method of the product', async (t) => {
+  const checkers = SOURCES.filter(({ path }) => path.startsWith('simulation/checkers/'))
+  t.ok(checkers.length > 10, 'the checkers are found')
+  t.same(
+    checkers.filter(({ text }) => /\boverride\(|\.prototype\b/.test(text)).map(({ path }) => path),
+    [],
+  )
+})
+
 t.test('no file has more than 400 lines', async (t) => {
   for (const { path, text } of SOURCES) {
     const lines = text.trimEnd().split('\n').length

@@ -139,12 +139,13 @@ export class CellExchange implements PeerLink {
     const nowMs = this.options.environment.clock.monotonicMs()
     const isCheckDue = nowMs - this.checkedMs >= this.options.checksumIntervalMs
     if (isCheckDue) this.checkedMs = nowMs
+    const mayForget = nowMs - this.forgottenMs >= FORGET_INTERVAL_MS
     for (const partition of this.options.partitions.values()) {
       const positions = await call(({ cells }) => cells.positions(partition.name))
       if (this.peer !== peer) return
       this.compare(peer, partition, positions, hasGap)
       await this.read(call, peer, partition, positions)
-      await this.forget(call, partition, positions)
+      if (mayForget) await this.forget(call, partition, positions)
       if (!isCheckDue) continue
       for (const row of await this.rows.look(call, partition, positions)) await this.repair(call, peer, row)
     }
@@ -282,10 +283,9 @@ export class CellExchange implements PeerLink {
 
   /** Their cells are in those of a successor, and every server comes to the same. */
   private async forget(call: Call, partition: Partition, positions: readonly CellPosition[]): Promise<void> {
-    const nowMs = this.options.environment.clock.monotonicMs()
     const released = positions.filter(({ replica }) => partition.folds.isReleased(replica))
-    if (released.length === 0 || nowMs - this.forgottenMs < FORGET_INTERVAL_MS) return
-    this.forgottenMs = nowMs
+    if (released.length === 0) return
+    this.forgottenMs = this.options.environment.clock.monotonicMs()
     for (const { replica } of released) await call(({ cells }) => cells.forget(partition.name, replica))
   }
 

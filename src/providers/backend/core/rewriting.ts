@@ -1,6 +1,6 @@
 /** So many pieces of a replica cost little, in a backend and for who reads them. */
 export const MIN_PIECES = 64
-/** A replica has no more pieces than about this many, whatever rewriting them costs. */
+/** A replica has about this many pieces more than its state needs, at most, whatever rewriting them costs. */
 export const MAX_PIECES = 4096
 
 interface Written {
@@ -8,6 +8,8 @@ interface Written {
   bytes: number
   /** What that took. */
   whole: number
+  /** How many pieces it left. */
+  pieces: number
   isRewriting: boolean
 }
 
@@ -29,10 +31,12 @@ export class Rewriting {
     const written = this.of(partition)
     if (written.isRewriting) {
       written.whole = written.bytes
+      written.pieces = pieces
       written.bytes = 0
       written.isRewriting = false
     }
-    if (pieces <= MIN_PIECES || (written.bytes < written.whole && pieces <= MAX_PIECES)) return false
+    const areTooMany = pieces > written.pieces + MAX_PIECES
+    if (pieces <= MIN_PIECES || (written.bytes < written.whole && !areTooMany)) return false
     written.bytes = 0
     written.isRewriting = true
     return true
@@ -41,7 +45,7 @@ export class Rewriting {
   private of(partition: string): Written {
     let written = this.written.get(partition)
     if (!written) {
-      written = { bytes: 0, whole: 0, isRewriting: false }
+      written = { bytes: 0, whole: 0, pieces: 0, isRewriting: false }
       this.written.set(partition, written)
     }
     return written
