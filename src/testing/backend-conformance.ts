@@ -150,6 +150,19 @@ function checkCells(check: CheckBackend): void {
     assert.deepEqual(await cells.positions(''), [{ replica: 'a@1', to: 12, pieces: 1 }])
   })
 
+  check(
+    'cells: pieces that overlap replace each other, so copies of a state do not add up',
+    async (bench) => {
+      const session = await bench.connect('one')
+      for (let shift = 0; shift < 5; shift++) {
+        const ends = [0, 10 + shift, 20 + shift, 30 + shift]
+        assert.ok(await session.cells.offer(ends.slice(1).map((to, at) => pieceOf('a@1', ends[at]!, to))))
+      }
+      assert.deepEqual(spansOf(await readAll(session, 'a@1')), ['0-14', '14-24', '24-34'])
+      assert.deepEqual(await session.cells.positions(''), [{ replica: 'a@1', to: 34, pieces: 3 }])
+    },
+  )
+
   check('cells: an offer that comes twice or late changes nothing', async (bench) => {
     const one = await bench.connect('one')
     const two = await bench.connect('two')

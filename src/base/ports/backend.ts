@@ -100,8 +100,9 @@ export interface CellStore {
   read(query: CellQuery): Promise<readonly CellPiece[]>
   /**
    * Takes pieces, one after the other; each is stored whole or not at all. A piece that begins above the position of its replica
-   * leaves a gap, and is refused. A piece replaces all those of its replica that lie within it. One that lies within a stored
-   * piece may be dropped. Resolves false when at least one left a gap. All others are stored then, and stay.
+   * leaves a gap, and is refused. One that lies within a stored piece may be dropped. Any other replaces the pieces
+   * whose `to` is between its `from` and its `to`, both included. Only the first of them stays, if it begins before the new one.
+   * Resolves false when at least one left a gap. All others are stored then, and stay.
    * @param pieces at most `MAX_PIECES_OFFERED`
    */
   offer(pieces: readonly CellPiece[]): Promise<boolean>

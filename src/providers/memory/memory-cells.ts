@@ -1,4 +1,5 @@
 import type { CellPiece, CellPosition, CellQuery } from '../../base/ports/backend.js'
+import { isWithin, replacedBy } from '../backend/core/piece-spans.js'
 
 /** The pieces of one cluster: per partition and replica in ascending order, and without a gap. */
 export class MemoryCells {
@@ -46,10 +47,10 @@ export class MemoryCells {
     const replicas = this.#pieces.get(piece.partition) ?? new Map<string, readonly CellPiece[]>()
     const stored = replicas.get(piece.replica) ?? []
     if (piece.from > endOf(stored)) return false
-    const isWithin = ({ from, to }: CellPiece, other: CellPiece) => from >= other.from && to <= other.to
     // So no piece lies within another, and the order of their ends is that of their beginnings.
     if (stored.some((other) => isWithin(piece, other) && !isWithin(other, piece))) return true
-    const kept = stored.filter((other) => !isWithin(other, piece))
+    const replaced = new Set(replacedBy(piece, stored))
+    const kept = stored.filter((other) => !replaced.has(other))
     kept.push(piece)
     kept.sort((left, right) => left.to - right.to)
     replicas.set(piece.replica, kept)

@@ -1,5 +1,5 @@
 import type { CellPiece, CellPosition, CellQuery, CellStore } from '../../base/ports/backend.js'
-import type { StoredPiece } from './core/piece-table.js'
+import { PieceTable, type StoredPiece } from './core/piece-table.js'
 import type { NatsStream } from './nats-stream.js'
 import { lastWordOf, type NatsSubjects } from './nats-subjects.js'
 import { encodeTable } from './table-codec.js'
@@ -112,10 +112,13 @@ export class NatsCells implements CellStore {
       const before = this.known.get(subject) ?? (await this.tables.fresh(subject))
       let { table } = before
       let isGapless = true
+      const added: StoredPiece[] = []
       for (const piece of pieces) {
         const verdict = table.judge(piece)
         if (verdict === 'gap') isGapless = false
-        if (verdict === 'new') table = table.with(await this.store(piece))
+        if (verdict !== 'new') continue
+        added.push(await this.store(piece))
+        table = table.with(added.at(-1)!)
       }
       if (table === before.table) {
         // What was known may be out of date; then the answer would be wrong.
@@ -126,14 +129,28 @@ export class NatsCells implements CellStore {
       const sequence = await stream.publishAfter(subject, encodeTable(table), expect)
       if (sequence === undefined) {
         this.known.delete(subject)
+        await stream.delete(added.flatMap(({ parts }) => parts))
         continue
       }
       this.known.set(subject, { sequence, table })
-      if (table.oldestPart > before.table.oldestPart)
-        await stream.cut(table.oldestPart, subjects.part(partition, replica))
+      if (table.pieces.length < before.table.pieces.length + added.length)
+        await this.removeReplaced(pieces[0]!, new PieceTable([...before.table.pieces, ...added]), table)
       return isGapless
     }
     throw new Error(`the pieces of ${replica} change all the time`)
+  }
+
+  /** One cut removes all that is older than the oldest piece. A piece that never changes would keep the rest for ever. */
+  private async removeReplaced(
+    { partition, replica }: CellPiece,
+    all: PieceTable,
+    kept: PieceTable,
+  ): Promise<void> {
+    const { stream, subjects } = this.options
+    const { oldestPart } = kept
+    if (oldestPart > all.oldestPart) await stream.cut(oldestPart, subjects.part(partition, replica))
+    const parts = new Set(kept.parts)
+    await stream.delete(all.parts.filter((part) => part > oldestPart && !parts.has(part)))
   }
 
   private async store(piece: CellPiece): Promise<StoredPiece> {

@@ -10,6 +10,7 @@ import type {
 /** `JetStreamApiCodes` of the client. To read them there would load the package for everybody. */
 const WRONG_LAST_SEQUENCE = 10071
 const NAME_IN_USE = 10058
+const DELETES_AT_ONCE = 256
 
 /** One stream, with the few calls that the backend needs. Unless they say so, the leader of the stream answers them. */
 export class NatsStream {
@@ -96,6 +97,17 @@ export class NatsStream {
       seq: before,
       ...(subject !== undefined && { filter: subject }),
     })
+  }
+
+  /** Removes single messages. */
+  async delete(sequences: readonly number[]): Promise<void> {
+    for (let at = 0; at < sequences.length; at += DELETES_AT_ONCE) {
+      const some = sequences.slice(at, at + DELETES_AT_ONCE)
+      // Another server may have cut it away. A message that stays takes only space.
+      await Promise.allSettled(
+        some.map((sequence) => this.manager.streams.deleteMessage(this.name, sequence, false)),
+      )
+    }
   }
 
   async remove(subject: string): Promise<void> {

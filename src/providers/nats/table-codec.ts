@@ -11,13 +11,18 @@ const PLAIN_VERSION = 1
 const DEFLATED_VERSION = 2
 /** So many pieces take about a kilobyte as they are. */
 const PLAIN_PIECES = 64
-/** The writer replaces its pieces by fewer long before that. */
+/** About five million cells of one replica. The writer replaces small pieces by fewer long before that. */
 const MAX_PIECES = 16_384
 /** The largest piece in messages of the smallest size that is allowed. */
 const MAX_PARTS = 64
 
-/** Each offer writes a whole table, and each other server reads it. So a large one is compressed. */
+/** Each offer writes a whole table, and each other server reads it. So a large one is compressed. @throws RangeError */
 export function encodeTable({ pieces }: PieceTable): Uint8Array {
+  // No server could read it, and so none could read the partition.
+  if (pieces.length > MAX_PIECES)
+    throw new RangeError(
+      `NATS keeps at most ${MAX_PIECES} pieces of one server in one partition: use more worlds`,
+    )
   if (pieces.length <= PLAIN_PIECES) return encodePieces(pieces)
   return encodeMessage([DEFLATED_VERSION, deflateRawSync(encodePieces(differencesOf(pieces)))])
 }

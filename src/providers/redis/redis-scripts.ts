@@ -10,6 +10,7 @@ export interface RedisScript {
 /**
  * KEYS: positions, pieces and bytes of the replica. ARGV: replica, from, to, bytes, and optionally how to publish it: the command, the
  * channel, and what comes before the bytes. Gives 0 for a gap. A piece is the member `from-to` of a sorted set, by its end.
+ * It replaces what `replacedBy` says.
  */
 export const OFFER: RedisScript = {
   keys: 3,
@@ -18,7 +19,7 @@ local from, to = tonumber(ARGV[2]), tonumber(ARGV[3])
 local known = tonumber(redis.call('ZSCORE', KEYS[1], ARGV[1]) or '0')
 if from > known then return 0 end
 local own = ARGV[2] .. '-' .. ARGV[3]
-for _, span in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], '(' .. ARGV[2], '+inf')) do
+for at, span in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], ARGV[2], '+inf')) do
   local first, last = string.match(span, '^(%d+)-(%d+)$')
   first, last = tonumber(first), tonumber(last)
   if span ~= own and from >= first and to <= last then
@@ -26,7 +27,7 @@ for _, span in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], '(' .. ARGV[2], '+inf
     if to > known then redis.call('ZADD', KEYS[1], ARGV[3], ARGV[1]) end
     return 1
   end
-  if first >= from and last <= to then
+  if last <= to and (at > 1 or first >= from) then
     redis.call('ZREM', KEYS[2], span)
     redis.call('HDEL', KEYS[3], span)
   end

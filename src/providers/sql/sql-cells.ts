@@ -106,7 +106,7 @@ export class SqlCells implements CellStore {
             .selectFrom('pieces')
             .select(['begins', 'ends'])
             .where(({ and }) => and(own))
-            .where('ends', '>', first)
+            .where('ends', '>=', first)
             .execute()
     const spans = stored.map(({ begins, ends }) => ({ from: Number(begins), to: Number(ends) }))
     const { added, isWhole, position, removed } = takePieces(known ?? 0, spans, pieces)

@@ -88,6 +88,33 @@ t.test('a look at the rows of a large replica is bounded, and the next one goes 
   t.equal(backend.deleted, undefined, 'the second one finds it')
 })
 
+t.test(
+  'the store has the size of the state, also when few items change often and the others seldom',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const backend = new MemoryBackend()
+    const one = await mesh.start('one', { backend })
+    const deposit = (item: number) => one.storage('vault').deposit(`minecraft:item_${item}`, 1)
+    for (let item = 0; item < 5_000; item++) deposit(item)
+    await mesh.pass(2_000)
+    const { cells } = await backend.connect(OPERATOR)
+    const query = {
+      partition: '',
+      replica: one.status().replica,
+      after: 0,
+      maxBytes: Number.MAX_SAFE_INTEGER,
+    }
+    const size = async () => (await cells.read(query)).reduce((sum, { bytes }) => sum + bytes.length, 0)
+    const state = await size()
+    for (let round = 0; round < 600; round++) {
+      for (let item = 0; item < 100; item++) deposit(item)
+      if (round % 10 === 0) deposit(100 + round)
+      await mesh.pass(50)
+    }
+    t.ok((await size()) < 4 * state, `${await size()} bytes for a state of ${state}`)
+  },
+)
+
 t.test('the store of another mesh is refused, and nothing is written there', async (t) => {
   await using mesh = new TestMesh()
   const backend = new MemoryBackend()

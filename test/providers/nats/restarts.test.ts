@@ -98,3 +98,22 @@ t.test('the log refuses to lose one message, and gets back a purged beginning', 
     t.match(await streams.purge('silo-_test-keys', { seq: 3 }), { purged: 2 })
   })
 })
+
+t.test('replaced pieces leave the stream, also behind one that never changes', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const who = { clusterId: 'test', serverId: 'a', onNews: () => undefined }
+  const session = await new NatsBackend({ url: `nats://${nats.address}` }).connect(who)
+  const connection = await connect({ servers: nats.address })
+  t.teardown(() => Promise.all([session.close(), connection.close()]))
+  const piece = (from: number, to: number) => ({
+    partition: '',
+    replica: 'a@1',
+    from,
+    to,
+    bytes: Uint8Array.of(1),
+  })
+  for (let to = 1; to <= 20; to++) await session.cells.offer([piece(to - 1, to)])
+  await session.cells.offer([piece(1, 20)])
+  const { state } = await (await jetstreamManager(connection)).streams.info('silo-_test-cells')
+  t.equal(state.messages, 3, 'two pieces and their table')
+})

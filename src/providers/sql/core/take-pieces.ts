@@ -1,8 +1,4 @@
-/** The writes of one replica with numbers in (`from`, `to`]. */
-export interface Span {
-  readonly from: number
-  readonly to: number
-}
+import { isWithin, replacedBy, type Span } from '../../backend/core/piece-spans.js'
 
 /** What an offer changes in the pieces of one replica. */
 export interface Taken<Piece extends Span> {
@@ -17,9 +13,9 @@ export interface Taken<Piece extends Span> {
 }
 
 /**
- * Decides what becomes of offered pieces. A piece replaces those within it. One that lies within another brings nothing new.
+ * Decides what becomes of offered pieces. See `replacedBy`. One that lies within another brings nothing new.
  * @param position how far the store has come
- * @param stored at least the stored pieces that end behind the beginning of an offered one. None lies within another
+ * @param stored at least the stored pieces that end at or behind the beginning of an offered one. None lies within another
  */
 export function takePieces<Piece extends Span>(
   position: number,
@@ -38,7 +34,7 @@ export function takePieces<Piece extends Span>(
     }
     const others = [...kept.values()]
     if (others.some((other) => isWithin(piece, other) && !isWithin(other, piece))) continue
-    for (const other of others.filter((each) => isWithin(each, piece))) {
+    for (const other of replacedBy(piece, others)) {
       kept.delete(other.to)
       if (!added.delete(other.to)) removed.add(other.to)
     }
@@ -48,8 +44,4 @@ export function takePieces<Piece extends Span>(
   }
   const ascending = [...added.values()].sort((left, right) => left.to - right.to)
   return { position: end, removed: [...removed], added: ascending, isWhole }
-}
-
-function isWithin(piece: Span, other: Span): boolean {
-  return piece.from >= other.from && piece.to <= other.to
 }

@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import t from 'tap'
 import type { CellPiece } from '../../../../src/base/ports/backend.js'
+import type { Span } from '../../../../src/providers/backend/core/piece-spans.js'
 import { MemoryCells } from '../../../../src/providers/memory/memory-cells.js'
-import { type Span, takePieces } from '../../../../src/providers/sql/core/take-pieces.js'
+import { takePieces } from '../../../../src/providers/sql/core/take-pieces.js'
 
 const offers = fc.array(
   fc.array(
@@ -26,7 +27,7 @@ t.test('a table takes the same pieces as a backend in memory', async (t) => {
         })
         const first = Math.min(...offered.map(({ from }) => from))
         // The pieces that a transaction reads.
-        const stored = [...table.values()].filter(({ to }) => to > first)
+        const stored = position <= first ? [] : [...table.values()].filter(({ to }) => to >= first)
         const taken = takePieces(position, stored, offered)
         for (const end of taken.removed) if (!table.delete(end)) return false
         for (const span of taken.added) {
