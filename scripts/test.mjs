@@ -20,6 +20,7 @@ const OWN_PROCESS = [
   'cli/swarm',
   'providers/nats/cluster',
   'providers/sql/sqlite',
+  'providers/sql/edits',
   'providers/redis/missing-package',
   'platform/odd-file-systems',
   'providers/backend/message-network',

@@ -14,8 +14,8 @@ const EDITS = {
   'the ends of the log are deleted': 'delete from silo_logs',
 }
 
+// One after the other: each case takes up to 15 of the 100 connections that PostgreSQL allows by default.
 t.test('what an operator edits in PostgreSQL is repaired', { skip: withoutPostgres }, async (t) => {
-  t.jobs = 4
   for (const [name, statement] of Object.entries(EDITS))
     t.test(name, async (t) => {
       const database = await postgresUnderTest()
@@ -29,7 +29,6 @@ t.test('what an operator edits in PostgreSQL is repaired', { skip: withoutPostgr
 })
 
 t.test('what an operator edits in MariaDB is repaired', { skip: withoutMaria }, async (t) => {
-  t.jobs = 4
   for (const [name, statement] of Object.entries(EDITS))
     t.test(name, async (t) => {
       const database = await mariaUnderTest()
