@@ -2,7 +2,8 @@ import { createConnection } from 'mysql2/promise'
 import t from 'tap'
 import { checkEdit } from '../edited-by-hand.js'
 import { mariaUnderTest, withoutMaria } from './mariadb-server.js'
-import { postgresUnderTest, withoutPostgres } from './postgres-server.js'
+import { postgresUnderTest } from './postgres-server.js'
+import { PrivatePostgres, withoutPostgresServer } from './private-postgres.js'
 
 const EDITS = {
   'a piece is deleted': "delete from silo_pieces where area = '' and begins = 0",
@@ -14,11 +15,12 @@ const EDITS = {
   'the ends of the log are deleted': 'delete from silo_logs',
 }
 
-// One after the other: each case takes up to 15 of the 100 connections that PostgreSQL allows by default.
-t.test('what an operator edits in PostgreSQL is repaired', { skip: withoutPostgres }, async (t) => {
+t.test('what an operator edits in PostgreSQL is repaired', { skip: withoutPostgresServer }, async (t) => {
+  // Each case takes up to 15 connections. Other tests need those of the shared server.
+  const { url } = await PrivatePostgres.start(t)
   for (const [name, statement] of Object.entries(EDITS))
     t.test(name, async (t) => {
-      const database = await postgresUnderTest()
+      const database = await postgresUnderTest(url)
       t.teardown(() => database.close())
       await checkEdit(t, database.open, async () => {
         const client = await database.connect()

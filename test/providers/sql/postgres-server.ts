@@ -2,17 +2,21 @@ import { Client } from 'pg'
 import { PostgresBackend } from '../../../src/postgres.js'
 import type { BackendUnderTest } from '../../../src/testing.js'
 
-const url = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
+const SHARED_URL = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
 
 /** Why tests that need a PostgreSQL cannot run here; false when they can. */
-export const withoutPostgres = (await answers(url)) ? false : `service missing: no PostgreSQL at ${url}`
+export const withoutPostgres = (await answers(SHARED_URL))
+  ? false
+  : `service missing: no PostgreSQL at ${SHARED_URL}`
 
 let count = 0
 
 /** A schema of the test's own. */
-export async function postgresUnderTest(): Promise<BackendUnderTest & { connect(): Promise<Client> }> {
+export async function postgresUnderTest(
+  url = SHARED_URL,
+): Promise<BackendUnderTest & { connect(): Promise<Client> }> {
   const schema = `silo_test_${process.pid}_${count++}`
-  await run(`create schema ${schema}`)
+  await run(url, `create schema ${schema}`)
   const options = `-c search_path=${schema}`
   const open = () => new PostgresBackend({ url, options: { options } })
   // A node that stops waits for two seconds. On a busy machine tables may take longer.
@@ -26,11 +30,11 @@ export async function postgresUnderTest(): Promise<BackendUnderTest & { connect(
       await client.connect()
       return client
     },
-    close: () => run(`drop schema ${schema} cascade`),
+    close: () => run(url, `drop schema ${schema} cascade`),
   }
 }
 
-async function run(statement: string): Promise<void> {
+async function run(url: string, statement: string): Promise<void> {
   const client = new Client(url)
   await client.connect()
   try {
