@@ -66,4 +66,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [13336421063149, 'long-lives', 'a memory-only server stops before it may number its writes'],
   [255, 'backends', 'a command is altered that lies before the snapshot'],
   [23147578847744, 'partial-view-hunt', 'items were passed to a former replica that has no cell of them'],
+  [127688364034822, 'membership', 'a server that no member knew had granted rights to a retired one'],
 ]

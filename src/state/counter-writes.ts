@@ -36,7 +36,7 @@ export class CounterWrites {
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
     const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
     if (before === cell.number) this.restore(entry, row, cell)
-    else if (mayChangeWhatCounts || isPassed || hasClaims || own?.isSplit)
+    else if (mayChangeWhatCounts || isPassed || hasClaims || own?.changesLists)
       this.countAgain(entry, row, cell, own)
     else if (own) table.setCounter(row, cell.number, cell.value)
     else this.merge(entry, row, cell)

@@ -34,6 +34,8 @@ export class Folds implements FoldView {
   /** Server → who takes over some of its replicas. */
   private readonly byServer = new Map<string, ReplicaState[]>()
   gone = new GoneServers()
+  /** How often `forgetRetired` was called. */
+  retirementsEnded = 0
   /** Released states that are still here. */
   private readonly awaiting = new Set<ReplicaState>()
   /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
@@ -114,9 +116,9 @@ export class Folds implements FoldView {
     return this.gone.isRetired(replica)
   }
 
-  /** Another server takes it over, or is about to: a later replica of its own server must not. */
+  /** Another server takes it over, has done so, or is about to: a later replica of its own server must not. */
   isTakenElsewhere(replica: ReplicaId): boolean {
-    if (this.gone.isFenced(replica)) return true
+    if (this.gone.has(replica)) return true
     for (const { by } of this.covers(replica)) if (!isOfServer(by.replica, replica)) return true
     return false
   }
@@ -134,6 +136,7 @@ export class Folds implements FoldView {
    * left of them here came from an older copy of a server's state.
    */
   forgetRetired(last: ReplicaId, states: readonly ReplicaState[]): void {
+    this.retirementsEnded += 1
     const server = serverOfReplica(last)
     for (const state of states) {
       if (serverOfReplica(state.replica) === server) {

@@ -104,8 +104,9 @@ export class FormerRights {
 
   /** A former replica may have received rights and left no write: it is known from the grant alone. */
   private meet(receiver: ReplicaId): void {
-    const { own, ownReplica, states } = this.partition
-    if (!isUpTo(receiver, ownReplica.replica) || states.get(receiver) || !own.canGrant(receiver)) return
+    const { folds, own, ownReplica, states } = this.partition
+    if (!isUpTo(receiver, ownReplica.replica) || states.get(receiver)) return
+    if (!own.canGrant(receiver) || folds.isRetired(receiver)) return
     states.of(receiver)
     // The next pass claims what it has.
     this.seen = -1

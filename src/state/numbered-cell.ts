@@ -5,6 +5,7 @@ import { mostGrants, pageKey, splitGrants } from './grant-pages.js'
 import { changeAsCell, changeAsValue } from './numbering.js'
 import type { OwnChange } from './own-writes.js'
 import type { Passing } from './passing.js'
+import { grantsToPresent, withoutRetired } from './retired-grants.js'
 import { type EntryRow, NO_CELL } from './rows.js'
 
 /** An own change as the cell that it makes of the durable one, and of those that this one takes over. */
@@ -26,7 +27,9 @@ export function numberedCell(
   const key = table.keyOf(entry)
   const value = row < 0 ? changeAsValue(change) : table.counters.plus(row, change)
   const whole = folds.isEmpty ? value : folds.valueToWrite(entry, number, value)
-  const passed = passing.valueToWrite(entry, number, whole, change.isTouched)
+  const present = withoutRetired(folds, whole)
+  if (present !== whole) change.changesLists = true
+  const passed = passing.valueToWrite(entry, number, present, change.isTouched)
   const cell: CounterCell = { kind: CellKind.counter, number, namespace, key, value: passed }
   if (passed.granted.length <= mostGrants(passed) && !change.isTouched) return cell
   return withPages(table, folds, change, cell)
@@ -45,7 +48,8 @@ function withPages(
     const page = table.pages.of(row)
     if (page === 0 || table.replicaOf(row) !== folds.self!.index) continue
     const { granted } = table.counterValue(row)
-    pages.set(page, isTouched ? folds.presentNames(entry, cell.number, granted) : granted)
+    const renamed = isTouched && grantsToPresent(folds, folds.presentNames(entry, cell.number, granted))
+    pages.set(page, renamed || granted)
     // An empty page says nothing, and may go.
     if (isTouched && granted.length > 0) touched.add(page)
   }

@@ -66,9 +66,9 @@ export function numberGeneration(
     batchEnd = batches.at(-1)![1]
     number += more
     byCell ??= changes.slice(0, position + 1)
-    change.isSplit = true
+    change.changesLists = true
     for (const cell of made) {
-      if (cell !== made[0]) byCell.push({ ...emptyChange(change.entry), isSplit: true })
+      if (cell !== made[0]) byCell.push({ ...emptyChange(change.entry), changesLists: true })
       cells.push(cell)
       bytes += cellBytes(cell)
     }

@@ -22,8 +22,8 @@ export interface OwnChange {
   span: ChangeSpan | undefined
   /** The lists of grants are to be brought up to date, whatever else changes. */
   isTouched: boolean
-  /** Its flush moves grants between cells of the entry. */
-  isSplit: boolean
+  /** Its flush moves grants between cells of the entry, or takes some back. */
+  changesLists: boolean
 }
 
 /** One write of a batch. Amounts are positive increments. */
@@ -393,6 +393,6 @@ export function emptyChange(entry: EntryRow): OwnChange {
     object: undefined,
     span: undefined,
     isTouched: false,
-    isSplit: false,
+    changesLists: false,
   }
 }

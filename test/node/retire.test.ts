@@ -83,6 +83,29 @@ t.test(
   },
 )
 
+t.test('rights that an unknown server had granted to a retired one are not lost', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, , c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+  await mesh.pass(10_000)
+  const d = await mesh.start('d')
+  for (const member of ['a', 'b']) for (const other of ['c', 'd']) mesh.cut(member, other)
+  d.storage('vault').deposit(DIRT, 30)
+  await mesh.pass(3_000)
+  await mesh.passUntil(c.storage('vault').withdraw(DIRT, 20))
+  await mesh.pass(3_000)
+  c.storage('vault').deposit(DIRT, 20)
+  t.equal(d.storage('vault').tryWithdraw(DIRT, 11), undefined, 'it has granted 20')
+  mesh.crash('c')
+  await mesh.pass(20_000)
+  await mesh.passUntil(a.members.retire(['c']))
+  await mesh.pass(10_000)
+  t.same(a.status().retiring, [])
+  mesh.heal()
+  await mesh.pass(60_000)
+  for (const node of [a, d]) t.equal(node.storage('vault').quantity(DIRT), 30n)
+  t.ok(d.storage('vault').tryWithdraw(DIRT, 30))
+})
+
 function isWritable(node: MeshNode): boolean {
   return coreOf(node).isWritable
 }

@@ -7,6 +7,7 @@ import { FormerRights } from '../../state/former-rights.js'
 import { latest, OwnFold } from '../../state/own-fold.js'
 import type { Partition } from '../../state/partition.js'
 import { isComplete } from '../../state/replica-state.js'
+import { RetiredGrants } from '../../state/retired-grants.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import { LEAST_TIME_MS, type MeshTime } from '../gossip/core/mesh-time.js'
 import type { HeldRow } from './core/host-entry.js'
@@ -43,6 +44,7 @@ const CELLS_PER_TURN = 1_000
 interface Work {
   readonly rights: FormerRights
   readonly fold: OwnFold
+  readonly retiredGrants: RetiredGrants
 }
 
 /**
@@ -117,10 +119,11 @@ export class FormerFolds {
 
   private moveOn(partition: Partition, hasFormers: boolean, last: ReplicaId | undefined): void {
     const { flush, formerWrites, meshTime, probe } = this.options
-    const { fold, rights } = this.workOf(partition)
+    const { fold, retiredGrants, rights } = this.workOf(partition)
     // What this server's former replicas had begun is known once all of them is here.
     const mayTakeOver = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
     this.takeOvers.begin(partition, fold, mayTakeOver)
+    if (retiredGrants.isDue && formerWrites.areKnown(partition)) retiredGrants.step(CELLS_PER_TURN)
     if (!hasFormers && partition.folds.isEmpty) {
       if (!partition.own.isEmpty) flush(partition)
       return
@@ -189,7 +192,11 @@ export class FormerFolds {
   private workOf(partition: Partition): Work {
     const known = this.work.get(partition)
     if (known) return known
-    const work = { rights: new FormerRights(partition), fold: new OwnFold(partition) }
+    const work = {
+      rights: new FormerRights(partition),
+      fold: new OwnFold(partition),
+      retiredGrants: new RetiredGrants(partition),
+    }
     this.work.set(partition, work)
     return work
   }
