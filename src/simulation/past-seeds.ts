@@ -67,4 +67,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [255, 'backends', 'a command is altered that lies before the snapshot'],
   [23147578847744, 'partial-view-hunt', 'items were passed to a former replica that has no cell of them'],
   [127688364034822, 'membership', 'a server that no member knew had granted rights to a retired one'],
+  [62654654299658, 'membership', 'a server rotates the secret before it knows the keys of the voters'],
 ]

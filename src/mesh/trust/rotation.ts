@@ -1,12 +1,25 @@
-import type { StrongOptions } from '../../structure/group/strong-store.js'
-import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../structure/kv/group-keys.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../structure/group/strong-store.js'
+import {
+  BINDING_PREFIX,
+  GROUP_MEMBERS_KEY,
+  INVITE_PREFIX,
+  ROTATION_KEY,
+} from '../../structure/kv/group-keys.js'
 import { change, type Plan } from '../../structure/registry/attempts.js'
 import { planRetirement } from '../membership/retire.js'
 import { encodeRotation, KEY_BYTES, MAX_UNBOUND_KEYS } from './core/entries.js'
-import { isKnownKey } from './core/rules.js'
+import { isKnownKey, keepsMajority } from './core/rules.js'
 import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
 import { put } from './trust-store.js'
+
+/** How long a rotation waits for the keys of new members, and at most half of its timeout. */
+const KEYS_MS = 2_500
+const LOOK_EVERY_MS = 50
 
 /** Draws the next secret. Only its fingerprint goes into the strong store. */
 export function planRotation(parts: TrustParts, without: readonly string[] = []): Plan {
@@ -16,7 +29,8 @@ export function planRotation(parts: TrustParts, without: readonly string[] = [])
   exchange.propose({ generation, bytes })
   const rotation = { generation, fingerprint: fingerprintOf(bytes), unbound: unboundKeys(parts, without) }
   return {
-    comparisons: [entries.unchanged(ROTATION_KEY)],
+    // A group that has grown meanwhile has members whose keys are not listed.
+    comparisons: [ROTATION_KEY, GROUP_MEMBERS_KEY].map((key) => entries.unchanged(key)),
     operations: [put(ROTATION_KEY, encodeRotation(rotation))],
   }
 }
@@ -37,9 +51,57 @@ function unboundKeys(parts: TrustParts, without: readonly string[]): Uint8Array[
   return keys.slice(0, MAX_UNBOUND_KEYS)
 }
 
-/** Resolves when the rotation is in the strong store, and its secret on this server's disk. @throws as each strong write */
-export function rotate(parts: TrustParts, options: StrongOptions): Promise<void> {
-  return commit(parts, 'rotation of the mesh secret', options, () => planRotation(parts))
+/** Those of these members of the strong group that a rotation by this server would lock out. */
+function lockedOut(parts: TrustParts, members: readonly ReplicaId[]): ReplicaId[] {
+  const { directory, entries } = parts
+  const unbound = unboundKeys(parts, [])
+  return members.filter((member) => {
+    const server = serverOfReplica(member)
+    const key = directory.members().get(server)?.publicKey
+    if (key === undefined) return entries.binding(server) === undefined
+    return !isKnownKey(key, entries.binding(server), undefined) && !unbound.some((one) => sameBytes(one, key))
+  })
+}
+
+/**
+ * A server that has just joined binds its key within a second, and may become a voter meanwhile. So learners are waited for,
+ * too. The wait is bounded: one that has died never binds its key.
+ */
+async function awaitKeys(parts: TrustParts, options: StrongOptions): Promise<StrongOptions> {
+  const { clock, scheduler } = parts.environment
+  const timeoutMs = options.timeoutMs ?? DEFAULT_STRONG_TIMEOUT_MS
+  const startedMs = clock.monotonicMs()
+  const spentMs = () => clock.monotonicMs() - startedMs
+  // A server that is behind may know other voters.
+  await parts.store.barrier(options)
+  const isKnown = () => {
+    const { learners, voters } = parts.configuration()
+    return lockedOut(parts, [...voters, ...learners]).length === 0
+  }
+  while (!isKnown() && spentMs() < Math.min(KEYS_MS, timeoutMs / 2)) await pause(scheduler, LOOK_EVERY_MS)
+  return { ...options, timeoutMs: Math.max(1, Math.floor(timeoutMs - spentMs())) }
+}
+
+/** Without a majority the group could not even invite the others again. @throws TrustChangeRefusedError */
+function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void {
+  const { voters } = parts.configuration()
+  const unknown = lockedOut(parts, voters)
+  const isLost = (voter: ReplicaId) => unknown.includes(voter) || removed.includes(serverOfReplica(voter))
+  if (unknown.length > 0 && !keepsMajority(voters, voters.filter(isLost)))
+    throw new TrustChangeRefusedError(
+      `this server does not know the keys of the voters ${unknown.map(serverOfReplica).join(', ')} yet, and a new secret would lock them out. Try again when it is linked with them`,
+    )
+}
+
+/**
+ * Resolves when the rotation is in the strong store, and its secret on this server's disk.
+ * @throws TrustChangeRefusedError, and as each strong write
+ */
+export async function rotate(parts: TrustParts, options: StrongOptions): Promise<void> {
+  return commit(parts, 'rotation of the mesh secret', await awaitKeys(parts, options), () => {
+    requireKnownVoters(parts, [])
+    return planRotation(parts)
+  })
 }
 
 /**
@@ -52,11 +114,10 @@ export async function remove(
   options: StrongOptions,
   requireMajority: () => void,
 ): Promise<void> {
-  const { entries, store, view } = parts
-  // A server that is behind may know other voters.
-  await store.barrier(options)
-  return commit(parts, `removal of ${servers.join(', ')}`, options, () => {
+  const { entries, view } = parts
+  return commit(parts, `removal of ${servers.join(', ')}`, await awaitKeys(parts, options), () => {
     requireMajority()
+    requireKnownVoters(parts, servers)
     // A server that has spent a token and never linked has a binding, and nothing to retire.
     const onlyBound = servers.filter((server) => entries.binding(server) && !view.lastReplicaOf(server))
     const retirement = planRetirement(

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StrongStore } from '../../structure/group/strong-store.js'
+import type { Configuration } from '../../structure/raft/configuration.js'
 import type { MemberDirectory } from '../membership/members.js'
 import type { MeshView } from '../membership/mesh-view.js'
 import type { KeyRing } from './key-ring.js'
@@ -19,6 +20,8 @@ export interface TrustParts {
   readonly exchange: SecretExchange
   readonly directory: MemberDirectory
   readonly view: MeshView
+  /** Of the strong group, as this server's log has it. */
+  readonly configuration: () => Pick<Configuration, 'learners' | 'voters'>
   /** The time on which the linked servers agree, in milliseconds since the Unix epoch. */
   readonly nowMs: () => number
 }

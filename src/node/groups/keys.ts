@@ -47,7 +47,8 @@ export class Keys {
    * Replaces the mesh secret; no link closes. From then on the former secret lets no new server in. Members get the new
    * one by their own keys, also after an absence, and keep it in `mesh-rotated.key`. A memory-only server without a
    * `keyFile` needs that file at its next start. If this server crashes meanwhile, another one rotates again.
-   * @throws TrustChangeRefusedError in a mesh with a backend or an older server; NoQuorumError, OutcomeUnknownError
+   * @throws TrustChangeRefusedError in a mesh with a backend or an older server, and while the keys of half of the voters
+   *   are not known here; NoQuorumError, OutcomeUnknownError
    */
   async rotate(options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('keys.rotate', options, { timeoutMs: true, signal: true })

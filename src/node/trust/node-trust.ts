@@ -31,6 +31,7 @@ export class NodeTrust implements LinkTrust {
     const exchange = new SecretExchange({ entries, logged, ring, logger, links: () => core.links.links })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
+      configuration: () => core.strong.status()?.raft.configuration ?? { learners: [], voters: [] },
       nowMs: () => gossip.time.nowMs(),
       get store() {
         return core.home.store

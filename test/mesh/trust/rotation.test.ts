@@ -138,3 +138,37 @@ t.test('a server of the protocol version before works along, and holds rotations
   for (const node of [a, old])
     await t.rejects(node.keys.rotate(), { code: 'TRUST_CHANGE_REFUSED', message: /upgrade old first/ })
 })
+
+/** The secret rotates at `d`, which has no member cell of `b` and `c` yet. These vote, and have not bound their keys. */
+async function withUnknownVoters(mesh: LoggedMesh) {
+  const a = await mesh.start('a', { found: 'without-asking' })
+  const [b, c] = [await mesh.start('b'), await mesh.start('c')]
+  for (const node of [b, c]) coreOf(node).trust.upkeep.stop()
+  await mesh.pass(5_000)
+  const d = await mesh.start('d')
+  await mesh.pass(5_000)
+  const { parts } = coreOf(d).trust
+  const { directory } = parts
+  const members = () => new Map([...directory.members()].filter(([server]) => 'ad'.includes(server)))
+  Object.assign(parts, { directory: { members } })
+  return { a, d, cellsArrive: () => void Object.assign(parts, { directory }) }
+}
+
+t.test('a rotation waits for the keys of servers that have just joined', async (t) => {
+  const mesh = new LoggedMesh(t)
+  const { a, cellsArrive, d } = await withUnknownVoters(mesh)
+  const rotated = d.keys.rotate()
+  await mesh.pass(1_000)
+  cellsArrive()
+  await mesh.passUntil(rotated)
+  await mesh.pass(1_000)
+  t.same(a.keys.view(), { generation: 1, have: ['a', 'b', 'c', 'd'], awaited: [] })
+})
+
+t.test('a rotation that would lock the majority out is refused', async (t) => {
+  const mesh = new LoggedMesh(t)
+  const { a, d } = await withUnknownVoters(mesh)
+  await t.rejects(mesh.passUntil(d.keys.rotate()), { code: 'TRUST_CHANGE_REFUSED', message: /voters b, c/ })
+  await t.resolves(mesh.passUntil(a.anchors.list({ linearizable: true })))
+  t.equal(a.keys.view().generation, 0)
+})
