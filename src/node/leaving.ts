@@ -1,4 +1,4 @@
-import { SiloMeshError } from '../base/model/errors.js'
+import { NoQuorumError, SiloMeshError } from '../base/model/errors.js'
 import { serverOfReplica } from '../base/model/identity.js'
 import { DepartureRefusedError } from '../base/model/membership-errors.js'
 import { pause } from '../base/util/deadline.js'
@@ -7,6 +7,7 @@ import { partitionOfWorld } from '../durable/commit/partitions.js'
 import { RETIRED_FILE } from '../durable/commit/set-aside.js'
 import { putEntry } from '../mesh/membership/retirements.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../structure/kv/group-keys.js'
+import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { NodeCore } from './node-core.js'
 
 /** How long a server that leaves looks for a majority, and for others that hold what it wrote. */
@@ -119,7 +120,9 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
   const entry = { last: replica, by: serverId, phase: 'fenced', before, shares: [] } as const
   const key = RETIREMENT_PREFIX + serverId
   const operand = registry.parts.store.get(key)?.modRevision ?? 0
+  const { dataDir: directory } = config
   try {
+    if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
     await registry.parts.store.transact(
       {
         comparisons: [{ key, target: 'mod-revision', operator: '=', operand }],
@@ -131,7 +134,6 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
       },
       { timeoutMs: QUORUM_MS },
     )
-    const { dataDir: directory } = config
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
   } catch (error) {
@@ -140,6 +142,9 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
       { error },
       'this server leaves, but the strong group did not take it: retire it on another one',
     )
+    // Otherwise its next start needs a majority before it takes a deposit.
+    if (directory !== undefined && error instanceof NoQuorumError)
+      await forgetLeaving(environment.disk, directory).catch(() => undefined)
   }
 }
 

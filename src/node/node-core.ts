@@ -48,6 +48,7 @@ import { createStructure } from './create-structure.js'
 import { NodeSwarm } from './create-swarm.js'
 import { createUpkeep, type Upkeep } from './create-upkeep.js'
 import { createWithdrawalDrivers } from './create-withdrawal-drivers.js'
+import { InterruptedLeave } from './interrupted-leave.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { type OpenParts, openParts } from './open-parts.js'
 import { Readiness } from './readiness.js'
@@ -84,7 +85,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly trust: NodeTrust
   private readonly swarm: NodeSwarm
   readonly readiness: Readiness
-  private readonly returned: ReturnedServer
+  readonly returned: ReturnedServer
+  private readonly leave: InterruptedLeave | undefined
   readonly startedMs: number
   private readonly startStrong: () => void
   readonly targets: Coalesced
@@ -184,6 +186,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     )
     const base = { config, environment, durables, emitter: this.emitter, gossip: this.gossip }
     this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
+    this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
     const backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
     this.links = createLinks({
       ...base,
@@ -270,11 +273,12 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.presence.announce()
     await nextTurn(scheduler)
     this.targets.now()
-    for (const part of [this.gossip, this.settlements, this.upkeep, this.trust.upkeep]) part.start()
+    for (const part of [this.gossip, this.settlements, this.upkeep, this.trust.upkeep, this.leave])
+      part?.start()
   }
 
   get ready(): Promise<void> {
-    return this.readiness.wait()
+    return this.leave ? this.readiness.wait().then(() => this.leave?.stays.wait()) : this.readiness.wait()
   }
 
   on<Name extends keyof NodeEvents>(name: Name, listener: (...args: NodeEvents[Name]) => void): void {
@@ -300,6 +304,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   requireWritable(): void {
     if (this.stopping) throw new NotRunningError('the node is stopping')
     if (this.returned.error) throw this.returned.error
+    if (this.leave?.error) throw this.leave.error
     if (this.config.observer) throw new ObserverError()
     this.durables.requireWritable()
   }

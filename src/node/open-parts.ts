@@ -6,6 +6,7 @@ import { KeyRing } from '../mesh/trust/key-ring.js'
 import type { NodeConfig } from './config.js'
 import { checkGroupEntry } from './create-structure.js'
 import { openSwarm } from './create-swarm.js'
+import { wasLeaving } from './interrupted-leave.js'
 import { openState } from './returned-server.js'
 
 /** What a node needs before it can be put together. */
@@ -15,6 +16,8 @@ export interface OpenParts {
   readonly durables: DurableState
   readonly keyPair: KeyPair
   readonly swarm: Swarm | undefined
+  /** The last run ended in the middle of `leave`. */
+  readonly isLeaving: boolean
 }
 
 /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
@@ -29,7 +32,9 @@ export async function openParts(config: NodeConfig, environment: Environment): P
     const { keyPair, isNew } = await loadServerKey(environment, keyFile)
     const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
     checkGroupEntry(config, durables, isNew)
-    return { secret: secrets.first, ring, durables, keyPair, swarm: await openSwarm(config, environment) }
+    const isLeaving = dataDir !== undefined && (await wasLeaving(disk, dataDir, durables.incarnation.replica))
+    const swarm = await openSwarm(config, environment)
+    return { secret: secrets.first, ring, durables, keyPair, swarm, isLeaving }
   } catch (error) {
     await durables.close()
     throw error

@@ -55,7 +55,7 @@ export class ReturnedServer {
     })
   }
 
-  private retired(): void {
+  retired(): void {
     if (this.error) return
     const { config, durables, environment, readiness } = this.options
     const { dataDir: directory, logger } = config

@@ -238,6 +238,52 @@ t.test('the strong group outlives a voter that dies at any moment of its departu
   }
 })
 
+/** Resolves when `c` has noted that it leaves, and its request to be fenced is on its way. */
+async function untilFenceIsAsked(mesh: TestMesh, c: MeshNode, isLost: boolean): Promise<void> {
+  const { store } = coreOf(c).registry.parts
+  const { transact } = store
+  const asked = new Promise<void>((resolve) => {
+    store.transact = (transaction, options) => {
+      const isFence = transaction.success.some((write) => 'key' in write && write.key === 'retired/c')
+      if (isFence) resolve()
+      return isFence && isLost ? new Promise(() => undefined) : transact.call(store, transaction, options)
+    }
+  })
+  c.stop({ depart: true }).catch(() => undefined)
+  await mesh.passUntil(asked)
+}
+
+t.test('a server that crashes at the end of its departure loses no deposit after its restart', async (t) => {
+  const outcomes = new Set<string>()
+  for (const afterMs of [0, 1, 6, 14]) {
+    await using mesh = new TestMesh()
+    const [a, , c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+    await mesh.pass(4_000)
+    await untilFenceIsAsked(mesh, c, afterMs === 0)
+    await mesh.pass(afterMs)
+    mesh.crash('c')
+    let again = await mesh.start('c')
+    t.throws(() => again.storage('vault').deposit(DIRT, 100), {
+      code: 'NOT_RUNNING',
+      message: /left the mesh/,
+    })
+    const outcome = await mesh.passUntil(
+      again.ready.then(
+        () => 'stays',
+        ({ code }) => code as string,
+      ),
+    )
+    outcomes.add(outcome)
+    await mesh.pass(1_000)
+    mesh.crash('c')
+    again = await mesh.start('c')
+    await mesh.passUntil(again.storage('vault').deposit(DIRT, 100).durable)
+    await mesh.pass(15_000)
+    t.equal(a.storage('vault').quantity(DIRT), 100n, `${afterMs} ms: ${outcome}`)
+  }
+  t.same([...outcomes].sort(), ['SERVER_RETIRED', 'stays'])
+})
+
 t.test('a retirement that waits for a majority does not fence the voter that brings it back', async (t) => {
   await using mesh = new TestMesh()
   await mesh.start('a', { found: 'without-asking' })

@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { LEAVING_FILE } from '../../node/interrupted-leave.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
@@ -7,12 +8,14 @@ import { Hunt } from './hunt.js'
 import { awaitSecret, OperatorOfKeys, REFUSALS } from './operator-of-keys.js'
 import type { Workload } from './workload.js'
 
+const LOOK_EVERY_MS = 5
 const RETRY_MS = 1_000
 const RESTART_MS = 500
 const TIMEOUT_MS = 3_000
 
 /**
  * Deposits and withdrawals as in `counters`, while servers are lost and retired, leave, and come back with their old disks.
+ * In every third run a server that leaves loses its power at the last step.
  * In runs with an even seed the operator also rotates the secret, removes servers, and invites them again.
  */
 export const membership: Workload = {
@@ -85,8 +88,11 @@ class Retirements extends Hunt {
 
   private leave(server: Server<MeshNode>, draw: SeededRandom): void {
     const { run } = this
+    const leaving = server.node
+    let hasEnded = false
     run.cluster.within(server, (node) => {
       run.ask(server, 'leave', node.stop({ depart: true }), (error) => {
+        hasEnded = true
         if (error !== undefined && !hasCode(error, REFUSALS))
           run.fail('O2', `leave: ${textOf(error)}`, server.number)
         // The process ends with its node, also when the time for faults is over.
@@ -97,6 +103,21 @@ class Retirements extends Hunt {
       })
     })
     if (server.node === undefined) this.endRound()
+    else if (run.options.seed % 3 === 0)
+      this.interrupt(server, () => !hasEnded && server.node === leaving, draw)
+  }
+
+  /** The server loses its power while its request to be fenced is under way. */
+  private interrupt(server: Server<MeshNode>, isLeaving: () => boolean, draw: SeededRandom): void {
+    this.after(LOOK_EVERY_MS, () => {
+      if (!isLeaving()) return
+      if (!server.machine.disk.image().has(`/data/${LEAVING_FILE}`) || draw.chance(0.3)) {
+        this.interrupt(server, isLeaving, draw)
+        return
+      }
+      this.fell(server)
+      this.after(draw.integer(0, 3_000), () => this.endRound())
+    })
   }
 
   /** Until it is accepted: a server counts as dead only after a while. */
