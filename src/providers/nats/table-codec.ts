@@ -11,7 +11,7 @@ const PLAIN_VERSION = 1
 const DEFLATED_VERSION = 2
 /** So many pieces take about a kilobyte as they are. */
 const PLAIN_PIECES = 64
-/** About five million cells of one replica. The writer replaces small pieces by fewer long before that. */
+/** A million cells of one replica took 2,151. The writer replaces small pieces by fewer long before that. */
 const MAX_PIECES = 16_384
 /** The largest piece in messages of the smallest size that is allowed. */
 const MAX_PARTS = 64

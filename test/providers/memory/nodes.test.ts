@@ -207,3 +207,25 @@ t.test('a replica that is part of another one by now leaves the backend', async 
   await mesh.passUntil(three.ready)
   t.equal(three.storage('vault').quantity(ITEM), 5n)
 })
+
+t.test('such a replica leaves all its worlds together, not one a minute', async (t) => {
+  await using mesh = new TestMesh()
+  const backend = new MemoryBackend()
+  const worlds = ['w1', 'w2', 'w3', 'w4', 'w5', 'w6']
+  const options = { backend, worlds, formerGraceMs: 1_000 }
+  const before = await mesh.start('one', options)
+  await mesh.passUntil(before.ready)
+  for (const world of worlds) before.storage('vault', { world }).deposit(ITEM, 5)
+  await mesh.pass(3_000)
+  const { partitions, replica: former } = before.status()
+  mesh.crash('one')
+  await mesh.start('one', { ...options, dataDir: '/another' })
+  const { cells } = await backend.connect({ clusterId: 'test', serverId: 'reader', onNews: () => undefined })
+  const countLeft = async () => {
+    const positions = await Promise.all(partitions.map(({ partition }) => cells.positions(partition)))
+    return positions.flat().filter(({ replica }) => replica === former).length
+  }
+  t.equal(await countLeft(), worlds.length + 1)
+  await mesh.pass(130_000)
+  t.equal(await countLeft(), 0)
+})

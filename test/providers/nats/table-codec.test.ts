@@ -48,3 +48,10 @@ t.test('something else than a table is refused', async (t) => {
   ]
   for (const bytes of others) t.throws(() => decodeTable(bytes), { code: 'FRAME_MALFORMED' })
 })
+
+t.test('no table is written that could not be read', async (t) => {
+  const tableOf = (length: number) =>
+    new PieceTable(Array.from({ length }, (_, at) => ({ from: at, to: at + 1, bytes: 9, parts: [at + 1] })))
+  t.equal(decodeTable(encodeTable(tableOf(16_384))).end, 16_384)
+  t.throws(() => encodeTable(tableOf(16_385)), /at most 16384 pieces/)
+})
