@@ -28,12 +28,22 @@ const ALWAYS = 4
 export function settledWithdrawals(run: Run): Checker {
   let turn = 0
   const swept = new SweptCompensations(run)
+  // A server that was retired may acknowledge a compensation that is among its unsent writes. When it is retired once
+  // more, the withdrawal gets the name of a successor. So the ids are remembered.
+  const ofRetired = new Set<string>()
+  const noteRetired = (node: MeshNode) => {
+    const { gone } = [...partitionsOf(node)][0]!.folds
+    for (const { withdrawal } of gone.retired.size === 0 ? [] : provisionalsOf(node))
+      if (withdrawal.state === 'acknowledged' && gone.isRetired(withdrawal.replica))
+        ofRetired.add(withdrawal.id)
+  }
   return {
     invariants: ['W3', 'W8', 'W9', 'W13'],
     observe() {
       turn = (turn + 1) % TURNS
       for (const { name, node, number } of run.cluster.servers) {
         if (node === undefined) continue
+        noteRetired(node)
         const isWanted = (position: number) => position < ALWAYS || position % TURNS === turn
         for (const { item, quantity, storage, ...sums } of sumsOf(node, isWanted)) {
           run.checked('W13')
@@ -59,9 +69,8 @@ export function settledWithdrawals(run: Run): Checker {
         const { node } = server
         if (node === undefined) continue
         const compensated = new Map<string, bigint>()
-        // A server that was retired may acknowledge a compensation that is among its unsent writes.
         const perhapsUnsent = new Map<string, bigint>()
-        const { gone } = [...partitionsOf(node)][0]!.folds
+        noteRetired(node)
         for (const { world, withdrawal } of provisionalsOf(node)) {
           const { id, storage, item, amount, state } = withdrawal
           outcomes.set(id, state)
@@ -70,8 +79,7 @@ export function settledWithdrawals(run: Run): Checker {
           if (state !== 'compensated' && state !== 'acknowledged') continue
           const key = `${world} ${keyOf(storage, item)}`
           compensated.set(key, (compensated.get(key) ?? 0n) + BigInt(amount))
-          if (state === 'acknowledged' && gone.isRetired(withdrawal.replica))
-            perhapsUnsent.set(key, (perhapsUnsent.get(key) ?? 0n) + BigInt(amount))
+          if (ofRetired.has(id)) perhapsUnsent.set(key, (perhapsUnsent.get(key) ?? 0n) + BigInt(amount))
         }
         const partitions = new Map(
           [...partitionsOf(node)].map((partition) => [worldOfPartition(partition.name), partition]),
