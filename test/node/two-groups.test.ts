@@ -199,3 +199,23 @@ t.test('a founder whose group is lost founds the next one', async (t) => {
   t.not(groupOf(b), groupId)
   await again.anchors.create(at(1), LONG)
 })
+
+t.test('a leader that hears of the end of its group acknowledges nothing that its file lacks', async (t) => {
+  const mesh = new TestMesh(t)
+  const { a, b } = await mesh.linked({ a: { found: true, raft }, b: { raft } })
+  await a.anchors.create(at(1), LONG)
+  await until(() => hasTwoDisks(b))
+  await b.stop()
+  const { exports } = coreOf(a).groups
+  const { add } = exports
+  let late: Promise<unknown> | undefined
+  // A slow disk: the file is written only when the call has ended.
+  exports.add = async (...file) => {
+    late = a.anchors.create(at(2), { timeoutMs: 1_000 }).catch((error: unknown) => error)
+    await late
+    return add.apply(exports, file)
+  }
+  await mesh.start('b', { raft, peers: [a.address], recoverRaft: 'accept-data-loss' })
+  await until(() => late !== undefined)
+  t.match(await late, { code: 'NO_QUORUM' })
+})

@@ -53,6 +53,8 @@ export class GroupEnd {
     )
     onEnded()
     const group = { groupId, otherGroupId, endedAtMs: Math.floor(environment.clock.wallMs()) }
+    // Nothing in the log says so yet. What this member acknowledged while it writes the file would be missing there.
+    if (by !== 'log') strong.suspend()
     // Without the entry that ends the group, a member may not know how much of its log was acknowledged.
     const state = by === 'log' ? strong.machine : loggedState(disk)
     const entries = state

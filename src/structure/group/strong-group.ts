@@ -137,6 +137,12 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.start(node, 'rejoin')
   }
 
+  /** This member acknowledges nothing more, until `leaveEnded`. */
+  suspend(): void {
+    this.driver?.stop()
+    this.client.attach(undefined)
+  }
+
   /** The group has given way to another one, which takes this server in. */
   leaveEnded(isCertain: boolean): void {
     const { disk } = this.options
