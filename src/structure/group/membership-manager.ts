@@ -46,6 +46,7 @@ export class MembershipManager {
     const steps = [
       () => (isFull ? this.removal(status, servers, current) : this.addition(status, servers)),
       () => this.retreat(status, current),
+      () => this.succession(status, servers),
       () => this.promotion(status, current),
       () => this.resignation(status, current),
       () => this.replacement(status, current, nowMs),
@@ -109,6 +110,17 @@ export class MembershipManager {
         alive && !departed && !voters.includes(replica) && !learners.includes(replica),
     )
     return newcomer && change('add-learner', newcomer.replica)
+  }
+
+  /**
+   * A voter whose server is another replica now never answers again, so it goes before anybody is promoted. Its server
+   * would otherwise have two votes of four, and the group would be lost with the next disk of that server.
+   */
+  private succession({ id, configuration: { voters } }: RaftStatus, servers: readonly ServerView[]) {
+    const isFormer = (voter: ReplicaId) =>
+      servers.some(({ replica, serverId }) => serverId === serverOfReplica(voter) && replica > voter)
+    const former = voters.find((voter) => voter !== id && isFormer(voter))
+    return former === undefined ? undefined : change('remove', former)
   }
 
   /** Voters come in odd numbers: an even one adds a failure but no tolerance. Two are passed on the way. */

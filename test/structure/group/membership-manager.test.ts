@@ -48,7 +48,20 @@ t.test('of two voters that are gone, the one that never returns makes way', asyn
   const servers = [server('a@1'), server('b@1', false), server('c@2'), server('d@1')]
   const four = statusOf(['a@1', 'b@1', 'c@1', 'd@1'], ['c@2'], ['a@1', 'd@1', 'c@2'])
   manager.next(four, servers, 0)
-  t.same(manager.next(four, servers, GRACE_MS), { kind: 'demote', node: 'c@1' })
+  t.same(manager.next(four, servers, GRACE_MS), { kind: 'remove', node: 'c@1' })
+})
+
+t.test('a server that has lost its disk never has two votes', async (t) => {
+  for (const maxVoters of [3, 5]) {
+    const manager = new MembershipManager({ maxVoters, voterGraceMs: GRACE_MS })
+    const answering = ['a@1', 'b@1', 'c@2', 'd@1']
+    const servers = answering.map((replica) => server(replica))
+    const before = statusOf(['a@1', 'b@1', 'c@1'], ['c@2', 'd@1'], answering)
+    manager.next(before, servers, 0)
+    t.same(manager.next(before, servers, GRACE_MS), { kind: 'remove', node: 'c@1' })
+    const between = statusOf(['a@1', 'b@1'], ['c@2', 'd@1'], answering)
+    t.same(manager.next(between, servers, GRACE_MS), { kind: 'promote', node: 'c@2' })
+  }
 })
 
 t.test('the voter that was to be replaced is back: one of the four goes, and not the leader', async (t) => {
