@@ -68,4 +68,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [23147578847744, 'partial-view-hunt', 'items were passed to a former replica that has no cell of them'],
   [127688364034822, 'membership', 'a server that no member knew had granted rights to a retired one'],
   [62654654299658, 'membership', 'a server rotates the secret before it knows the keys of the voters'],
+  [73247599765777, 'founders', 'a leader acknowledges a write while it exports its ended group'],
+  [44832197255077, 'founders', 'a founder without disk and peers is dialled by a new server only'],
+  [9543617592264, 'founders', 'a server loses its disk again while it has two votes of four'],
 ]

@@ -34,8 +34,10 @@ export function oneGroup(run: Run): Checker {
     const server = names.indexOf(serverOfReplica(member))
     // A server without peers and without a disk cannot know that there is a group.
     const canKnow = peers[server]?.length !== 0 || belonged.has(server)
+    // Without peers it can only ask those who dial it, and they may be as new as it is (decision 47).
+    const isMisled = peers[server]?.length === 0 && hearsOnlyNewcomers(run, server)
     const hasOther = [...belongs].some(([other, atUs]) => other !== server && run.nowUs - atUs > LIMIT_US)
-    if (entry === 'found' && server === founder && canKnow && hasOther)
+    if (entry === 'found' && server === founder && canKnow && !isMisled && hasOther)
       run.fail('RAFT-18', `s${server} founds a group although there is one`, server)
   })
   return {
@@ -100,6 +102,16 @@ function hasLostMajority(run: Run): boolean {
   const newest = members.find(({ configuration, id }) => configuration.voters.includes(id)) ?? members[0]
   const voters = newest?.configuration.voters ?? []
   return voters.length > 0 && voters.filter((voter) => present.has(voter)).length < majority(voters.length)
+}
+
+/** It has links, and none of them is with a member of a group. */
+function hearsOnlyNewcomers(run: Run, server: number): boolean {
+  const { servers } = run.cluster
+  const { node } = servers[server]!
+  const linked = node ? [...inspect(node).links.keys()] : []
+  const isMember = (name: string) =>
+    servers.some((other) => other.name === name && other.node && inspect(other.node).groupId !== '')
+  return linked.length > 0 && !linked.some(isMember)
 }
 
 function membersOf(run: Run): Member[] {
