@@ -256,11 +256,12 @@ export class GroupGuard {
   }
 
   private isLastMember(servers: readonly ServerView[]): boolean {
-    const { backends, serverId, unlinkedPeers } = this.options
+    const { backends, disk, serverId, unlinkedPeers } = this.options
     // Keys in a backend have no voters.
     if (backends || unlinkedPeers().length > 0) return false
     const others = servers.filter((server) => server.serverId !== serverId && !server.departed)
-    return others.length > 0 && others.every((server) => this.signs.get(server.serverId)?.groupId === '')
+    const groups = others.map((server) => this.signs.get(server.serverId)?.groupId)
+    return groups.length > 0 && groups.every((groupId) => groupId !== undefined && groupId !== disk.belongsTo)
   }
 
   /** Ends this group when a linked server belongs to another group that goes on instead (`outlives`). */

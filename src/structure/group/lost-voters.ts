@@ -25,8 +25,8 @@ export class LostVoters {
   }
 
   /**
-   * Call while the group has no leader. `isLastMember`: every other server says that it is in no group. That
-   * decides for a learner whose leader was lost before the log had named the voters.
+   * Call while the group has no leader. `isLastMember`: every other server says that it is not in this group.
+   * That decides for a learner whose leader was lost before the log had named the voters.
    */
   isLost(
     voters: readonly NodeId[],
