@@ -71,4 +71,11 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [73247599765777, 'founders', 'a leader acknowledges a write while it exports its ended group'],
   [44832197255077, 'founders', 'a founder without disk and peers is dialled by a new server only'],
   [9543617592264, 'founders', 'a server loses its disk again while it has two votes of four'],
+  [75534337191544, 'founders', 'a learner knows no voters of its lost group, and the others have a new one'],
+  [
+    102447060528781,
+    'founders',
+    'a learner is promoted after it has lost its disk, while a voter loses power',
+  ],
+  [9690791050325, 'founders', 'a member hears of the end of its group from one that is in a third group'],
 ]

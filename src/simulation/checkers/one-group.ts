@@ -5,6 +5,7 @@ import { majority } from '../../structure/raft/quorum.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { strongOf } from '../strong/access.js'
+import { GroupEnds } from '../strong/group-ends.js'
 import { ENDED_GROUP_FILE } from '../strong/group-writes.js'
 import type { Checker } from './checker.js'
 
@@ -28,6 +29,7 @@ export function oneGroup(run: Run): Checker {
   const since = new Map<string, number>()
   /** Servers with disks that belong to a group, and since when. */
   const belongs = new Map<number, number>()
+  const ends = new GroupEnds(run)
   const belonged = new Set<number>()
   const { durability, founder, names, peers } = run.options
   run.probes.on('memberStarted', ({ entry, member }) => {
@@ -43,6 +45,7 @@ export function oneGroup(run: Run): Checker {
   return {
     invariants: ['RAFT-18', 'RAFT-19'],
     observe() {
+      if (founder !== undefined) ends.observe()
       const members = membersOf(run)
       for (const { node, number } of run.members) {
         if (node === undefined || durability[number] === 'memory') continue
@@ -81,7 +84,7 @@ export function oneGroup(run: Run): Checker {
       if (groups.size !== 1 || members.length < run.members.length)
         run.fail('RAFT-18', `a healed mesh has the groups ${[...groups].join(', ')}`, undefined)
       const files = endedGroupFiles(run)
-      const circle = [...files.keys()].find((group) => goesRound(files, group))
+      const circle = ends.findCircle()
       if (circle !== undefined)
         run.fail('RAFT-18', `group ${circle} ended for one that ended for it`, undefined)
       keepsWhatWasAcknowledged(run, members, files)
@@ -145,20 +148,6 @@ function endedGroupFiles(run: Run): ReadonlyMap<string, string> {
     }
   }
   return files
-}
-
-/** Of groups that meet, one goes on: so the groups for which others ended never lead back to the first. */
-function goesRound(files: ReadonlyMap<string, string>, first: string): boolean {
-  const reached = new Set<string>()
-  const next = [first]
-  for (let group = next.pop(); group !== undefined; group = next.pop()) {
-    for (const [, other = ''] of files.get(group)?.matchAll(/"other_group_id":"(\w+)"/g) ?? []) {
-      if (other === first) return true
-      if (!reached.has(other)) next.push(other)
-      reached.add(other)
-    }
-  }
-  return false
 }
 
 function keepsWhatWasAcknowledged(

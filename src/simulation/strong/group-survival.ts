@@ -14,6 +14,8 @@ import { strongOf } from './access.js'
  */
 export class GroupSurvival {
   readonly #lost = new Set<string>()
+  /** Their leader may have promoted them since. */
+  readonly #lostLearners = new Set<string>()
   /** Voters whose disks went back, by server, until they are confirmed. */
   readonly #older = new Map<number, string>()
 
@@ -34,6 +36,8 @@ export class GroupSurvival {
       this.#lost.add(voter)
       this.#older.set(server, voter)
     }
+    const replica = this.run.cluster.servers[server]!.node?.status().replica
+    if (promoted > 0 && replica !== undefined) this.#lostLearners.add(replica)
     return true
   }
 
@@ -54,11 +58,17 @@ export class GroupSurvival {
   #vouch(): void {
     const { cluster } = this.run
     const replicas = new Set(cluster.servers.flatMap(({ node }) => node?.status().replica ?? []))
-    const isGone = (voter: string) => this.#lost.has(voter) && !replicas.has(voter)
+    const isGone = (voter: string) =>
+      (this.#lost.has(voter) || this.#lostLearners.has(voter)) && !replicas.has(voter)
+    // The member that waits may lack the entry that has promoted the lost one.
+    const voters = cluster.servers.flatMap(
+      ({ node }) => (node && strongOf(node).status()?.raft.configuration.voters) ?? [],
+    )
+    if (!voters.some(isGone)) return
     for (const server of cluster.servers) {
       const raft = server.node && strongOf(server.node).status()?.raft
       if (raft === undefined || raft.isConfirmed || this.#older.get(server.number) === raft.id) continue
-      if (raft.configuration.voters.some(isGone)) cluster.within(server, (node) => node.raft.confirm())
+      cluster.within(server, (node) => node.raft.confirm())
     }
   }
 

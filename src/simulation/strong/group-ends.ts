@@ -1,0 +1,48 @@
+import { serverOfReplica } from '../../base/model/identity.js'
+import { coreOf } from '../../node/internals.js'
+import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
+import type { Run } from '../run/run.js'
+
+/**
+ * For which groups a group has ended: by an entry of its log, or by a recovery. The files of its members do not tell. A
+ * member may hear of the end from a server that is in a third group by then, and names that one.
+ */
+export class GroupEnds {
+  private readonly successors = new Map<string, Set<string>>()
+  /** Servers that were recovered since the last observation. */
+  private readonly recovered = new Set<string>()
+
+  constructor(private readonly run: Run) {
+    run.probes.on('memberStarted', ({ entry, member }) => {
+      if (entry === 'recover') this.recovered.add(serverOfReplica(member))
+    })
+  }
+
+  /** A member stays for an election timeout after the end of its group, which is longer than the pause between two calls. */
+  observe(): void {
+    for (const { name, node } of this.run.members) {
+      if (node === undefined) continue
+      const { durables, strong } = coreOf(node)
+      if (strong.status() === undefined) continue
+      const { belongsTo, past } = durables.raftDisk
+      const former = past.ended.at(-1)
+      if (this.recovered.delete(name) && former !== undefined) this.add(former, belongsTo)
+      const goesOn = strong.get(GROUP_ENDED_KEY)
+      if (goesOn) this.add(belongsTo, Buffer.from(goesOn.value).toString())
+    }
+  }
+
+  /** Of groups that meet, one goes on: so the groups for which others ended never lead back to the first. */
+  findCircle(): string | undefined {
+    return [...this.successors.keys()].find((first) => {
+      const reached = new Set(this.successors.get(first))
+      for (const group of reached) for (const next of this.successors.get(group) ?? []) reached.add(next)
+      return reached.has(first)
+    })
+  }
+
+  private add(ended: string, successor: string): void {
+    if (ended !== '' && successor !== '')
+      this.successors.set(ended, (this.successors.get(ended) ?? new Set<string>()).add(successor))
+  }
+}
