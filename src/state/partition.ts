@@ -263,12 +263,12 @@ export class Partition {
     return stampMs !== 0 && this.clocks.isPast(replica, this.table.numberOf(row), stampMs)
   }
 
-  /** When a cell of `writer` expires, in the running time of this server, as far as the clock cells of both say. */
+  /** When a cell of `writer` expires, in the running time of this server; never too soon. */
   inOwnTime(stampMs: number, writer: ReplicaId): number {
     const { replica, known } = this.ownReplica
     if (writer === replica) return stampMs
     const leftMs = stampMs - this.clocks.timeOf(writer, this.known(writer))
-    return Math.max(1, leftMs) + this.clocks.timeOf(replica, known)
+    return Math.max(1, leftMs) + Math.max(this.clocks.timeOf(replica, known), this.clocks.own?.nowMs() ?? 0)
   }
 
   /** Removes an object cell that has expired: see `ExpirySweep`. */

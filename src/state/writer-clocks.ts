@@ -38,6 +38,8 @@ const LEAST_WALL_MS = 1e12
 
 /** What the clock cells of a partition say. */
 export class WriterClocks {
+  /** The running time of this server. Its clock cell may be days behind: it is written only while a cell waits for it. */
+  own: { nowMs(): number } | undefined
   /** By server and replica. */
   private readonly clocks = new Map<string, Map<ReplicaId, WriterClock>>()
   /** By server, from its last replica back. */

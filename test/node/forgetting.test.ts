@@ -234,3 +234,30 @@ t.test(
     t.ok(ranMs >= retentionMs && ranMs <= 2 * retentionMs, `forgotten after ${ranMs} ms of running time`)
   },
 )
+
+t.test('operation ids of a retired server are kept by a successor that has run for days', async (t) => {
+  const names = ['a', 'b', 'c']
+  const cluster = calmCluster(t, names, (server) => ({
+    dataDir: '/data',
+    listen: { host: names[server]!, port: 7000 },
+    peers: server === 0 ? [] : ['ws://a:7000'],
+    found: server === 0,
+  }))
+  for (const server of cluster.servers) server.start()
+  await cluster.pass(5_000)
+  await later(cluster, 3 * DAY_MS)
+  const [a, , c] = cluster.servers.map(({ node }) => node!) as [MeshNode, MeshNode, MeshNode]
+  const deposit = (node: MeshNode) => node.storage('vault').deposit(DIAMOND, 5, { operationId: 'once' })
+  deposit(c)
+  await cluster.pass(2_000)
+  cluster.servers[2]!.kill()
+  await cluster.pass(30_000)
+  const retired = a.members.retire(['c'])
+  await cluster.pass(2 * PASS_MS)
+  await retired
+  t.same(a.status().retiring, [])
+  deposit(a)
+  t.equal(a.storage('vault').quantity(DIAMOND), 5n)
+  await later(cluster, DAY_MS + HOUR_MS)
+  t.equal(idsOf(a), 0, 'and forgotten in time')
+})

@@ -95,7 +95,7 @@ export class DurableState {
     private readonly environment: Environment,
   ) {
     this.runningTime = new RunningTime(environment.clock)
-    this.partitions = new Partitions((...change) => this.owner?.entryChanged(...change))
+    this.partitions = new Partitions((...change) => this.owner?.entryChanged(...change), this.runningTime)
     this.committer = new Committer({
       journal: () => this.openJournal,
       partitions: this.partitions.byName,

@@ -37,6 +37,7 @@ export class Partitions {
 
   constructor(
     private readonly onChange: (partition: Partition, entry: EntryRow, writer?: ReplicaState) => void,
+    private readonly runningTime?: { nowMs(): number },
   ) {}
 
   get shared(): Partition {
@@ -106,6 +107,7 @@ export class Partitions {
       this.definitions,
     )
     partition.folds.gone = this.gone
+    partition.clocks.own = this.runningTime
     return partition
   }
 }
