@@ -79,4 +79,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   ],
   [9690791050325, 'founders', 'a member hears of the end of its group from one that is in a third group'],
   [136033292212536, 'expiry', 'a restored server folds an operation id before it has a clock cell'],
+  [30630013764319, 'overdraw-hunt', 'a cell is written in the flush that sweeps it'],
 ]

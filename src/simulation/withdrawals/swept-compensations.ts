@@ -15,6 +15,7 @@ interface Freed extends Compensated {
   readonly server: number
   /** Of the last write of the cell that was freed. */
   readonly cell: number
+  readonly atUs: number
 }
 
 /** What one replica has written in one partition. */
@@ -69,13 +70,18 @@ export class SweptCompensations {
       const amounts = writes.cells.get(key) ?? []
       amounts.push({ number, amount: BigInt(cell.value.compensated) })
       writes.cells.set(key, amounts)
+      // A write in the same flush as the sweep is made from the cell that is swept, and keeps its totals.
+      const freed = this.freed.get(key)
+      const last =
+        freed?.findLastIndex((each) => each.replica === replica && each.atUs === this.run.nowUs) ?? -1
+      if (last >= 0 && freed![last]!.amount <= cell.value.compensated) freed!.splice(last, 1)
     } else if (cell.kind === CellKind.swept && cell.value[1] === replica) {
       for (const [key, amounts] of writes.cells) {
         const last = amounts.at(-1)
         if (last === undefined || last.amount === 0n || last.number > Number(cell.value[2])) continue
         const freed = this.freed.get(key) ?? []
         if (freed.some((each) => each.replica === replica && each.cell === last.number)) continue
-        freed.push({ replica, server, number, cell: last.number, amount: last.amount })
+        freed.push({ replica, server, number, cell: last.number, amount: last.amount, atUs: this.run.nowUs })
         this.freed.set(key, freed)
       }
     }
