@@ -77,7 +77,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'founders',
     'a learner is promoted after it has lost its disk, while a voter loses power',
   ],
-  [9690791050325, 'founders', 'a member hears of the end of its group from one that is in a third group'],
+  [9690791050325, 'founders', 'a member learns of the end of its group from one that is in a third group'],
   [136033292212536, 'expiry', 'a restored server folds an operation id before it has a clock cell'],
   [30630013764319, 'overdraw-hunt', 'a cell is written in the flush that sweeps it'],
 ]

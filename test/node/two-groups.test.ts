@@ -200,7 +200,7 @@ t.test('a founder whose group is lost founds the next one', async (t) => {
   await again.anchors.create(at(1), LONG)
 })
 
-t.test('a leader that hears of the end of its group acknowledges nothing that its file lacks', async (t) => {
+t.test('a leader that learns of the end of its group acknowledges nothing that its file lacks', async (t) => {
   const mesh = new TestMesh(t)
   const { a, b } = await mesh.linked({ a: { found: true, raft }, b: { raft } })
   await a.anchors.create(at(1), LONG)

@@ -4,8 +4,8 @@ import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
 import type { Run } from '../run/run.js'
 
 /**
- * For which groups a group has ended: by an entry of its log, or by a recovery. The files of its members do not tell. A
- * member may hear of the end from a server that is in a third group by then, and names that one.
+ * For which groups a group has ended: by an entry of its log, or by a recovery. The files of its members do not say so. A
+ * member may learn of the end from a server that is in a third group by then, and names that one.
  */
 export class GroupEnds {
   private readonly successors = new Map<string, Set<string>>()
