@@ -36,8 +36,8 @@ export class GroupSurvival {
       this.#lost.add(voter)
       this.#older.set(server, voter)
     }
-    const replica = this.run.cluster.servers[server]!.node?.status().replica
-    if (promoted > 0 && replica !== undefined) this.#lostLearners.add(replica)
+    const learner = promoted > 0 ? this.run.cluster.servers[server]!.node?.status().replica : undefined
+    if (learner !== undefined) this.#lostLearners.add(learner)
     return true
   }
 
