@@ -80,4 +80,10 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [9690791050325, 'founders', 'a member learns of the end of its group from one that is in a third group'],
   [136033292212536, 'expiry', 'a restored server folds an operation id before it has a clock cell'],
   [30630013764319, 'overdraw-hunt', 'a cell is written in the flush that sweeps it'],
+  [98060778229647, 'strong', 'a group of three has one lost disk and one stall'],
+  [115006686865952, 'strong', 'found by an attack with fresh seeds'],
+  [11671698905866, 'partial-view-hunt', 'a withdrawal stays open'],
+  [126513460629823, 'partial-view-hunt', 'the ledger lacks a durable deposit'],
+  [13514052544329, 'membership-hunt', 'writes never get a number'],
+  [20755022293151, 'withdrawals', 'the ledger is judged after a freeze'],
 ]
