@@ -1,8 +1,9 @@
-import { FileNotFoundError, NotRunningError, SiloMeshError } from '../base/model/errors.js'
+import { NotRunningError, SiloMeshError } from '../base/model/errors.js'
 import type { ReplicaId } from '../base/model/identity.js'
+import type { Logger } from '../base/model/logger.js'
 import type { Disk } from '../base/ports/environment.js'
 import { pause } from '../base/util/deadline.js'
-import { readTextFile, writeTextFile } from '../base/util/text-file.js'
+import { readTextFile, removeIfThere, writeTextFile } from '../base/util/text-file.js'
 import { Milestone } from '../durable/commit/write-group.js'
 import type { NodeCore } from './node-core.js'
 
@@ -16,20 +17,30 @@ export function noteLeaving(disk: Disk, directory: string, replica: ReplicaId): 
   return writeTextFile(disk, { directory, name: LEAVING_FILE }, `${replica}\n`)
 }
 
-/** The server knows how its request has ended. */
-export async function forgetLeaving(disk: Disk, directory: string): Promise<void> {
-  await disk.remove(`${directory}/${LEAVING_FILE}`).catch((error: unknown) => {
-    if (!(error instanceof FileNotFoundError)) throw error
-  })
-  await disk.syncDirectory(directory)
+/** The server knows how its request has ended. A file that stays only makes the next start ask again. */
+export async function forgetLeaving(disk: Disk, directory: string, logger: Logger): Promise<void> {
+  try {
+    await removeIfThere(disk, `${directory}/${LEAVING_FILE}`)
+    await disk.syncDirectory(directory)
+  } catch (error) {
+    logger.warn(
+      { error },
+      `this server could not remove the file ${LEAVING_FILE}; its next start tries again`,
+    )
+  }
 }
 
 /** Whether this replica has asked to be fenced, and does not know how that ended. @throws DiskError */
-export async function wasLeaving(disk: Disk, directory: string, replica: ReplicaId): Promise<boolean> {
+export async function wasLeaving(
+  disk: Disk,
+  directory: string,
+  replica: ReplicaId,
+  logger: Logger,
+): Promise<boolean> {
   const noted = await readTextFile(disk, `${directory}/${LEAVING_FILE}`, MAX_FILE_BYTES)
   if (noted === undefined) return false
   if (noted.trim() === replica) return true
-  await forgetLeaving(disk, directory)
+  await forgetLeaving(disk, directory, logger)
   return false
 }
 
@@ -47,7 +58,7 @@ export class InterruptedLeave {
   constructor(private readonly core: NodeCore) {
     this.replica = core.durables.incarnation.replica
     this.error = new NotRunningError(
-      'this server stopped while it left the mesh, and asks the strong group whether it has left. ' +
+      'this server stopped in the middle of `leave`. It takes no writes until the strong group says whether it is still a member. ' +
         `If that group is lost, delete ${core.config.dataDir}/${LEAVING_FILE} and start again`,
     )
   }
@@ -67,7 +78,7 @@ export class InterruptedLeave {
       if (this.core.stopping) throw new NotRunningError('the node stopped before it was ready')
       await pause(environment.scheduler, RETRY_MS)
     }
-    await forgetLeaving(environment.disk, config.dataDir!)
+    await forgetLeaving(environment.disk, config.dataDir!, config.logger)
     this.error = undefined
   }
 

@@ -144,7 +144,7 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
     )
     // Otherwise its next start needs a majority before it takes a deposit.
     if (directory !== undefined && error instanceof NoQuorumError)
-      await forgetLeaving(environment.disk, directory).catch(() => undefined)
+      await forgetLeaving(environment.disk, directory, config.logger)
   }
 }
 

@@ -32,7 +32,8 @@ export async function openParts(config: NodeConfig, environment: Environment): P
     const { keyPair, isNew } = await loadServerKey(environment, keyFile)
     const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
     checkGroupEntry(config, durables, isNew)
-    const isLeaving = dataDir !== undefined && (await wasLeaving(disk, dataDir, durables.incarnation.replica))
+    const isLeaving =
+      dataDir !== undefined && (await wasLeaving(disk, dataDir, durables.incarnation.replica, logger))
     const swarm = await openSwarm(config, environment)
     return { secret: secrets.first, ring, durables, keyPair, swarm, isLeaving }
   } catch (error) {

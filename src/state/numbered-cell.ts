@@ -48,8 +48,10 @@ function withPages(
     const page = table.pages.of(row)
     if (page === 0 || table.replicaOf(row) !== folds.self!.index) continue
     const { granted } = table.counterValue(row)
-    const renamed = isTouched && grantsToPresent(folds, folds.presentNames(entry, cell.number, granted))
-    pages.set(page, renamed || granted)
+    pages.set(
+      page,
+      isTouched ? grantsToPresent(folds, folds.presentNames(entry, cell.number, granted)) : granted,
+    )
     // An empty page says nothing, and may go.
     if (isTouched && granted.length > 0) touched.add(page)
   }

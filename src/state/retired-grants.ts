@@ -58,10 +58,10 @@ export class RetiredGrants {
 export function withoutRetired(folds: Folds, value: CounterValue): CounterValue {
   if (folds.gone.retired.size === 0) return value
   const granted = grantsToPresent(folds, value.granted)
-  const isStranded = ({ receiver }: { readonly receiver: ReplicaId }) => folds.isRetired(receiver)
-  if (!value.passed?.some(isStranded)) return granted === value.granted ? value : { ...value, granted }
+  const isForRetired = ({ receiver }: { readonly receiver: ReplicaId }) => folds.isRetired(receiver)
+  if (!value.passed?.some(isForRetired)) return granted === value.granted ? value : { ...value, granted }
   const receiver = folds.self!.replica
-  const passed = value.passed.map((items) => (isStranded(items) ? { ...items, receiver } : items))
+  const passed = value.passed.map((items) => (isForRetired(items) ? { ...items, receiver } : items))
   return { ...value, granted, passed }
 }
 

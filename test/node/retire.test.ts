@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
+import { NoQuorumError } from '../../src/base/model/errors.js'
 import { readTextFile } from '../../src/base/util/text-file.js'
 import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -265,7 +266,7 @@ t.test('a server that crashes at the end of its departure loses no deposit after
     let again = await mesh.start('c')
     t.throws(() => again.storage('vault').deposit(DIRT, 100), {
       code: 'NOT_RUNNING',
-      message: /left the mesh/,
+      message: /in the middle of `leave`/,
     })
     const outcome = await mesh.passUntil(
       again.ready.then(
@@ -282,6 +283,16 @@ t.test('a server that crashes at the end of its departure loses no deposit after
     t.equal(a.storage('vault').quantity(DIRT), 100n, `${afterMs} ms: ${outcome}`)
   }
   t.same([...outcomes].sort(), ['SERVER_RETIRED', 'stays'])
+})
+
+t.test('a server whose request to leave found no majority takes deposits at its next start', async (t) => {
+  await using mesh = new TestMesh()
+  const [, , c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+  await mesh.pass(4_000)
+  coreOf(c).registry.parts.store.transact = () => Promise.reject(new NoQuorumError('no majority'))
+  await mesh.passUntil(c.stop({ depart: true }))
+  const again = await mesh.start('c')
+  t.doesNotThrow(() => again.storage('vault').deposit(DIRT, 1))
 })
 
 t.test('a retirement that waits for a majority does not fence the voter that brings it back', async (t) => {

@@ -27,9 +27,7 @@ export async function writeTextFile(
   text: string | Uint8Array,
 ): Promise<void> {
   const temporary = `${directory}/${name}.tmp`
-  await disk.remove(temporary).catch((error: unknown) => {
-    if (!(error instanceof FileNotFoundError)) throw error
-  })
+  await removeIfThere(disk, temporary)
   const file = await disk.openAppend(temporary)
   try {
     await file.append([Buffer.from(text)], { durable: true })
@@ -38,4 +36,11 @@ export async function writeTextFile(
   }
   await disk.rename(temporary, `${directory}/${name}`)
   await disk.syncDirectory(directory)
+}
+
+/** @throws DiskError */
+export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+  await disk.remove(path).catch((error: unknown) => {
+    if (!(error instanceof FileNotFoundError)) throw error
+  })
 }

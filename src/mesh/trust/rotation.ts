@@ -78,7 +78,9 @@ async function awaitKeys(parts: TrustParts, options: StrongOptions): Promise<Str
     const { learners, voters } = parts.configuration()
     return lockedOut(parts, [...voters, ...learners]).length === 0
   }
-  while (!isKnown() && spentMs() < Math.min(KEYS_MS, timeoutMs / 2)) await pause(scheduler, LOOK_EVERY_MS)
+  const { signal } = options
+  while (!isKnown() && !signal?.aborted && spentMs() < Math.min(KEYS_MS, timeoutMs / 2))
+    await pause(scheduler, LOOK_EVERY_MS, signal)
   return { ...options, timeoutMs: Math.max(1, Math.floor(timeoutMs - spentMs())) }
 }
 
@@ -89,7 +91,7 @@ function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void
   const isLost = (voter: ReplicaId) => unknown.includes(voter) || removed.includes(serverOfReplica(voter))
   if (unknown.length > 0 && !keepsMajority(voters, voters.filter(isLost)))
     throw new TrustChangeRefusedError(
-      `this server does not know the keys of the voters ${unknown.map(serverOfReplica).join(', ')} yet, and a new secret would lock them out. Try again when it is linked with them`,
+      `this server does not know the keys of the voters ${unknown.map(serverOfReplica).join(', ')} yet, and a new secret would lock them out. Try again when they are linked`,
     )
 }
 

@@ -56,7 +56,8 @@ export class Members {
    * Removes servers that are not trusted any more, whether they run or not. One strong write retires them, unbinds their
    * keys, deletes all invites and rotates the mesh secret. Each member closes its links to them when it applies that write.
    * They can return only with a new token.
-   * @throws TrustChangeRefusedError for this server, for half of the voters or more, and in a mesh with a backend;
+   * @throws TrustChangeRefusedError for this server, for half of the voters or more, and in a mesh with a backend. Voters whose
+   *   keys are not known here count as removed;
    *   RetirementRefusedError for an unknown name; NoQuorumError, OutcomeUnknownError
    */
   async remove(servers: readonly string[], options: StrongOptions = {}): Promise<void> {

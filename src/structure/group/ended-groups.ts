@@ -1,6 +1,7 @@
 import { FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk, Scheduler } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { removeIfThere } from '../../base/util/text-file.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { MAX_ENDED_GROUPS } from './core/group-sign.js'
 
@@ -129,13 +130,5 @@ async function readHeader(disk: Disk, path: string): Promise<EndedGroup | undefi
   } catch (error) {
     if (error instanceof FileNotFoundError || error instanceof SyntaxError) return undefined
     throw error
-  }
-}
-
-async function removeIfThere(disk: Disk, path: string): Promise<void> {
-  try {
-    await disk.remove(path)
-  } catch (error) {
-    if (!(error instanceof FileNotFoundError)) throw error
   }
 }

@@ -46,7 +46,7 @@ export class MembershipManager {
     const steps = [
       () => (isFull ? this.removal(status, servers, current) : this.addition(status, servers)),
       () => this.retreat(status, current),
-      () => this.succession(status, servers),
+      () => this.formerVoter(status, servers),
       () => this.promotion(status, current),
       () => this.resignation(status, current),
       () => this.replacement(status, current, nowMs),
@@ -116,7 +116,7 @@ export class MembershipManager {
    * A voter whose server is another replica now never answers again, so it goes before anybody is promoted. Its server
    * would otherwise have two votes of four, and the group would be lost with the next disk of that server.
    */
-  private succession({ id, configuration: { voters } }: RaftStatus, servers: readonly ServerView[]) {
+  private formerVoter({ id, configuration: { voters } }: RaftStatus, servers: readonly ServerView[]) {
     const isFormer = (voter: ReplicaId) =>
       servers.some(({ replica, serverId }) => serverId === serverOfReplica(voter) && replica > voter)
     const former = voters.find((voter) => voter !== id && isFormer(voter))

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { planRotation } from '../../../src/mesh/trust/rotation.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { generationOf, IN_MEMORY, LoggedMesh, linksOf } from './mesh.js'
 
@@ -171,4 +172,24 @@ t.test('a rotation that would lock the majority out is refused', async (t) => {
   await t.rejects(mesh.passUntil(d.keys.rotate()), { code: 'TRUST_CHANGE_REFUSED', message: /voters b, c/ })
   await t.resolves(mesh.passUntil(a.anchors.list({ linearizable: true })))
   t.equal(a.keys.view().generation, 0)
+})
+
+t.test('the caller can abort the wait for keys', async (t) => {
+  const mesh = new LoggedMesh(t)
+  const { d } = await withUnknownVoters(mesh)
+  const abort = new AbortController()
+  const outcome = d.keys.rotate({ signal: abort.signal }).catch((error: unknown) => error)
+  await mesh.pass(500)
+  abort.abort()
+  t.match(await mesh.passUntil(outcome, { timeoutMs: 500 }), { code: 'ABORTED' })
+})
+
+t.test('a rotation that was planned before the group grew does not happen', async (t) => {
+  const mesh = new LoggedMesh(t)
+  const [a] = await mesh.three()
+  const { parts } = coreOf(a).trust
+  const { comparisons, operations: success } = planRotation(parts)
+  await mesh.start('d')
+  await mesh.pass(5_000)
+  t.match(await mesh.passUntil(parts.store.transact({ comparisons, success })), { succeeded: false })
 })
