@@ -2,7 +2,7 @@
  * Builds the tests and runs them.
  *
  *   npm test                                all of them but `test/package`, which `npm run package-checks` runs
- *   npm test -- test/state/partition.test.ts   with source maps, which cost a tenth of the time
+ *   npm test -- test/state/partition/partition.test.ts   with source maps, which cost a tenth of the time
  *   npm test -- --core                      only the folders in CORE: what depends on the version of Node
  *   npm test -- --platform                  only the folders in PLATFORM: what calls Node itself
  *   npm test -- --no-build                  runs what dist/ holds
@@ -18,15 +18,15 @@ import { availableParallelism } from 'node:os'
 
 const OWN_PROCESS = [
   'cli/swarm',
-  'providers/nats/cluster',
-  'providers/sql/sqlite',
-  'providers/sql/edits',
-  'providers/redis/missing-package',
+  'backends/nats/cluster',
+  'backends/sql/sqlite',
+  'backends/sql/edits',
+  'backends/redis/missing-package',
   'platform/odd-file-systems',
-  'providers/backend/message-network',
+  'backends/driver/message-network',
 ]
 /** Folders whose files take long together: they share so many processes. */
-const PROCESSES = { node: 2, cli: 2, providers: 4 }
+const PROCESSES = { node: 2, cli: 2, backends: 4 }
 /** Folders whose files take less time than the start of a process: they share that of another folder. */
 const SHARED_WITH = {
   admin: 'docs',
@@ -43,7 +43,7 @@ const PLATFORM = ['base', 'platform']
 /** What takes longest starts first, so that no core waits for it at the end. */
 const FIRST = [
   ...OWN_PROCESS,
-  'test-groups/providers',
+  'test-groups/backends',
   'test-groups/cli',
   'test-groups/simulation',
   'test-groups/process',

@@ -17,6 +17,7 @@ export type {
   StateDifference,
 } from './audit/mesh-audit.js'
 export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
+export { MemoryBackend } from './backends/memory/memory-backend.js'
 export {
   BackendLoginError,
   BackendPermissionError,
@@ -209,9 +210,23 @@ export type { RelayStatus, StoredKeysStatus, StoreStatus } from './mesh/link/lin
 export type { RetirementStatus } from './mesh/membership/retirements.js'
 export type { ServerRole } from './mesh/trust/core/entries.js'
 export type { InviteState } from './mesh/trust/core/rules.js'
-export type { BackendSettings } from './node/backends/backend-settings.js'
-export type { BackendTypeName } from './node/backends/backend-types.js'
-export type { FileText, TextSource, VariableText } from './node/backends/text-source.js'
+export type { Audits } from './node/api/audits.js'
+export type { Events } from './node/api/events.js'
+export type { CreatedInvite, Invite, InviteOptions, Invites } from './node/api/invites.js'
+export type { Keys, KeyView } from './node/api/keys.js'
+export type { LedgerView } from './node/api/ledger-view.js'
+export type { LockGroup } from './node/api/locks.js'
+export type { Members } from './node/api/members.js'
+export type { RaftGroup } from './node/api/raft.js'
+export { type RedeemedOptions, type RedeemOptions, redeemInvite } from './node/api/redeem-invite.js'
+export type { Renames } from './node/api/renames.js'
+export type { StateGroup, StateOptions } from './node/api/state.js'
+export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-home.js'
+export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
+export type { WithdrawalGroup } from './node/api/withdrawals.js'
+export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
+export type { BackendSettings } from './node/config/backend-settings.js'
+export type { BackendTypeName } from './node/config/backend-types.js'
 export type {
   Durability,
   LedgerConfigOptions,
@@ -219,30 +234,16 @@ export type {
   MeshNodeOptions,
   RaftConfigOptions,
   SwarmConfigOptions,
-} from './node/config.js'
-export type { Audits } from './node/groups/audits.js'
-export type { Events } from './node/groups/events.js'
-export type { CreatedInvite, Invite, InviteOptions, Invites } from './node/groups/invites.js'
-export type { Keys, KeyView } from './node/groups/keys.js'
-export type { LedgerView } from './node/groups/ledger-view.js'
-export type { LockGroup } from './node/groups/lock-group.js'
-export type { Members } from './node/groups/members-group.js'
-export type { RaftGroup } from './node/groups/raft-group.js'
-export type { Renames } from './node/groups/renames.js'
-export type { StateGroup, StateOptions } from './node/groups/state-group.js'
-export type { HomeView, MoveHomeOptions, StrongHome } from './node/groups/strong-home.js'
-export type { TransferGroup, TransferStatus } from './node/groups/transfer-group.js'
-export type { WithdrawalGroup } from './node/groups/withdrawals-group.js'
-export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/groups/worlds.js'
-export type { MemberStatus } from './node/member-status.js'
+} from './node/config/config.js'
+export type { FileText, TextSource, VariableText } from './node/config/text-source.js'
 export { MeshNode } from './node/mesh-node.js'
-export type { Fullness } from './node/nearly-full.js'
 export type { NodeEvents } from './node/node-events.js'
 export { createSyncProvider } from './node/provider/create-sync-provider.js'
 export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
 export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
-export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status.js'
-export { type RedeemedOptions, type RedeemOptions, redeemInvite } from './node/trust/redeem-invite.js'
+export type { MemberStatus } from './node/status/member-status.js'
+export type { Fullness } from './node/status/nearly-full.js'
+export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
 export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
 export {
   SyncAwareAnchorRegistry,
@@ -260,11 +261,14 @@ export {
   SyncAwarePersistence,
   type SyncAwarePersistenceOptions,
 } from './persistence/sync-aware-persistence.js'
-export { MemoryBackend } from './providers/memory/memory-backend.js'
-export type { CounterShareJson, CrdtCounterJson } from './state/counter-json.js'
-export { CrdtCounter } from './state/crdt-counter.js'
-export type { ProvisionalOutcome, ProvisionalState, ProvisionalWithdrawal } from './state/provisional.js'
-export type { Quantity } from './state/rights.js'
+export type { CounterShareJson, CrdtCounterJson } from './state/counter/counter-json.js'
+export { CrdtCounter } from './state/counter/crdt-counter.js'
+export type { Quantity } from './state/model/rights.js'
+export type {
+  ProvisionalOutcome,
+  ProvisionalState,
+  ProvisionalWithdrawal,
+} from './state/partition/provisional.js'
 export type { EndedGroup } from './structure/group/ended-groups.js'
 export type { StrongOptions } from './structure/group/strong-store.js'
 export { type Anchor, type AnchorContent, decodeAnchor } from './structure/registry/anchor.js'

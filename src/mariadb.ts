@@ -3,4 +3,4 @@
  * @module silo-mesh/mariadb
  */
 
-export { MariaBackend, type MariaBackendOptions } from './providers/sql/mariadb/mariadb-backend.js'
+export { MariaBackend, type MariaBackendOptions } from './backends/sql/mariadb/mariadb-backend.js'

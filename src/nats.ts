@@ -7,4 +7,4 @@ export {
   NatsBackend,
   type NatsBackendOptions,
   type NatsClientOptions,
-} from './providers/nats/nats-backend.js'
+} from './backends/nats/nats-backend.js'

@@ -3,4 +3,4 @@
  * @module silo-mesh/postgres
  */
 
-export { PostgresBackend, type PostgresBackendOptions } from './providers/sql/postgres/postgres-backend.js'
+export { PostgresBackend, type PostgresBackendOptions } from './backends/sql/postgres/postgres-backend.js'

@@ -3,5 +3,5 @@
  * @module silo-mesh/redis
  */
 
-export { RedisBackend, type RedisBackendOptions } from './providers/redis/redis-backend.js'
-export type { RedisClientOptions } from './providers/redis/redis-connection.js'
+export { RedisBackend, type RedisBackendOptions } from './backends/redis/redis-backend.js'
+export type { RedisClientOptions } from './backends/redis/redis-connection.js'

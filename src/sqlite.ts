@@ -3,4 +3,4 @@
  * @module silo-mesh/sqlite
  */
 
-export { SqliteBackend, type SqliteBackendOptions } from './providers/sql/sqlite/sqlite-backend.js'
+export { SqliteBackend, type SqliteBackendOptions } from './backends/sql/sqlite/sqlite-backend.js'

@@ -3,7 +3,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import { fileURLToPath } from 'node:url'
 import { Redis } from 'ioredis'
 import { type BackendSession, type BackendSettings, MeshNode } from '../../src/index.js'
-import { BACKEND_TYPES } from '../../src/node/backends/backend-types.js'
+import { BACKEND_TYPES } from '../../src/node/config/backend-types.js'
 import { serveParent } from './child.js'
 import type { Work } from './contender.js'
 import { itemKeys } from './items.js'

@@ -3,8 +3,8 @@ import { digestToTuple } from '../../src/mesh/gossip/core/messages.js'
 import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import { encodeDelta } from '../../src/state/delta-encoder.js'
-import { DELTA_BYTES } from '../../src/state/limits.js'
+import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
+import { DELTA_BYTES } from '../../src/state/model/limits.js'
 
 export async function diskBytes(node: MeshNode): Promise<number> {
   const { disk } = coreOf(node).environment

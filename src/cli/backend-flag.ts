@@ -1,6 +1,6 @@
 import { ConfigError } from '../base/model/errors.js'
-import { type BackendSettings, hasPasswordIn, PASSWORD_VARIABLE } from '../node/backends/backend-settings.js'
-import { BACKEND_TYPE_NAMES, BACKEND_TYPES } from '../node/backends/backend-types.js'
+import { type BackendSettings, hasPasswordIn, PASSWORD_VARIABLE } from '../node/config/backend-settings.js'
+import { BACKEND_TYPE_NAMES, BACKEND_TYPES } from '../node/config/backend-types.js'
 import { UsageError } from './errors.js'
 
 const HOW = `set the variable ${PASSWORD_VARIABLE}, or name a file in config.json: "password": { "file": "…" }`

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { describeOptions, type Table } from '../node/option-table.js'
+import { describeOptions, type Table } from '../node/config/option-table.js'
 
 /** `syncIntervalMs` → `sync_interval_ms`, as types and as text. */
 export type SnakeCase<Name extends string> = Name extends `${infer First}${infer Rest}`

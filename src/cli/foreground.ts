@@ -5,7 +5,7 @@ import { DiskError, LinkRefusedError, type RefusalReason } from '../base/model/e
 import type { Logger } from '../base/model/logger.js'
 import { whenAborted } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
-import type { MeshNodeOptions } from '../node/config.js'
+import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import type { CommandContext } from '../terminal/context.js'
 import { type FileConfig, nodeOptions } from './config-file.js'

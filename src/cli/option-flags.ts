@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
-import { NODE_OPTIONS } from '../node/node-options.js'
-import type { Table } from '../node/option-table.js'
+import { NODE_OPTIONS } from '../node/config/node-options.js'
+import type { Table } from '../node/config/option-table.js'
 import { parseHostAndPort } from './address.js'
 import { parseBackend } from './backend-flag.js'
 import { appended } from './commands/common.js'

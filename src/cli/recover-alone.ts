@@ -1,7 +1,7 @@
 import { NoQuorumError } from '../base/model/errors.js'
 import { Deadline } from '../base/util/deadline.js'
 import { MeshNode } from '../node/mesh-node.js'
-import type { RaftView } from '../node/status.js'
+import type { RaftView } from '../node/status/status.js'
 import type { CommandContext } from '../terminal/context.js'
 import { createLogger } from '../terminal/logs.js'
 import { type FileConfig, nodeOptions } from './config-file.js'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { TokenContent } from '../node/trust/token.js'
+import type { TokenContent } from '../node/api/token.js'
 import { loadHyperdht } from '../platform/hyperswarm/load-hyperdht.js'
 import { checkDhtAddresses } from '../platform/hyperswarm/probe-dht.js'
 import type { CommandContext } from '../terminal/context.js'

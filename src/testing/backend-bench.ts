@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { Backend, BackendSession, CellPiece } from '../base/ports/backend.js'
 import { pause } from '../base/util/deadline.js'
-import type { MeshNodeOptions } from '../node/config.js'
+import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import type { MeshNodeOptions } from '../node/config.js'
+import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
 import { Machine } from '../virtual/machine.js'

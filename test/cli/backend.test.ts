@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
-import { PrivateRedis, withoutRedisServer } from '../providers/redis/private-redis.js'
+import { PrivateRedis, withoutRedisServer } from '../backends/redis/private-redis.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 

@@ -156,7 +156,7 @@ t.test('a newcomer that the mesh refuses says so to its operator', async (t) => 
   const { token } = await json(['invite', ...other])
   t.equal(await impostor.interrupt(), 0)
   // The other mesh's key, the first mesh's door.
-  const { decodeToken, encodeToken } = await import('../../src/node/trust/token.js')
+  const { decodeToken, encodeToken } = await import('../../src/node/api/token.js')
   const forged = encodeToken({ ...decodeToken(token!), addresses: [String(address)] })
   await writeFile(`${root}/token`, forged)
   const stranger = new RunningHere(t, ['join', '-', '--server', 'two', '--data-dir', `${root}/two`], {

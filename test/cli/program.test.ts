@@ -6,7 +6,7 @@ import { SiloMeshError } from '../../src/base/model/errors.js'
 import { CONFIG_KEYS, parseConfig } from '../../src/cli/config-file.js'
 import * as cliErrors from '../../src/cli/errors.js'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
-import { decodeToken, encodeToken } from '../../src/node/trust/token.js'
+import { decodeToken, encodeToken } from '../../src/node/api/token.js'
 import { ROOT } from '../project.js'
 import { silo, temporaryDirectory } from './harness.js'
 

@@ -5,7 +5,7 @@ import { routes } from '../../src/admin/routes.js'
 import { serveControl } from '../../src/admin/server.js'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
-import type { MeshNodeOptions } from '../../src/node/config.js'
+import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { silo, temporaryDirectory } from './harness.js'
 

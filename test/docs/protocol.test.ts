@@ -17,9 +17,9 @@ import {
 import { encodeFrame } from '../../src/mesh/link/frame.js'
 import { encodeHello, encodeHelloMessage, type Hello } from '../../src/mesh/link/hello.js'
 import { helloProof, type Role } from '../../src/mesh/link/proof.js'
-import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/cell.js'
-import { encodeDelta } from '../../src/state/delta-encoder.js'
-import { Partition } from '../../src/state/partition.js'
+import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
+import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
+import { Partition } from '../../src/state/partition/partition.js'
 import { STATE_MACHINE_LIMITS } from '../../src/structure/kv/limits.js'
 import { ROOT } from '../project.js'
 

@@ -21,8 +21,8 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   audit: ['base', 'state', 'durable', 'mesh', 'items'],
   platform: ['base'],
   virtual: ['base'],
-  providers: ['base', 'state', 'structure', 'mesh'],
-  node: ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'audit', 'platform', 'providers'],
+  backends: ['base', 'state', 'structure', 'mesh'],
+  node: ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
   persistence: ['base', 'structure', 'platform', 'node'],
   testing: ['base', 'platform', 'virtual', 'node'],
   admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
@@ -38,7 +38,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'items',
     'audit',
     'virtual',
-    'providers',
+    'backends',
     'node',
   ],
 }
@@ -55,7 +55,7 @@ const BUILT_INS: Readonly<
 > = {
   'node:events': { where: /^node\//, names: /^EventEmitter$/, why: 'calls listeners, nothing else' },
   'node:zlib': {
-    where: /^(durable\/(journal|ledger)\/|providers\/nats\/table-codec)/,
+    where: /^(durable\/(journal|ledger)\/|backends\/nats\/table-codec)/,
     names: /^(crc32|(de|in)flateRawSync)$/,
     why: 'a function of its argument',
   },
@@ -67,27 +67,27 @@ const BUILT_INS: Readonly<
     why: 'functions of their arguments',
   },
   'node:crypto': {
-    where: /^(mesh\/link\/proof|base\/util\/content-hash|providers\/redis\/redis-client)\.ts$/,
+    where: /^(mesh\/link\/proof|base\/util\/content-hash|backends\/redis\/redis-client)\.ts$/,
     names: /^(createHmac|timingSafeEqual|hash)$/,
     why: 'functions of their arguments, no randomness',
   },
   'node:worker_threads': {
-    where: /^providers\/sql\/sqlite\//,
+    where: /^backends\/sql\/sqlite\//,
     names: /^(Worker|parentPort)$/,
     why: 'calls of SQLite block their thread',
   },
   'node:fs': {
-    where: /^providers\/sql\/sqlite\/sqlite-engine\.ts$/,
+    where: /^backends\/sql\/sqlite\/sqlite-engine\.ts$/,
     names: /^statSync$/,
     why: 'sees that the file was replaced',
   },
   'node:sqlite': {
-    where: /^providers\/sql\/sqlite\/sqlite-driver\.ts$/,
+    where: /^backends\/sql\/sqlite\/sqlite-driver\.ts$/,
     names: /^\*$/,
     why: 'the database',
   },
   'node:net': {
-    where: /^providers\/sql\/postgres\/postgres-connections\.ts$/,
+    where: /^backends\/sql\/postgres\/postgres-connections\.ts$/,
     names: /^Socket$/,
     why: 'the driver has no way to end a connection that is frozen',
   },
@@ -112,13 +112,13 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   uuid: /^(structure\/registry\/sync-events|base\/util\/uuid)\.ts$/,
   fastify: /^admin\//,
   // An optional peer dependency: loaded when a server connects.
-  ioredis: /^providers\/redis\//,
-  kysely: /^providers\/sql\//,
-  pg: /^providers\/sql\/postgres\//,
-  mysql2: /^providers\/sql\/mariadb\//,
-  'better-sqlite3': /^providers\/sql\/sqlite\//,
-  '@nats-io/jetstream': /^providers\/nats\//,
-  '@nats-io/transport-node': /^providers\/nats\//,
+  ioredis: /^backends\/redis\//,
+  kysely: /^backends\/sql\//,
+  pg: /^backends\/sql\/postgres\//,
+  mysql2: /^backends\/sql\/mariadb\//,
+  'better-sqlite3': /^backends\/sql\/sqlite\//,
+  '@nats-io/jetstream': /^backends\/nats\//,
+  '@nats-io/transport-node': /^backends\/nats\//,
   '@valibot/to-json-schema': /^admin\//,
   commander: /^cli\//,
   pino: /^terminal\//,
@@ -146,7 +146,7 @@ const EFFECTS = [
 /** Where an effect is what the file is for. */
 const MAY_TOUCH: readonly { readonly where: RegExp; readonly what: string; readonly why: string }[] = [
   {
-    where: /^providers\/sql\/pause\.ts$/,
+    where: /^backends\/sql\/pause\.ts$/,
     what: 'setTimeout',
     why: 'asks a real database again after a while',
   },
@@ -261,7 +261,7 @@ t.test('the library imports no package that only the command line needs', async 
   t.ok(closure.size > 100, `${closure.size} files`)
   t.same([...packages].sort(), Object.keys(dependencies).sort(), 'each dependency is used, and nothing else')
   for (const name of packages) t.notOk(name in optionalDependencies, name)
-  t.notOk(closure.has('providers/redis/redis-backend.ts'))
+  t.notOk(closure.has('backends/redis/redis-backend.ts'))
   for (const path of closure)
     t.notOk(/^(admin|chaos|cli|simulation|terminal|testing|virtual)\//.test(path), path)
 })

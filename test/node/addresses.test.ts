@@ -1,5 +1,5 @@
 import t from 'tap'
-import { checkOptions, type MeshNodeOptions } from '../../src/node/config.js'
+import { checkOptions, type MeshNodeOptions } from '../../src/node/config/config.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
 
 const secret = new Uint8Array(32)

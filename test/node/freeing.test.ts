@@ -1,8 +1,8 @@
 import t, { type Test } from 'tap'
-import { CELL_FREEING } from '../../src/mesh/membership/cell-freeing.js'
+import { CELL_FREEING } from '../../src/mesh/gc/cell-freeing.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import { CellKind } from '../../src/state/cell.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const ITEMS = Array.from({ length: 20 }, (_, number) => `minecraft:unique_${number}`)

@@ -1,7 +1,7 @@
 import { readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
-import type { MeshNodeOptions } from '../../src/node/config.js'
+import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
 
 async function run(options: MeshNodeOptions): Promise<string[]> {

@@ -2,7 +2,7 @@ import t, { type Test } from 'tap'
 import { InsufficientRightsError, MeshNode, type MeshNodeOptions, type Storage } from '../../src/index.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
 import type { Cluster } from '../../src/simulation/cluster/cluster.js'
-import { CellKind } from '../../src/state/cell.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
 import { SECRET, TestMesh, until } from './mesh.js'
 

@@ -4,7 +4,7 @@ import type { ProbeEvents } from '../../src/base/ports/probe.js'
 import { inspect } from '../../src/node/inspect.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { deltaFromTuple } from '../../src/state/delta-codec.js'
+import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
 
 t.test('a node reports its group commits, and shows what it holds', async (t) => {
   const commits: ProbeEvents['writesCommitted'][] = []

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { inspect } from '../../src/node/inspect.js'
-import { CellKind, type ObjectCell } from '../../src/state/cell.js'
+import { CellKind, type ObjectCell } from '../../src/state/model/cell.js'
 import { TestMesh } from './mesh.js'
 
 t.test('an event fits its cell when thousands of servers have been there', async (t) => {

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import type { MeshNode, Storage } from '../../src/index.js'
 import { inspect } from '../../src/node/inspect.js'
-import { CellKind } from '../../src/state/cell.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing.js'
 
 const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }

@@ -17,9 +17,9 @@ import { ALL_CERTAIN } from '../../src/items/withdrawals/core/settlement-conditi
 import { WithdrawalDriver } from '../../src/items/withdrawals/withdrawal-driver.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { CellKind } from '../../src/state/cell.js'
-import { Partition } from '../../src/state/partition.js'
-import type { EntryRow } from '../../src/state/rows.js'
+import { CellKind } from '../../src/state/model/cell.js'
+import type { EntryRow } from '../../src/state/model/rows.js'
+import { Partition } from '../../src/state/partition/partition.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
 import { converged, TestMesh, until } from './mesh.js'
 

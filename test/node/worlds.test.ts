@@ -4,7 +4,7 @@ import { WorldNotHostedError } from '../../src/base/model/world-errors.js'
 import { partitionOfWorld } from '../../src/durable/commit/partitions.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import { CellKind } from '../../src/state/cell.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const DIRT = 'minecraft:dirt'

@@ -1,5 +1,5 @@
 import type { Test } from 'tap'
-import type { MeshNodeOptions } from '../../src/node/config.js'
+import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
 import { Cluster, type ClusterListener } from '../../src/simulation/cluster/cluster.js'
 import { DEFAULT_DISK_PROFILE } from '../../src/virtual/disk/store.js'

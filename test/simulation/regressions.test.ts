@@ -16,8 +16,8 @@ import type { NodeCore } from '../../src/node/node-core.js'
 import { Acquaintances } from '../../src/simulation/run/acquaintances.js'
 import { Holdings } from '../../src/simulation/run/holdings.js'
 import { sumsOf } from '../../src/simulation/withdrawals/provisionals.js'
-import { CellKind } from '../../src/state/cell.js'
-import { Partition } from '../../src/state/partition.js'
+import { CellKind } from '../../src/state/model/cell.js'
+import { Partition } from '../../src/state/partition/partition.js'
 import { calmCluster } from './calm-cluster.js'
 
 // Each of these was a seed that failed; the smallest scenario that shows it is kept here.

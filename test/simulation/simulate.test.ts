@@ -8,7 +8,7 @@ import { outcomeOf, seedsToCatch } from '../../src/simulation/run/campaign.js'
 import { investigate, pageOf } from '../../src/simulation/run/investigate.js'
 import { drawRunOptions } from '../../src/simulation/run/options.js'
 import { simulate } from '../../src/simulation/run/simulate.js'
-import { Partition } from '../../src/state/partition.js'
+import { Partition } from '../../src/state/partition/partition.js'
 import { ROOT } from '../project.js'
 
 t.test('one seed is one history, recorded or not', async (t) => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import type { WireValue } from '../../src/base/codec/wire-value.js'
-import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/cell.js'
-import { narrowQuantity } from '../../src/state/column.js'
+import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
+import { narrowQuantity } from '../../src/state/model/quantity.js'
 
 export const quantity = fc.oneof(
   fc.nat(1000),

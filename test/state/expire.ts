@@ -1,6 +1,6 @@
-import { CellKind } from '../../src/state/cell.js'
-import { ExpirySweep } from '../../src/state/expiry.js'
-import type { Partition } from '../../src/state/partition.js'
+import { ExpirySweep } from '../../src/state/gc/expiry.js'
+import { CellKind } from '../../src/state/model/cell.js'
+import type { Partition } from '../../src/state/partition/partition.js'
 
 /** One whole pass; returns how many cells went. */
 export function removeExpired(partition: Partition, wallMs = 0): number {

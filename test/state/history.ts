@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { encodeMessage } from '../../src/base/codec/encode.js'
 import { decodeTuple } from '../../src/base/codec/safe-cbor.js'
-import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/cell.js'
-import { deltaFromTuple, deltaToTuple } from '../../src/state/delta-codec.js'
-import type { OwnWrite } from '../../src/state/own-writes.js'
-import { Partition } from '../../src/state/partition.js'
-import { type Quantity, rightsByReplica } from '../../src/state/rights.js'
+import { deltaFromTuple, deltaToTuple } from '../../src/state/codec/delta-codec.js'
+import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
+import { type Quantity, rightsByReplica } from '../../src/state/model/rights.js'
+import type { OwnWrite } from '../../src/state/partition/own-writes.js'
+import { Partition } from '../../src/state/partition/partition.js'
 
 /**
  * Random histories of several servers. Each server has a real partition and a deliberately naive one (plain Maps). Both

@@ -1,8 +1,8 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import { bucketOf } from '../../state/cell-sums.js'
-import type { Partition } from '../../state/partition.js'
-import { isComplete } from '../../state/replica-state.js'
-import type { CellRow, ReplicaIndex } from '../../state/rows.js'
+import type { CellRow, ReplicaIndex } from '../../state/model/rows.js'
+import { bucketOf } from '../../state/partition/cell-sums.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { isComplete } from '../../state/partition/replica-state.js'
 
 /** Cells that are listed to find what differs. What is beyond is not looked at: a mismatch is a defect, and rare. */
 export const MAX_CELLS_LISTED = 8192

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { ReplicaSum } from '../../state/cell-sums.js'
+import type { ReplicaSum } from '../../state/partition/cell-sums.js'
 import { type CellList, differingCells, type ListedCell } from './cell-scan.js'
 import { type AuditAnswer, type AuditAsk, MAX_BUCKETS_ASKED, type PartitionSums } from './messages.js'
 import type { Difference, ServerFindings } from './report.js'

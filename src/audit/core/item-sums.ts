@@ -1,10 +1,10 @@
 import type { ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
-import { addQuantities, subtractQuantities } from '../../state/column.js'
-import type { Generation } from '../../state/own-writes.js'
-import type { Partition } from '../../state/partition.js'
-import type { ProvisionalWithdrawal } from '../../state/provisional.js'
-import { counterContribution, type Quantity } from '../../state/rights.js'
-import type { CellRow, EntryRow } from '../../state/rows.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
+import { counterContribution, type Quantity } from '../../state/model/rights.js'
+import type { CellRow, EntryRow } from '../../state/model/rows.js'
+import type { Generation } from '../../state/partition/own-writes.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 
 /** Where the items of one kind in one storage went, as one server has it at one moment. */
 export interface ItemSums {

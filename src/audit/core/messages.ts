@@ -14,14 +14,14 @@ import { FrameError } from '../../base/model/errors.js'
 import { isReplicaId, type ReplicaId } from '../../base/model/identity.js'
 import { FORGERY_STATES, type ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
 import { MAX_CARRIERS, MAX_FINDINGS } from '../../mesh/gossip/core/signed-sums.js'
-import { AUDIT_BUCKETS, type ReplicaSum } from '../../state/cell-sums.js'
 import {
   MAX_CELL_KEY_LENGTH,
   MAX_KEY_LENGTH,
   MAX_NAMESPACE_LENGTH,
   MAX_PARTITION_LENGTH,
   MAX_REPLICA_LENGTH,
-} from '../../state/limits.js'
+} from '../../state/model/limits.js'
+import { AUDIT_BUCKETS, type ReplicaSum } from '../../state/partition/cell-sums.js'
 import type { ListedCell } from './cell-scan.js'
 import type { ItemSums } from './item-sums.js'
 import { MAX_SPENDERS } from './spenders.js'

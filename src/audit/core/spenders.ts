@@ -1,8 +1,8 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { addQuantities, subtractQuantities } from '../../state/column.js'
-import type { Partition } from '../../state/partition.js'
-import type { ProvisionalWithdrawal } from '../../state/provisional.js'
-import type { EntryRow } from '../../state/rows.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 
 /** What one replica took of an item that is overdrawn. */
 export interface Spender {

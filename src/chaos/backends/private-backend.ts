@@ -1,4 +1,4 @@
-import type { BackendSettings } from '../../node/backends/backend-settings.js'
+import type { BackendSettings } from '../../node/config/backend-settings.js'
 import type { ServerProgram } from '../../platform/server-program.js'
 import { openMariaDb } from './mariadb.js'
 import { openNats } from './nats.js'

@@ -1,4 +1,4 @@
-import { BACKEND_TYPES } from '../../node/backends/backend-types.js'
+import { BACKEND_TYPES } from '../../node/config/backend-types.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /**

@@ -1,6 +1,6 @@
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
-import type { BackendSettings } from '../../node/backends/backend-settings.js'
+import type { BackendSettings } from '../../node/config/backend-settings.js'
 import type { ServerProgram } from '../../platform/server-program.js'
 import { PRIVATE_BACKENDS } from '../backends/private-backend.js'
 import { ChaosInputError } from '../input-error.js'

@@ -1,4 +1,4 @@
-import type { BackendSettings } from '../../node/backends/backend-settings.js'
+import type { BackendSettings } from '../../node/config/backend-settings.js'
 import type { FinalRead } from '../core/history/records.js'
 import type { ServerState } from '../processes/server-state.js'
 import type { DiskCondition } from './faulty-disk.js'

@@ -1,6 +1,6 @@
 import { readTextFile } from '../../base/util/text-file.js'
+import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { NODE_OPTIONS } from '../../node/node-options.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { processContext } from '../../terminal/context.js'

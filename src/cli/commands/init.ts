@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { ConfigError } from '../../base/model/errors.js'
 import { readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
-import { checkOptions } from '../../node/config.js'
+import { checkOptions } from '../../node/config/config.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import {

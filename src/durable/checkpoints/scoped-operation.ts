@@ -2,14 +2,14 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import { expectArray, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
+import { readQuantity, wireQuantity } from '../../state/codec/quantity-codec.js'
 import {
   MAX_BATCH_CHANGES,
   MAX_KEY_LENGTH,
   MAX_NAMESPACE_LENGTH,
   MAX_PARTITION_LENGTH,
-} from '../../state/limits.js'
-import { readQuantity, wireQuantity } from '../../state/quantity-codec.js'
-import type { Quantity } from '../../state/rights.js'
+} from '../../state/model/limits.js'
+import type { Quantity } from '../../state/model/rights.js'
 import { MAX_SCOPE_LENGTH, MAX_SCOPES_OF_OPERATION } from './scope.js'
 
 /** Longest text that names an operation in any way. */

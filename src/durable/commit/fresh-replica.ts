@@ -6,7 +6,7 @@ import {
 } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { uuidV7, uuidV7Ms } from '../../base/util/uuid.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 /** Later than `after`, and than every incarnation of this server in the partitions, whatever the clock says. */
 export function freshReplica(

@@ -1,21 +1,21 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import { type Cell, CellKind, type ObjectValue } from '../../state/cell.js'
-import { longLists } from '../../state/change-spans.js'
-import { addQuantities, subtractQuantities } from '../../state/column.js'
-import { cellBytes, valueBytes } from '../../state/delta-size.js'
-import { DELTA_BYTES } from '../../state/limits.js'
-import { areNumbered, numberedPart } from '../../state/numbered-marks.js'
-import { changeAsCell, numberingOrder } from '../../state/numbering.js'
+import { cellBytes, valueBytes } from '../../state/codec/delta-size.js'
+import { type Cell, CellKind, type ObjectValue } from '../../state/model/cell.js'
+import { DELTA_BYTES } from '../../state/model/limits.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
+import { counterContribution, type Quantity } from '../../state/model/rights.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import { longLists } from '../../state/partition/change-spans.js'
+import { areNumbered, numberedPart } from '../../state/partition/numbered-marks.js'
+import { changeAsCell, numberingOrder } from '../../state/partition/numbering.js'
 import {
   emptyChange,
   type Generation,
   MAX_GENERATION_CHANGES,
   MAX_GENERATION_OBJECT_BYTES,
   type OwnChange,
-} from '../../state/own-writes.js'
-import type { Partition } from '../../state/partition.js'
-import { counterContribution, type Quantity } from '../../state/rights.js'
-import type { EntryRow } from '../../state/rows.js'
+} from '../../state/partition/own-writes.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { UnnumberedWrites } from './journal-records.js'
 import { Milestone, type WritePosition } from './write-group.js'
 

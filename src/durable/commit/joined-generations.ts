@@ -1,7 +1,7 @@
-import type { Generation, OwnWrite } from '../../state/own-writes.js'
-import type { Partition } from '../../state/partition.js'
-import type { Quantity } from '../../state/rights.js'
-import type { EntryRow } from '../../state/rows.js'
+import type { Quantity } from '../../state/model/rights.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Generation, OwnWrite } from '../../state/partition/own-writes.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 /** One generation of each partition in it. */
 type Group = ReadonlyMap<Partition, Generation>

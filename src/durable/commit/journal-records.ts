@@ -4,9 +4,9 @@ import { MessageType } from '../../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { DirectoryPlace } from '../../base/ports/environment.js'
-import type { Cell } from '../../state/cell.js'
-import { cellFromTuple, cellToTuple } from '../../state/delta-codec.js'
-import { MAX_DELTA_CELLS, MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/limits.js'
+import { cellFromTuple, cellToTuple } from '../../state/codec/delta-codec.js'
+import type { Cell } from '../../state/model/cell.js'
+import { MAX_DELTA_CELLS, MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
 
 const MAX_PLACE_PART_LENGTH = 64
 /** Each is the work of a person; the oldest go first. */

@@ -1,10 +1,10 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import { CellKind } from '../../state/cell.js'
-import { Definitions } from '../../state/definitions.js'
-import { GoneServers } from '../../state/gone-servers.js'
-import { DELTA_BYTES } from '../../state/limits.js'
-import { Partition, type ReplicaState } from '../../state/partition.js'
-import type { EntryRow } from '../../state/rows.js'
+import { CellKind } from '../../state/model/cell.js'
+import { GoneServers } from '../../state/model/gone-servers.js'
+import { DELTA_BYTES } from '../../state/model/limits.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import { Definitions } from '../../state/partition/definitions.js'
+import { Partition, type ReplicaState } from '../../state/partition/partition.js'
 
 /** Name of the partition that every server hosts. */
 export const SHARED_PARTITION = ''

@@ -3,9 +3,9 @@ import { PartCollector } from '../../base/codec/parts.js'
 import { decodeTuple, messageTypeOf } from '../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { InvariantViolation } from '../../base/model/errors.js'
-import type { Delta } from '../../state/cell.js'
-import { definitionFromTuple } from '../../state/definition-codec.js'
-import { deltaFromTuple } from '../../state/delta-codec.js'
+import { definitionFromTuple } from '../../state/codec/definition-codec.js'
+import { deltaFromTuple } from '../../state/codec/delta-codec.js'
+import type { Delta } from '../../state/model/cell.js'
 import {
   type HostingRecord,
   hostingFromTuple,

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/ports/environment.js'
-import { earliestStampMs } from '../../state/expiry.js'
-import type { Partition } from '../../state/partition.js'
-import { firstTimeMs } from '../../state/writer-clocks.js'
+import { earliestStampMs } from '../../state/gc/expiry.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { firstTimeMs } from '../../state/partition/writer-clocks.js'
 import type { IncarnationRecord } from './journal-records.js'
 
 /**

@@ -1,9 +1,9 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { inParts } from '../../base/codec/parts.js'
 import { nextTurn } from '../../base/util/next-turn.js'
-import { encodeDelta } from '../../state/delta-encoder.js'
-import { DELTA_BYTES } from '../../state/limits.js'
-import type { Partition } from '../../state/partition.js'
+import { encodeDelta } from '../../state/codec/delta-encoder.js'
+import { DELTA_BYTES } from '../../state/model/limits.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Journal, SnapshotWriter } from '../journal/journal.js'
 import {
   encodeUnnumbered,

@@ -6,7 +6,7 @@ import { MAX_PARTED_BYTES, type WireTuple } from '../../base/codec/wire-value.js
 import { isEventType, MAX_EVENT_TYPE_LENGTH } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { type EventFilter, MAX_FILTER_TYPES } from '../../base/model/subscriber.js'
-import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/limits.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
 
 /** Longest name of a subscriber, in UTF-16 units. */
 export const MAX_SUBSCRIBER_NAME_LENGTH = 128

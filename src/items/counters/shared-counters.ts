@@ -1,9 +1,9 @@
 import { COUNTER_LIMIT } from '../../base/model/checks.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import { CellKind } from '../../state/cell.js'
-import { COUNTERS } from '../../state/namespace.js'
-import type { Partition } from '../../state/partition.js'
-import type { EntryRow } from '../../state/rows.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { COUNTERS } from '../../state/table/namespace.js'
 import { Receipt } from '../storage/receipt.js'
 import type { StorageHost } from '../storage/storage-host.js'
 

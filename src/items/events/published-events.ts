@@ -3,8 +3,8 @@ import type { SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { HandledEvents } from '../../durable/subscribers/subscriber-log.js'
-import { CellKind } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { eventFromValue } from '../shared/event-log.js'
 
 type Partitions = ReadonlyMap<string, Partition>

@@ -2,7 +2,7 @@ import type { SyncEvent } from '../../base/model/event.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { type StorageChange, StorageChanges } from './core/storage-changes.js'
 import { storageEventsOf } from './storage-event.js'
 

@@ -4,7 +4,7 @@ import type { Scheduler } from '../../base/ports/environment.js'
 import type { Milestone, WriteGroup } from '../../durable/commit/write-group.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { FreshReads, type ReadOptions } from './fresh-reads.js'
 import { LevelWaiters, type ReachOptions } from './levels.js'
 

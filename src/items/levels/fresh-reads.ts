@@ -10,7 +10,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import type { FreshLevel, LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 /** How fresh a read must be, and how long to wait for that. */
 export interface ReadOptions {

@@ -3,7 +3,7 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { isEventType, MAX_EVENT_TYPE_LENGTH, type SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { ObjectValue } from '../../state/cell.js'
+import type { ObjectValue } from '../../state/model/cell.js'
 
 /** Longest entity type or id of an event. */
 export const MAX_ENTITY_LENGTH = 256

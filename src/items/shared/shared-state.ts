@@ -3,17 +3,17 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { type ClockShift, MAX_CLOCK_OFFSET_MS, type MeshTime } from '../../mesh/gossip/core/mesh-time.js'
-import { CellKind, type ObjectValue } from '../../state/cell.js'
-import { isExpired } from '../../state/expiry.js'
+import { isExpired } from '../../state/gc/expiry.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import {
   compareTimestamps,
   HybridClock,
   type HybridTimestamp,
   MAX_CLOCK_AHEAD_MS,
-} from '../../state/hybrid-clock.js'
-import { MAX_KEY_LENGTH, MAX_OBJECT_BYTES } from '../../state/limits.js'
-import type { Partition } from '../../state/partition.js'
-import { type EntryRow, NO_CELL } from '../../state/rows.js'
+} from '../../state/model/hybrid-clock.js'
+import { MAX_KEY_LENGTH, MAX_OBJECT_BYTES } from '../../state/model/limits.js'
+import { type EntryRow, NO_CELL } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { Receipt, type ReceiptHost } from '../storage/receipt.js'
 
 export interface SharedStateHost extends ReceiptHost {

@@ -1,4 +1,4 @@
-import type { EntryRow } from '../../state/rows.js'
+import type { EntryRow } from '../../state/model/rows.js'
 import type { ScopedWrites } from '../checkpoints/scoped-writes.js'
 import { checkOperationOptions, type OperationOptions } from '../withdrawals/withdraw-options.js'
 import {

@@ -1,7 +1,7 @@
 import type { ItemKey } from '../../base/model/items/item-key.js'
-import { CellKind } from '../../state/cell.js'
-import type { Namespace } from '../../state/namespace.js'
-import type { EntryRow } from '../../state/rows.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Namespace } from '../../state/table/namespace.js'
 import type { BatchPlace } from './batch.js'
 import { bringDefinition, givenKey, readOnce, storedKey } from './stored-key.js'
 

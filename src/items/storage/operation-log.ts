@@ -2,10 +2,10 @@ import { isWellFormed } from '../../base/codec/encode.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
-import { CellKind, type ObjectValue } from '../../state/cell.js'
-import type { OwnWrite } from '../../state/own-writes.js'
-import type { Partition } from '../../state/partition.js'
-import type { EntryRow } from '../../state/rows.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { OwnWrite } from '../../state/partition/own-writes.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 /** Longest operation id. */
 export const MAX_OPERATION_ID_LENGTH = 128

@@ -1,7 +1,7 @@
 import type { Environment } from '../../base/ports/environment.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
-import type { Partition } from '../../state/partition.js'
-import type { EntryRow } from '../../state/rows.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { ReadOptions } from '../levels/fresh-reads.js'
 import type { ReceiptHost } from './receipt.js'
 

@@ -1,5 +1,5 @@
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { ItemSettings } from './amounts.js'
 import type { OperationLog } from './operation-log.js'

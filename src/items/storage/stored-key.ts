@@ -8,8 +8,8 @@ import {
   prepareItem,
 } from '../../base/model/items/item-key.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
-import type { Definitions } from '../../state/definitions.js'
-import type { EntryIndex } from '../../state/entry-index.js'
+import type { Definitions } from '../../state/partition/definitions.js'
+import type { EntryIndex } from '../../state/table/entry-index.js'
 
 /**
  * The key under which a storage counts an item. A text that the storage knows is a key already. A storage may hold an

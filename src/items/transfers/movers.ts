@@ -1,4 +1,4 @@
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { Mover, type RunProgress } from './core/mover.js'
 import type { MoverPorts, Route } from './core/transfer-run.js'
 

@@ -1,4 +1,4 @@
-import type { Quantity } from '../../state/rights.js'
+import type { Quantity } from '../../state/model/rights.js'
 import type { ItemPlace } from './core/effects.js'
 import type { MadeWithdrawal } from './withdrawal-driver.js'
 

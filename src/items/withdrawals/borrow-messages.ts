@@ -10,8 +10,8 @@ import {
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import { narrowQuantity } from '../../state/column.js'
-import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_REPLICA_LENGTH } from '../../state/limits.js'
+import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
+import { narrowQuantity } from '../../state/model/quantity.js'
 import { type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
 
 /** [type, partition, asker, [[storage, item, target, is debt, known], …], donor]. */

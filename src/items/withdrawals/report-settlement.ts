@@ -1,5 +1,5 @@
 import type { Probe } from '../../base/ports/probe.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { SettlementReports } from './core/effects.js'
 
 /** Reports of the settlement core of one partition as events of the node. */

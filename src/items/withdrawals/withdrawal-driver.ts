@@ -4,14 +4,14 @@ import { AbortedError, ConflictError, NotRunningError, OverloadedError } from '.
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
+import type { Quantity } from '../../state/model/rights.js'
+import type { EntryRow } from '../../state/model/rows.js'
 import {
   isUndecided,
   outcomeOf,
   type ProvisionalOutcome,
   type ProvisionalWithdrawal,
-} from '../../state/provisional.js'
-import type { Quantity } from '../../state/rights.js'
-import type { EntryRow } from '../../state/rows.js'
+} from '../../state/partition/provisional.js'
 import { BackedWaiters } from './backed-waiters.js'
 import {
   answersFromTuple,

@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { WriteGroup } from '../../durable/commit/write-group.js'
-import type { ProvisionalWithdrawal } from '../../state/provisional.js'
+import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import { Receipt, type ReceiptHost } from '../storage/receipt.js'
 import type { MadeWithdrawal, Settled } from './withdrawal-driver.js'
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import type { GoneServers } from '../../state/gone-servers.js'
+import type { GoneServers } from '../../state/model/gone-servers.js'
 import { change } from '../../structure/registry/attempts.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planRetirement, type RetireParts } from './retire.js'

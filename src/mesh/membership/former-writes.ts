@@ -1,6 +1,6 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import type { Partition } from '../../state/partition.js'
-import { isComplete, type ReplicaState } from '../../state/replica-state.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { isComplete, type ReplicaState } from '../../state/partition/replica-state.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 
 /**

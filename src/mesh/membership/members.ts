@@ -9,9 +9,9 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import { CellKind, type ObjectValue } from '../../state/cell.js'
-import type { Partition, ReplicaState } from '../../state/partition.js'
-import type { CellRow, EntryRow } from '../../state/rows.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import type { CellRow, EntryRow } from '../../state/model/rows.js'
+import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 
 /** What a server says of itself, in its own cell of the shared partition. */
 export interface MemberCard {

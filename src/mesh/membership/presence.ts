@@ -1,7 +1,7 @@
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
-import { CellKind } from '../../state/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
 import { type MemberCard, type MemberDirectory, memberToValue } from './members.js'
 

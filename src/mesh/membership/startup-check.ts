@@ -1,7 +1,7 @@
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 import type { FormerWrites } from './former-writes.js'
 

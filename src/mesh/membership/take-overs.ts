@@ -1,8 +1,8 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
-import { isUpTo } from '../../state/fold.js'
-import type { OwnFold } from '../../state/own-fold.js'
-import type { Partition } from '../../state/partition.js'
+import type { OwnFold } from '../../state/gc/own-fold.js'
+import { isUpTo } from '../../state/model/fold.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 /** A server that is gone for good, and that this one is to fold in a partition. All of it is here. */
 export interface DueFold {

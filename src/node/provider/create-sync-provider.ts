@@ -1,7 +1,7 @@
+import { MemoryBackend } from '../../backends/memory/memory-backend.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
-import { MemoryBackend } from '../../providers/memory/memory-backend.js'
-import { checkOptions, type MeshNodeOptions } from '../config.js'
+import { checkOptions, type MeshNodeOptions } from '../config/config.js'
 import { MeshNode } from '../mesh-node.js'
 import { MeshSyncProvider } from './mesh-sync-provider.js'
 import {

@@ -3,11 +3,11 @@ import { CONSISTENCY_LEVELS, type ConsistencyLevel } from '../../base/model/cons
 import { ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import { UnknownBackendError } from '../../base/model/provider-errors.js'
-import { isBackend } from '../backends/backend-settings.js'
-import { BACKEND_TYPES } from '../backends/backend-types.js'
-import type { MeshNodeOptions } from '../config.js'
-import { NODE_OPTIONS } from '../node-options.js'
-import { type Config, type OptionTable, readOptions } from '../option-table.js'
+import { isBackend } from '../config/backend-settings.js'
+import { BACKEND_TYPES } from '../config/backend-types.js'
+import type { MeshNodeOptions } from '../config/config.js'
+import { NODE_OPTIONS } from '../config/node-options.js'
+import { type Config, type OptionTable, readOptions } from '../config/option-table.js'
 import { DEFAULT_BATCH_SIZE, DEFAULT_LEVEL } from './mesh-sync-provider.js'
 
 /** What carries the data between the servers. */

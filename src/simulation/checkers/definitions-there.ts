@@ -1,7 +1,7 @@
 import { definitionHash, hashOfDefinition } from '../../base/model/items/large-item.js'
 import { inspect } from '../../node/inspect.js'
-import { CellKind } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 

@@ -1,4 +1,4 @@
-import type { PartitionStatus } from '../../node/status.js'
+import type { PartitionStatus } from '../../node/status/status.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 

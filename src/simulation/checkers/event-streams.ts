@@ -5,7 +5,7 @@ import { readStorageEvent } from '../../items/events/storage-event.js'
 import { inspect } from '../../node/inspect.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 

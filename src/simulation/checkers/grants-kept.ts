@@ -1,6 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
-import { type Cell, CellKind, isCounterCell } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
+import { type Cell, CellKind, isCounterCell } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { deltaOf } from '../run/delta-of.js'
 import type { Run } from '../run/run.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'

@@ -1,5 +1,5 @@
 import { inspect, type NodeInspection } from '../../node/inspect.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
 import { heldRights } from '../withdrawals/held-rights.js'
 import type { Checker } from './checker.js'

@@ -3,9 +3,13 @@ import type { ProbeEvents } from '../../base/ports/probe.js'
 import { topicKey } from '../../mesh/gossip/core/acknowledgements.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
-import { isUndecided, type ProvisionalWithdrawal, readProvisional } from '../../state/provisional.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
+import {
+  isUndecided,
+  type ProvisionalWithdrawal,
+  readProvisional,
+} from '../../state/partition/provisional.js'
 import type { Run } from '../run/run.js'
 import { naiveHolder } from '../withdrawals/naive-folds.js'
 import { naiveRights } from '../withdrawals/naive-rights.js'

@@ -1,6 +1,6 @@
 import { MAX_CLOCK_OFFSET_MS } from '../../mesh/gossip/core/mesh-time.js'
 import { inspect } from '../../node/inspect.js'
-import { CellKind } from '../../state/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 import { DISTURBS_TIME } from '../run/expiry-options.js'
 import type { TimedValue } from '../run/records.js'
 import type { Run } from '../run/run.js'

@@ -1,8 +1,8 @@
 import { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { ScopeMarks } from '../../durable/checkpoints/scope-marks.js'
 import { Undo } from '../../items/checkpoints/undo.js'
-import { JournalNotes } from '../../state/journal-notes.js'
-import type { OwnWrite } from '../../state/own-writes.js'
+import { JournalNotes } from '../../state/partition/journal-notes.js'
+import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Mutant } from './mutant.js'
 
 const shared = { workload: 'checkpoints', invariant: 'U1', weather: { crash: 12 } } as const

@@ -1,5 +1,5 @@
 import { DefinitionExchange } from '../../mesh/gossip/core/definition-exchange.js'
-import { Definitions } from '../../state/definitions.js'
+import { Definitions } from '../../state/partition/definitions.js'
 import type { Mutant } from './mutant.js'
 
 /** The journal gets the cells of a large item without its text: after a crash only a hash is left. */

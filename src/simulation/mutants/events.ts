@@ -2,9 +2,9 @@ import { StorageChanges } from '../../items/events/core/storage-changes.js'
 import { Delivery } from '../../items/events/delivery.js'
 import { HandledUpTo } from '../../items/events/published-events.js'
 import { Publications } from '../../items/shared/publications.js'
-import { addQuantities } from '../../state/column.js'
-import type { Partition, ReplicaState } from '../../state/partition.js'
-import { type EntryRow, NO_CELL } from '../../state/rows.js'
+import { addQuantities } from '../../state/model/quantity.js'
+import { type EntryRow, NO_CELL } from '../../state/model/rows.js'
+import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import type { Mutant } from './mutant.js'
 
 const NONE = { deposited: 0, compensated: 0, withdrawn: 0 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/ports/environment.js'
 import { RunningTime } from '../../durable/commit/running-time.js'
 import { Publications, type PublicationsOptions } from '../../items/shared/publications.js'
 import { MeshTime } from '../../mesh/gossip/core/mesh-time.js'
-import { WriterClocks } from '../../state/writer-clocks.js'
+import { WriterClocks } from '../../state/partition/writer-clocks.js'
 import { neverFolds } from './folds.js'
 import type { Mutant } from './mutant.js'
 

@@ -1,4 +1,4 @@
-import { Passing } from '../../state/passing.js'
+import { Passing } from '../../state/partition/passing.js'
 import type { Mutant } from './mutant.js'
 
 type Methods = Record<string, (...args: never[]) => unknown>

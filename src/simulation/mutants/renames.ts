@@ -1,7 +1,7 @@
 import { RenamedIds } from '../../base/model/items/item-names.js'
 import { Debts } from '../../items/withdrawals/core/debts.js'
 import { ItemEntries } from '../../items/withdrawals/core/item-entries.js'
-import type { OwnWrites } from '../../state/own-writes.js'
+import type { OwnWrites } from '../../state/partition/own-writes.js'
 import type { Mutant } from './mutant.js'
 
 const workload = 'renames'

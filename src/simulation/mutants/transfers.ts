@@ -5,7 +5,7 @@ import { Rest } from '../../items/transfers/core/rest.js'
 import { TransferRun } from '../../items/transfers/core/transfer-run.js'
 import { WithdrawalDriver } from '../../items/withdrawals/withdrawal-driver.js'
 import { LevelReads } from '../../mesh/gossip/core/level-reads.js'
-import type { Partition } from '../../state/partition.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Mutant } from './mutant.js'
 
 const workload = 'transfers'

@@ -2,7 +2,7 @@ import { JoinedGenerations } from '../../durable/commit/joined-generations.js'
 import { Partitions } from '../../durable/commit/partitions.js'
 import { type ArrivalPorts, Arrivals } from '../../items/transfers/core/arrivals.js'
 import { Peer } from '../../mesh/gossip/core/peer.js'
-import { HostedWorlds } from '../../node/hosted-worlds.js'
+import { HostedWorlds } from '../../node/worlds/hosted-worlds.js'
 import { AnchorPlaces } from '../../structure/registry/anchor-places.js'
 import type { Mutant } from './mutant.js'
 

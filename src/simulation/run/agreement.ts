@@ -1,4 +1,4 @@
-import type { PartitionStatus } from '../../node/status.js'
+import type { PartitionStatus } from '../../node/status/status.js'
 import { vectorKey } from '../checkers/equal-vectors.js'
 import type { Run } from './run.js'
 import { lacksWhatOthersMayHold, waitsForUnheard } from './unheard-holders.js'

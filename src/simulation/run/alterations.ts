@@ -1,8 +1,8 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { Partition } from '../../state/partition.js'
-import type { CellRow } from '../../state/rows.js'
+import type { CellRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from './run.js'
 

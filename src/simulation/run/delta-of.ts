@@ -1,7 +1,7 @@
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { hashBytes } from '../../base/util/hash.js'
-import type { Delta } from '../../state/cell.js'
-import { deltaFromTuple } from '../../state/delta-codec.js'
+import { deltaFromTuple } from '../../state/codec/delta-codec.js'
+import type { Delta } from '../../state/model/cell.js'
 
 interface Decoded {
   readonly bytes: Uint8Array

@@ -1,5 +1,5 @@
+import { BackendStore } from '../../backends/driver/keys/backend-store.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { BackendStore } from '../../providers/backend/keys/backend-store.js'
 import type { Fault, FaultKind, StoreTrouble } from '../faults/fault.js'
 import type { StoreProfile } from '../store/simulated-store.js'
 import type { RunOptions } from './options.js'

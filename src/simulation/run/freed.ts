@@ -1,6 +1,6 @@
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
-import { counterContribution } from '../../state/rights.js'
+import { CellKind } from '../../state/model/cell.js'
+import { counterContribution } from '../../state/model/rights.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'
 import type { Run } from './run.js'
 

@@ -1,7 +1,7 @@
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { targetOfTransit } from '../../state/namespace.js'
+import { targetOfTransit } from '../../state/table/namespace.js'
 
 /** Items on their way to storages of worlds, as a server sees it. */
 export function inTransit(node: MeshNode): Map<string, bigint> {

@@ -1,6 +1,6 @@
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 
 const FORGETTABLE: ReadonlySet<number> = new Set([CellKind.operation, CellKind.event])
 

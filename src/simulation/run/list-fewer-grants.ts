@@ -1,4 +1,4 @@
-import { LISTED_GRANTS } from '../../state/grant-pages.js'
+import { LISTED_GRANTS } from '../../state/table/grant-pages.js'
 
 /** Makes the lists of grants short, so that few servers fill pages of them. Returns what undoes it. */
 export function listFewerGrants(count: number): () => void {

@@ -1,4 +1,4 @@
-import type { MeshNodeOptions } from '../../node/config.js'
+import type { MeshNodeOptions } from '../../node/config/config.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'

@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
-import type { RaftConfigOptions } from '../../node/config.js'
+import type { RaftConfigOptions } from '../../node/config/config.js'
 import type { RaftSizes } from '../../structure/group/raft-sizes.js'
 import type { DiskProfile } from '../../virtual/disk/store.js'
 import type { NetworkProfile } from '../../virtual/network/conditions.js'

@@ -1,6 +1,6 @@
 import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
 import type { Storage } from '../../items/storage/storage.js'
-import type { MeshNodeOptions } from '../../node/config.js'
+import type { MeshNodeOptions } from '../../node/config/config.js'
 import { MeshNode } from '../../node/mesh-node.js'
 import { ALL_CHECKERS } from '../checkers/all.js'
 import type { Checker } from '../checkers/checker.js'

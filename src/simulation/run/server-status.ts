@@ -1,6 +1,6 @@
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { describePartition, type NodeStatus } from '../../node/status.js'
+import { describePartition, type NodeStatus } from '../../node/status/status.js'
 import type { Server } from '../cluster/server.js'
 
 /** What checkers compare of a running node. The whole `NodeStatus` costs several times as much. */

@@ -1,6 +1,6 @@
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { isComplete } from '../../state/replica-state.js'
+import { isComplete } from '../../state/partition/replica-state.js'
 
 /**
  * Whether a server rightly holds its numbering because of a server outside of `group`. Its disk was put back to a copy

@@ -1,3 +1,7 @@
+import { placeOf } from '../../backends/driver/row-check.js'
+import { Seal } from '../../backends/driver/seal.js'
+import { MemoryCells } from '../../backends/memory/memory-cells.js'
+import { MemoryLog } from '../../backends/memory/memory-log.js'
 import {
   type CellPiece,
   type LogPage,
@@ -6,13 +10,9 @@ import {
   type ServerMessage,
 } from '../../base/ports/backend.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { placeOf } from '../../providers/backend/row-check.js'
-import { Seal } from '../../providers/backend/seal.js'
-import { MemoryCells } from '../../providers/memory/memory-cells.js'
-import { MemoryLog } from '../../providers/memory/memory-log.js'
-import { CellKind } from '../../state/cell.js'
-import { encodeDelta } from '../../state/delta-encoder.js'
-import { Partition } from '../../state/partition.js'
+import { encodeDelta } from '../../state/codec/delta-encoder.js'
+import { CellKind } from '../../state/model/cell.js'
+import { Partition } from '../../state/partition/partition.js'
 
 /** Share of edits that hit the newest row, which some server has yet to read. */
 const NEWEST_SHARE = 0.3

@@ -1,5 +1,5 @@
 import { ConfigError } from '../../base/model/errors.js'
-import type { MeshNodeOptions } from '../../node/config.js'
+import type { MeshNodeOptions } from '../../node/config/config.js'
 import { MeshNode } from '../../node/mesh-node.js'
 
 /**

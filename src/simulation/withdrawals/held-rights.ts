@@ -1,8 +1,8 @@
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
-import { isUpTo } from '../../state/fold.js'
-import type { Partition } from '../../state/partition.js'
-import type { EntryRow } from '../../state/rows.js'
+import { CellKind } from '../../state/model/cell.js'
+import { isUpTo } from '../../state/model/fold.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { partitionsOf } from './provisionals.js'
 
 /** What some replicas have rights to, as a partition shows it. */

@@ -1,7 +1,7 @@
 import { incarnationOfReplica, serverOfReplica } from '../../base/model/identity.js'
-import { CellKind } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
-import type { CellRow, EntryRow } from '../../state/rows.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { CellRow, EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 
 interface NaiveFold {
   readonly successor: string

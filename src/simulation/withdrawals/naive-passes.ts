@@ -1,6 +1,6 @@
-import type { CounterValue } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
-import type { CellRow } from '../../state/rows.js'
+import type { CounterValue } from '../../state/model/cell.js'
+import type { CellRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { isIncluded } from './naive-folds.js'
 
 /**

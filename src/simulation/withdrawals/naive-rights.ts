@@ -1,5 +1,5 @@
-import { CellKind } from '../../state/cell.js'
-import type { Partition } from '../../state/partition.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { isIncluded, naiveHolder } from './naive-folds.js'
 import { naiveValue } from './naive-passes.js'
 

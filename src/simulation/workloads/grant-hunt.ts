@@ -1,5 +1,5 @@
 import type { MeshNode } from '../../node/mesh-node.js'
-import { OwnWrites } from '../../state/own-writes.js'
+import { OwnWrites } from '../../state/partition/own-writes.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { withdrawals } from './withdrawals.js'

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { LEAVING_FILE } from '../../node/interrupted-leave.js'
+import { LEAVING_FILE } from '../../node/lifecycle/interrupted-leave.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'

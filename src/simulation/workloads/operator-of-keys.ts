@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { redeemInvite } from '../../node/api/redeem-invite.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { redeemInvite } from '../../node/trust/redeem-invite.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { hasCode } from './counters.js'

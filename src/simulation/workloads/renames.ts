@@ -1,6 +1,6 @@
 import { idOfKey } from '../../base/model/items/item-names.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { CellKind } from '../../state/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'
 import { comeAbout, inTurn, TIMEOUT_MS } from './come-about.js'

@@ -18,10 +18,10 @@ import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { decodeTuple } from '../../../src/base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../src/base/codec/wire-value.js'
 import { FrameError } from '../../../src/base/model/errors.js'
-import { CellKind } from '../../../src/state/cell.js'
-import { CellSums, MAX_SUMS_REMEMBERED } from '../../../src/state/cell-sums.js'
-import { Partition } from '../../../src/state/partition.js'
-import type { EntryRow } from '../../../src/state/rows.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../src/state/model/rows.js'
+import { CellSums, MAX_SUMS_REMEMBERED } from '../../../src/state/partition/cell-sums.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 /** `HISTORIES=5000` for a long run. */
 const RUNS = Number(process.env.HISTORIES ?? 200)

@@ -11,7 +11,7 @@ import {
 import { type MarkFacts, markText, readMark } from '../../../src/durable/checkpoints/mark.js'
 import { encodeMarks, MAX_MARKS, type ScopeMarks } from '../../../src/durable/checkpoints/scope-marks.js'
 import { amountOf, type ScopedOperation } from '../../../src/durable/checkpoints/scoped-operation.js'
-import type { JournalNote } from '../../../src/state/journal-notes.js'
+import type { JournalNote } from '../../../src/state/partition/journal-notes.js'
 
 const SCOPES = ['world:a', 'world:b', 'player:c']
 const MAX_BATCH = 256

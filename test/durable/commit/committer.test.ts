@@ -2,9 +2,9 @@ import t from 'tap'
 import type { Scheduler } from '../../../src/base/ports/environment.js'
 import { Committer, type CommitterPorts } from '../../../src/durable/commit/committer.js'
 import { MemoryJournal } from '../../../src/durable/journal/memory-journal.js'
-import { CellKind } from '../../../src/state/cell.js'
-import { MAX_GENERATION_CHANGES } from '../../../src/state/own-writes.js'
-import { Partition } from '../../../src/state/partition.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import { MAX_GENERATION_CHANGES } from '../../../src/state/partition/own-writes.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 /** Runs deferred tasks only when the test calls `run`. */
 class ManualScheduler implements Scheduler {

@@ -9,9 +9,9 @@ import { Partitions } from '../../../src/durable/commit/partitions.js'
 import { Replay } from '../../../src/durable/commit/replay.js'
 import type { WriteGroup } from '../../../src/durable/commit/write-group.js'
 import type { Journal } from '../../../src/durable/journal/journal.js'
-import { CellKind, type Delta, type ObjectCell } from '../../../src/state/cell.js'
-import { encodeDelta } from '../../../src/state/delta-encoder.js'
-import type { EntryRow } from '../../../src/state/rows.js'
+import { encodeDelta } from '../../../src/state/codec/delta-encoder.js'
+import { CellKind, type Delta, type ObjectCell } from '../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../src/state/model/rows.js'
 import { generator } from '../../items/withdrawals/core/model.js'
 
 const ITEMS = 12

@@ -4,8 +4,8 @@ import { Committer } from '../../../src/durable/commit/committer.js'
 import { Partitions } from '../../../src/durable/commit/partitions.js'
 import { Replay } from '../../../src/durable/commit/replay.js'
 import { MemoryJournal } from '../../../src/durable/journal/memory-journal.js'
-import { CellKind } from '../../../src/state/cell.js'
-import type { Partition } from '../../../src/state/partition.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import type { Partition } from '../../../src/state/partition/partition.js'
 
 const NAMES = ['', 'world:a', 'world:b'] as const
 const SELF = 'a@01'

@@ -3,7 +3,7 @@ import type { ReplicaId } from '../../../src/base/model/identity.js'
 import { WriteGroup } from '../../../src/durable/commit/write-group.js'
 import { SharedState, type SharedStateHost } from '../../../src/items/shared/shared-state.js'
 import { MeshTime } from '../../../src/mesh/gossip/core/mesh-time.js'
-import { Partition } from '../../../src/state/partition.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 const NOW_MS = 1_800_000_000_000
 const YEAR_MS = 365 * 86_400_000

@@ -3,9 +3,9 @@ import type { ReplicaId } from '../../../src/base/model/identity.js'
 import { RenamedIds } from '../../../src/base/model/items/item-names.js'
 import { prepareBatch } from '../../../src/items/storage/batch.js'
 import { ItemEntries } from '../../../src/items/withdrawals/core/item-entries.js'
-import { CellKind } from '../../../src/state/cell.js'
-import { MAX_BATCH_CHANGES } from '../../../src/state/limits.js'
-import { Partition } from '../../../src/state/partition.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import { MAX_BATCH_CHANGES } from '../../../src/state/model/limits.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 t.test('a batch that is refused leaves nothing behind', async (t) => {
   const partition = new Partition('')

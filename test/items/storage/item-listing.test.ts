@@ -9,8 +9,8 @@ import {
   type ItemPlace,
   type ItemQuery,
 } from '../../../src/items/storage/item-listing.js'
-import { CellTable } from '../../../src/state/cell-table.js'
-import type { CellRow } from '../../../src/state/rows.js'
+import type { CellRow } from '../../../src/state/model/rows.js'
+import { CellTable } from '../../../src/state/table/cell-table.js'
 
 const KEYS = [
   'minecraft:bow{damage:5}',

@@ -1,8 +1,8 @@
 import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
 import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
-import { CellKind } from '../../../src/state/cell.js'
-import { Partition } from '../../../src/state/partition.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 const FORMER = 'a@1'
 const OTHER = 'c@1'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { type MemberCard, MemberDirectory, memberToValue } from '../../../src/mesh/membership/members.js'
-import { CellKind, type Delta } from '../../../src/state/cell.js'
-import { Partition } from '../../../src/state/partition.js'
+import { CellKind, type Delta } from '../../../src/state/model/cell.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {} }
 

@@ -2,7 +2,7 @@ import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
 import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
 import { StartupCheck } from '../../../src/mesh/membership/startup-check.js'
-import { Partition } from '../../../src/state/partition.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 import { FakeWorld } from '../link/fake-environment.js'
 
 t.test('a server that joins looks at each replica of its peer about once', async (t) => {

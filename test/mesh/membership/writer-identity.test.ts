@@ -5,7 +5,7 @@ import type { DurableState } from '../../../src/durable/commit/durable-state.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
 import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
 import { WriterIdentity } from '../../../src/mesh/membership/writer-identity.js'
-import { Partition } from '../../../src/state/partition.js'
+import { Partition } from '../../../src/state/partition/partition.js'
 
 const OLD = 's1@0001'
 const BETWEEN = 's1@0002'

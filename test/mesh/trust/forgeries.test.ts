@@ -4,9 +4,9 @@ import { encodeSignedSum, signedBytes } from '../../../src/mesh/gossip/core/sign
 import { coreOf, cutLinks } from '../../../src/node/internals.js'
 import { keyPairFromSeed } from '../../../src/platform/key-pair.js'
 import { realSigner } from '../../../src/platform/real-signer.js'
-import { type Delta, isCounterCell } from '../../../src/state/cell.js'
-import { deltaFromTuple } from '../../../src/state/delta-codec.js'
-import { encodeDelta } from '../../../src/state/delta-encoder.js'
+import { deltaFromTuple } from '../../../src/state/codec/delta-codec.js'
+import { encodeDelta } from '../../../src/state/codec/delta-encoder.js'
+import { type Delta, isCounterCell } from '../../../src/state/model/cell.js'
 import { LoggedMesh } from './mesh.js'
 
 const ITEM = 'minecraft:diamond'

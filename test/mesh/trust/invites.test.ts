@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import t from 'tap'
 import { redeemInvite } from '../../../src/index.js'
+import { decodeToken, encodeToken } from '../../../src/node/api/token.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { decodeToken, encodeToken } from '../../../src/node/trust/token.js'
 import { LoggedMesh, linksOf } from './mesh.js'
 
 t.test('a token lets one server join, and holds no secret', async (t) => {

@@ -1,12 +1,12 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { ItemNames } from '../../../base/model/items/item-names.js'
-import { CellKind } from '../../../state/cell.js'
-import type { CellWatcher } from '../../../state/cell-watchers.js'
-import { addQuantities, subtractQuantities } from '../../../state/column.js'
-import { isStorage } from '../../../state/namespace.js'
-import type { Partition, ReplicaState } from '../../../state/partition.js'
-import { notNegative, type Quantity } from '../../../state/rights.js'
-import { type CellRow, type EntryRow, NO_CELL } from '../../../state/rows.js'
+import { CellKind } from '../../../state/model/cell.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { notNegative, type Quantity } from '../../../state/model/rights.js'
+import { type CellRow, type EntryRow, NO_CELL } from '../../../state/model/rows.js'
+import type { CellWatcher } from '../../../state/partition/cell-watchers.js'
+import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
+import { isStorage } from '../../../state/table/namespace.js'
 
 /** What a replica has put into a storage and taken out of it, of one kind of item, with the writes of one delta. */
 export interface StorageChange {

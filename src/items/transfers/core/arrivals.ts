@@ -1,9 +1,9 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { CellKind } from '../../../state/cell.js'
-import { targetOfTransit } from '../../../state/namespace.js'
-import type { Partition } from '../../../state/partition.js'
-import { lesser } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import { CellKind } from '../../../state/model/cell.js'
+import { lesser } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { targetOfTransit } from '../../../state/table/namespace.js'
 import { Candidates } from './candidates.js'
 
 /** Kinds of items looked at in one slice. */

@@ -1,4 +1,4 @@
-import type { EntryRow } from '../../../state/rows.js'
+import type { EntryRow } from '../../../state/model/rows.js'
 /** Kinds of items that are remembered one by one, as changed or as waiting; when there are more, all are walked over. */
 export const MAX_REMEMBERED = 1_024
 

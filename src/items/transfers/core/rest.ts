@@ -1,4 +1,4 @@
-import type { EntryRow } from '../../../state/rows.js'
+import type { EntryRow } from '../../../state/model/rows.js'
 
 /** Kinds of items that are known to come back. What comes beyond it is moved on at once. */
 export const MAX_CIRCLING = 65_536

@@ -1,8 +1,8 @@
-import { CHUNK_ROWS } from '../../../state/chunks.js'
-import { Float64Column } from '../../../state/column.js'
-import type { Partition } from '../../../state/partition.js'
-import type { Quantity } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { CHUNK_ROWS } from '../../../state/table/chunks.js'
+import { Float64Column } from '../../../state/table/column.js'
 import { ItemState } from './item-state.js'
 
 /** Items looked at in one tick for reserves and upkeep: bounds the background traffic and the time it takes. */

@@ -1,8 +1,8 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { addQuantities, subtractQuantities } from '../../../state/column.js'
-import type { Partition } from '../../../state/partition.js'
-import { lesser, type Quantity } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { lesser, type Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
 import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
 

@@ -1,4 +1,4 @@
-import type { Quantity } from '../../../state/rights.js'
+import type { Quantity } from '../../../state/model/rights.js'
 
 /** Rights worth this long a demand are held in reserve, so that withdrawals meanwhile are backed. */
 const RESERVE_MS = 10_000

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { ProvisionalState, ProvisionalWithdrawal } from '../../../state/provisional.js'
-import type { Quantity } from '../../../state/rights.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { ProvisionalState, ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
 
 /** Where rights are kept: an item in a storage. */
 export interface ItemPlace {

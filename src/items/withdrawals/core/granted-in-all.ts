@@ -1,9 +1,9 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { addQuantities } from '../../../state/column.js'
-import type { Partition } from '../../../state/partition.js'
-import { isComplete, type ReplicaState } from '../../../state/replica-state.js'
-import type { Quantity } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import { addQuantities } from '../../../state/model/quantity.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { isComplete, type ReplicaState } from '../../../state/partition/replica-state.js'
 
 /**
  * All rights that a donor has granted to a replica, as its writes up to `known` count them. A later write may have

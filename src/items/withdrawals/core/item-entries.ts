@@ -5,13 +5,13 @@ import {
   isInFormerNotation,
 } from '../../../base/model/items/former-notation.js'
 import type { ItemNames } from '../../../base/model/items/item-names.js'
-import { CellKind } from '../../../state/cell.js'
-import { addQuantities } from '../../../state/column.js'
-import type { Namespace } from '../../../state/namespace.js'
-import type { Partition } from '../../../state/partition.js'
-import { isComplete } from '../../../state/replica-state.js'
-import type { Quantity } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import { CellKind } from '../../../state/model/cell.js'
+import { addQuantities } from '../../../state/model/quantity.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { isComplete } from '../../../state/partition/replica-state.js'
+import type { Namespace } from '../../../state/table/namespace.js'
 
 const NONE: readonly EntryRow[] = []
 

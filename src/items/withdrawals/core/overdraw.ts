@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { addQuantities, subtractQuantities } from '../../../state/column.js'
-import type { ProvisionalWithdrawal } from '../../../state/provisional.js'
-import type { Quantity } from '../../../state/rights.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
 import { type ConflictContext, type ConflictResolver, lowerIdResolver } from './resolver.js'
 import type { SettlementConditions } from './settlement-conditions.js'
 

@@ -1,8 +1,9 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import { CellKind } from '../../../state/cell.js'
-import type { OwnWrite } from '../../../state/own-writes.js'
-import type { Partition } from '../../../state/partition.js'
+import { CellKind } from '../../../state/model/cell.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { OwnWrite } from '../../../state/partition/own-writes.js'
+import type { Partition } from '../../../state/partition/partition.js'
 import {
   isUndecided,
   isUnfinished,
@@ -10,8 +11,7 @@ import {
   type ProvisionalWithdrawal,
   provisionalToValue,
   readProvisional,
-} from '../../../state/provisional.js'
-import type { EntryRow } from '../../../state/rows.js'
+} from '../../../state/partition/provisional.js'
 
 /** Cells that are written again at once. */
 const RENEWALS_AT_ONCE = 64

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { addQuantities, subtractQuantities } from '../../../state/column.js'
-import { notNegative, type Quantity } from '../../../state/rights.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { BorrowAsk, EffectQueue } from './effects.js'
 import type { ItemState } from './item-state.js'
 

@@ -1,6 +1,6 @@
 import { serverOfReplica } from '../../../base/model/identity.js'
-import type { ProvisionalWithdrawal } from '../../../state/provisional.js'
-import type { Quantity } from '../../../state/rights.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
 
 /** The item that a conflict is about. */
 export interface ConflictContext {

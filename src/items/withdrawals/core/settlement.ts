@@ -1,12 +1,16 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
-import { CellKind } from '../../../state/cell.js'
-import { addQuantities, subtractQuantities } from '../../../state/column.js'
-import type { OwnWrite } from '../../../state/own-writes.js'
-import type { Partition } from '../../../state/partition.js'
-import { outcomeOf, type ProvisionalState, type ProvisionalWithdrawal } from '../../../state/provisional.js'
-import { lesser, notNegative, type Quantity } from '../../../state/rights.js'
-import type { EntryRow } from '../../../state/rows.js'
+import { CellKind } from '../../../state/model/cell.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { OwnWrite } from '../../../state/partition/own-writes.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import {
+  outcomeOf,
+  type ProvisionalState,
+  type ProvisionalWithdrawal,
+} from '../../../state/partition/provisional.js'
 import { ActiveItems } from './active-items.js'
 import { Debts } from './debts.js'
 import {

@@ -1,6 +1,6 @@
-import type { OwnWrite } from '../../../state/own-writes.js'
-import type { ProvisionalWithdrawal } from '../../../state/provisional.js'
-import type { Quantity } from '../../../state/rights.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { OwnWrite } from '../../../state/partition/own-writes.js'
+import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
 import type { ItemPlace } from './effects.js'
 
 /** Makes what is written in one batch with a withdrawal, once that is made; a refused one leaves nothing behind. */

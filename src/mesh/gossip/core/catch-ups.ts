@@ -1,6 +1,6 @@
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import type { Delta } from '../../../state/cell.js'
-import { deltaFromTuple } from '../../../state/delta-codec.js'
+import { deltaFromTuple } from '../../../state/codec/delta-codec.js'
+import type { Delta } from '../../../state/model/cell.js'
 import { topicKey } from './acknowledgements.js'
 import type { DigestMessage } from './messages.js'
 import type { Peer, Topic } from './peer.js'

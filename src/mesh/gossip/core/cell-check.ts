@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { CellSums } from '../../../state/cell-sums.js'
-import type { Partition } from '../../../state/partition.js'
+import { CellSums } from '../../../state/partition/cell-sums.js'
+import type { Partition } from '../../../state/partition/partition.js'
 
 /** Cells of a replica that do not add up to the checksum kept of them. */
 export interface AlteredCells {

@@ -1,8 +1,8 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import type { Delta } from '../../../state/cell.js'
-import type { Partition } from '../../../state/partition.js'
-import { isExact } from '../../../state/replica-state.js'
+import type { Delta } from '../../../state/model/cell.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { isExact } from '../../../state/partition/replica-state.js'
 import type { AlteredCells } from './cell-check.js'
 import {
   type ChecksumsMessage,

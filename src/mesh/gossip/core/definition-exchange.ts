@@ -1,13 +1,13 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { definitionHash } from '../../../base/model/items/large-item.js'
-import { type Delta, isCounterCell } from '../../../state/cell.js'
 import {
   type Definition,
   encodeDefinition,
   encodeDefinitionRequest,
   MAX_HASHES_ASKED,
-} from '../../../state/definition-codec.js'
-import { DELTA_BYTES } from '../../../state/limits.js'
+} from '../../../state/codec/definition-codec.js'
+import { type Delta, isCounterCell } from '../../../state/model/cell.js'
+import { DELTA_BYTES } from '../../../state/model/limits.js'
 import type { CatchUps } from './catch-ups.js'
 import type { Peer } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'

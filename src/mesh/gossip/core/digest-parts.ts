@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { Partition } from '../../../state/partition.js'
+import type { Partition } from '../../../state/partition/partition.js'
 import { type DigestMessage, MAX_DIGEST_ROWS, type PartitionRows, type ReplicaRow } from './messages.js'
 
 /** Whether this server hosts the partition, and knows the replica in it. */

@@ -16,7 +16,7 @@ import {
   type ReplicaId,
   serverOfReplica,
 } from '../../../base/model/identity.js'
-import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/limits.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import {
   type GroupSign,
   groupSignFromValue,

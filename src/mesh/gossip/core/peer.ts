@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { DELTA_BYTES } from '../../../state/limits.js'
+import { DELTA_BYTES } from '../../../state/model/limits.js'
 import type { WaitingDelta } from './definition-exchange.js'
 import type { RowParts } from './digest-parts.js'
 import type { ReplicaRow } from './messages.js'

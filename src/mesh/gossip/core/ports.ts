@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { Delta } from '../../../state/cell.js'
-import type { Definitions } from '../../../state/definitions.js'
-import type { Partition } from '../../../state/partition.js'
+import type { Delta } from '../../../state/model/cell.js'
+import type { Definitions } from '../../../state/partition/definitions.js'
+import type { Partition } from '../../../state/partition/partition.js'
 import type { DigestMessage } from './messages.js'
 
 /** What replication asks of the node around it. */

@@ -7,7 +7,7 @@ import {
 } from '../../../base/codec/expect.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
-import { MAX_PARTITION_LENGTH } from '../../../state/limits.js'
+import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
 import { MAX_PARTITIONS, type PartitionRows, rowsFromTuple, rowsToTuple } from './messages.js'
 
 /** Asks what the other side's journal holds by now. */

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { Delta } from '../../../state/cell.js'
+import type { Delta } from '../../../state/model/cell.js'
 import { topicKey } from './acknowledgements.js'
 
 /** Encoded deltas kept, all replicas together; a peer that is further behind gets freshly cut ones. */

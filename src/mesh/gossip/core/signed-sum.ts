@@ -4,7 +4,7 @@ import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId } from '../../../base/model/identity.js'
-import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/limits.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import type { Topic } from './peer.js'
 
 /** What the live cells of a replica add up to when it has written up to a number. */

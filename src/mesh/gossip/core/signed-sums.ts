@@ -1,6 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import type { Delta } from '../../../state/cell.js'
-import type { Partition } from '../../../state/partition.js'
+import type { Delta } from '../../../state/model/cell.js'
+import type { Partition } from '../../../state/partition/partition.js'
 import { topicKey } from './acknowledgements.js'
 import type { ChecksumExchange } from './checksum-exchange.js'
 import type { Peer, Topic } from './peer.js'

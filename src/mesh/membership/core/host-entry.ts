@@ -4,9 +4,9 @@ import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH, type ReplicaId } from '../../../base/model/identity.js'
-import { MAX_REPLICA_LENGTH } from '../../../state/limits.js'
-import type { Partition } from '../../../state/partition.js'
-import { isComplete } from '../../../state/replica-state.js'
+import { MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { isComplete } from '../../../state/partition/replica-state.js'
 
 /** How far a server has the writes of a replica in a world. */
 export interface HeldRow {

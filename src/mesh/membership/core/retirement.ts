@@ -10,7 +10,7 @@ import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import type { WireValue } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId, MAX_SERVER_ID_LENGTH, type ReplicaId } from '../../../base/model/identity.js'
-import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/limits.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import type { HeldRow } from './host-entry.js'
 
 /**

@@ -1,5 +1,5 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import { isUpTo } from '../../../state/fold.js'
+import { isUpTo } from '../../../state/model/fold.js'
 import type { HeldRow } from './host-entry.js'
 import type { Holding, Retirement, Share } from './retirement.js'
 

@@ -1,7 +1,7 @@
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { serverOfReplica } from '../../../base/model/identity.js'
-import { CellKind, type Delta } from '../../../state/cell.js'
+import { CellKind, type Delta } from '../../../state/model/cell.js'
 import { messageFromTuple } from '../../../structure/raft/message-codec.js'
 
 /** Questions, and what a reader says of itself. Replication checks deltas, heartbeats and acknowledgements further. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { RenamedIds } from '../../../../src/base/model/items/item-names.js'
 import { StorageChanges } from '../../../../src/items/events/core/storage-changes.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import type { Partition } from '../../../../src/state/partition.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import type { Partition } from '../../../../src/state/partition/partition.js'
 
 /** Follows a partition by its changes alone: the sum of what they say must be what the cells say. */
 export class Followed {

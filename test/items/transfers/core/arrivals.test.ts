@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { type Arrival, Arrivals, LOOK_AGAIN_US } from '../../../../src/items/transfers/core/arrivals.js'
-import { CellKind, type Delta } from '../../../../src/state/cell.js'
-import { transitTo } from '../../../../src/state/namespace.js'
-import { Partition } from '../../../../src/state/partition.js'
+import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
+import { transitTo } from '../../../../src/state/table/namespace.js'
 
 const WORLD = 'nether'
 const ORE = 'ore:iron'

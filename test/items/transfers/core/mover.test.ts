@@ -11,9 +11,9 @@ import {
   type Route,
   VISIT_US,
 } from '../../../../src/items/transfers/core/transfer-run.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import { Partition } from '../../../../src/state/partition.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
 
 const SECOND_US = 1_000_000
 

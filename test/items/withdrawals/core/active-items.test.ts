@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ActiveItems } from '../../../../src/items/withdrawals/core/active-items.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import { Partition } from '../../../../src/state/partition.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
 
 const KINDS = 40_000
 

@@ -18,10 +18,13 @@ import {
 import { RESOLVER_PATIENCE_MS, Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
 import { MAX_WAITING } from '../../../../src/items/withdrawals/core/waiting.js'
-import { CellKind, type Delta } from '../../../../src/state/cell.js'
-import { Partition } from '../../../../src/state/partition.js'
-import { PROVISIONAL_KEPT_MS, type ProvisionalWithdrawal } from '../../../../src/state/provisional.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
+import {
+  PROVISIONAL_KEPT_MS,
+  type ProvisionalWithdrawal,
+} from '../../../../src/state/partition/provisional.js'
 import { removeExpired, tellTime } from '../../../state/expire.js'
 
 const PLACE = { storage: 'vault', item: 'minecraft:diamond' }

@@ -1,9 +1,9 @@
 import t from 'tap'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import type { SettlementConditions } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import { Partition } from '../../../../src/state/partition.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
 
 const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
 const NOW = 1_000_000

@@ -5,12 +5,12 @@ import { ItemEntries } from '../../../../src/items/withdrawals/core/item-entries
 import { type ConflictResolver, lowerIdResolver } from '../../../../src/items/withdrawals/core/resolver.js'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
-import type { Delta } from '../../../../src/state/cell.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import { Partition } from '../../../../src/state/partition.js'
-import type { ProvisionalState } from '../../../../src/state/provisional.js'
-import { provisionalFromValue } from '../../../../src/state/provisional.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import type { Delta } from '../../../../src/state/model/cell.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
+import type { ProvisionalState } from '../../../../src/state/partition/provisional.js'
+import { provisionalFromValue } from '../../../../src/state/partition/provisional.js'
 
 /** A seeded generator (mulberry32), so that one seed is one history. */
 export function generator(seed: number): (bound: number) => number {

@@ -1,10 +1,10 @@
 import t from 'tap'
 import type { BorrowAsk, Effect } from '../../../../src/items/withdrawals/core/effects.js'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
-import { CellKind } from '../../../../src/state/cell.js'
-import { Freeing } from '../../../../src/state/freeing.js'
-import { Partition } from '../../../../src/state/partition.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { Freeing } from '../../../../src/state/gc/freeing.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
 
 const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
 const NOW = 1_000_000

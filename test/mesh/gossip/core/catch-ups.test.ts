@@ -5,7 +5,7 @@ import {
   MAX_CATCH_UP_BYTES,
   MAX_CATCH_UP_ROUNDS,
 } from '../../../../src/mesh/gossip/core/catch-ups.js'
-import { CellKind } from '../../../../src/state/cell.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
 import { Network, type Server } from './network.js'
 
 function move(server: Server, from: string, to: string, amount: number): void {

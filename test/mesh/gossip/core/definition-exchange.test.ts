@@ -6,7 +6,7 @@ import { FrameError } from '../../../../src/base/model/errors.js'
 import { type PreparedItem, prepareItem } from '../../../../src/base/model/items/item-key.js'
 import { definitionHash } from '../../../../src/base/model/items/large-item.js'
 import { MAX_DEFINITIONS_WANTED } from '../../../../src/mesh/gossip/core/definition-exchange.js'
-import { definitionFromTuple, encodeDefinition } from '../../../../src/state/definition-codec.js'
+import { definitionFromTuple, encodeDefinition } from '../../../../src/state/codec/definition-codec.js'
 import { Network, type Server } from './network.js'
 
 function book(title: string, length = 2_000): PreparedItem {

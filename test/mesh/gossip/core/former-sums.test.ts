@@ -1,9 +1,9 @@
 import t from 'tap'
 import { SeededRandom } from '../../../../src/base/util/seeded-random.js'
-import { CellKind, type Delta } from '../../../../src/state/cell.js'
-import { encodeDelta } from '../../../../src/state/delta-encoder.js'
-import { Partition } from '../../../../src/state/partition.js'
-import { isComplete } from '../../../../src/state/replica-state.js'
+import { encodeDelta } from '../../../../src/state/codec/delta-encoder.js'
+import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
+import { isComplete } from '../../../../src/state/partition/replica-state.js'
 import { Network, type Server } from './network.js'
 
 const DEAD = 'z@1'

@@ -12,10 +12,10 @@ import {
   positionsFromTuple,
   positionsRequestFromTuple,
 } from '../../../../src/mesh/gossip/core/position-messages.js'
-import { CellKind, isCounterCell } from '../../../../src/state/cell.js'
-import { deltaFromTuple } from '../../../../src/state/delta-codec.js'
-import { Partition } from '../../../../src/state/partition.js'
-import type { EntryRow } from '../../../../src/state/rows.js'
+import { deltaFromTuple } from '../../../../src/state/codec/delta-codec.js'
+import { CellKind, isCounterCell } from '../../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../../src/state/model/rows.js'
+import { Partition } from '../../../../src/state/partition/partition.js'
 import { Network, Server } from './network.js'
 
 const RUNS = Number(process.env.HISTORIES ?? 200)

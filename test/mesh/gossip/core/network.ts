@@ -33,11 +33,14 @@ import {
 } from '../../../../src/mesh/gossip/core/position-messages.js'
 import { MAX_RECENT_BYTES, type RecentDeltas } from '../../../../src/mesh/gossip/core/recent-deltas.js'
 import { Replicator } from '../../../../src/mesh/gossip/core/replicator.js'
-import { CellKind, type Delta } from '../../../../src/state/cell.js'
-import { definitionFromTuple, definitionRequestFromTuple } from '../../../../src/state/definition-codec.js'
-import { Definitions } from '../../../../src/state/definitions.js'
-import { deltaFromTuple, deltaToTuple } from '../../../../src/state/delta-codec.js'
-import { Partition, type PreparedFlush } from '../../../../src/state/partition.js'
+import {
+  definitionFromTuple,
+  definitionRequestFromTuple,
+} from '../../../../src/state/codec/definition-codec.js'
+import { deltaFromTuple, deltaToTuple } from '../../../../src/state/codec/delta-codec.js'
+import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
+import { Definitions } from '../../../../src/state/partition/definitions.js'
+import { Partition, type PreparedFlush } from '../../../../src/state/partition/partition.js'
 
 /** One direction of a link: two queues in order, control may overtake bulk, bulk is bounded. */
 class Direction implements PeerLink {

@@ -9,7 +9,7 @@ import {
   type Retirement,
 } from '../../../../src/mesh/membership/core/retirement.js'
 import { Retiring, type SeenMember } from '../../../../src/mesh/membership/core/retiring.js'
-import { isUpTo } from '../../../../src/state/fold.js'
+import { isUpTo } from '../../../../src/state/model/fold.js'
 
 /** Servers with what they hold, and a strong store that takes one change at a time. Each acts by what `Retiring` says. */
 class Story {

@@ -1,0 +1,225 @@
+import type { Logger } from '../../base/model/logger.js'
+import { type Backend, MAX_MESSAGES_SENT, type ServerMessage } from '../../base/ports/backend.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import type { Replicator } from '../../mesh/gossip/core/replicator.js'
+import type { Relay, RelayStatus } from '../../mesh/link/link-manager-options.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { GroupRecord } from '../../structure/group/raft-records.js'
+import type { Home } from '../../structure/home/core/home.js'
+import type { Site } from '../../structure/home/site.js'
+import { CellExchange } from './cell-exchange.js'
+import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
+import { backendGroup, type LogEnd } from './keys/log-copy.js'
+import { MessageNetwork } from './message-network.js'
+import { OneAtATime } from './one-at-a-time.js'
+import { Seal } from './seal.js'
+import { type Call, SessionKeeper } from './session-keeper.js'
+import { requireOwnStore } from './store-mark.js'
+
+/** Messages that wait for the backend; what comes beyond them is lost, and sent again by who needs it. */
+export const MAX_MESSAGES_QUEUED = 8192
+/** How long a stopping node goes on offering its last writes. */
+const STOP_TIMEOUT_MS = 2_000
+const STOP_STEP_MS = 10
+
+export interface BackendDriverOptions {
+  readonly backend: Backend
+  /** How the addresses of servers at this backend begin. */
+  readonly scheme: string
+  readonly environment: Environment
+  readonly logger: Logger
+  readonly clusterId: string
+  readonly serverId: string
+  /** The mesh secret: rows of the backend are sealed with it. */
+  readonly secret: Uint8Array
+  /** How often the node looks at the backend when it hears nothing. */
+  readonly syncIntervalMs: number
+  /** How often it looks whether rows were altered. */
+  readonly checksumIntervalMs: number
+  readonly replicator: Replicator
+  readonly partitions: ReadonlyMap<string, Partition>
+  /** No own write is on its way into the partitions. */
+  readonly isWritten: () => boolean
+  /** For the time in which the backend holds the strong keys. */
+  readonly keys: Pick<BackendStoreOptions, 'append' | 'disk' | 'onReplaced' | 'whenDurable'>
+}
+
+/** Ends an exchange whose store is no longer the home. */
+class HomeLeft extends Error {}
+
+/** Between a node and a backend: cells to and from the replicator, messages to and from the links. The same for every backend. */
+export class BackendDriver implements Relay, Site {
+  readonly scheme: string
+  readonly network: MessageNetwork
+  /** The strong keys of the cluster, if the backend holds them. */
+  private store: BackendStore | undefined
+  private isStarted = false
+  private readonly seal: Seal
+  private readonly keeper: SessionKeeper
+  private readonly cells: CellExchange
+  private readonly tasks: Readonly<
+    Record<'cells' | 'keys' | 'checking' | 'sending' | 'receiving', OneAtATime>
+  >
+  private outbox: ServerMessage[] = []
+  private timer: Timer | undefined
+
+  constructor(private readonly options: BackendDriverOptions) {
+    const { backend, clusterId, environment, scheme, secret, serverId } = options
+    const { scheduler } = environment
+    const seal = new Seal(secret, clusterId)
+    const keeper = new SessionKeeper({
+      ...options,
+      admit: (session) => requireOwnStore(session, seal.mark),
+      onNews: (what) => {
+        if (what === undefined) this.look()
+        else if (what === 'messages') this.tasks.receiving.ask()
+        else this.cells.arrived(what)
+      },
+      onUp: ({ identity }) => {
+        this.store?.up(identity)
+        this.cells.up()
+        this.look()
+      },
+      onDown: () => {
+        this.store?.down()
+        this.cells.down()
+      },
+    })
+    this.keeper = keeper
+    this.seal = seal
+    this.scheme = scheme
+    this.cells = new CellExchange({
+      ...options,
+      seal,
+      name: backend.name,
+      onWork: () => this.tasks.cells.ask(),
+    })
+    this.network = new MessageNetwork({
+      environment,
+      scheme,
+      serverId,
+      post: (message) => this.post(message),
+    })
+    this.tasks = {
+      cells: new OneAtATime(scheduler, () => keeper.use((call) => this.cells.exchange(call))),
+      keys: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.exchange(call))),
+      checking: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.check(call))),
+      sending: new OneAtATime(scheduler, () => this.send()),
+      receiving: new OneAtATime(scheduler, () => this.receive()),
+    }
+  }
+
+  /** @throws SiloMeshError when the backend cannot be used until an operator changes something */
+  async start(): Promise<void> {
+    this.isStarted = true
+    this.store?.start()
+    this.poll()
+    await this.keeper.start()
+  }
+
+  firstGroup(home: Home, start: LogEnd): GroupRecord {
+    return backendGroup(home, start)
+  }
+
+  open(home: Home): BackendStore {
+    const { keeper, options, seal } = this
+    const { scheduler } = options.environment
+    const onWork = () => this.tasks.keys.ask()
+    const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork })
+    this.store = store
+    if (keeper.isUp) store.up(keeper.store.identity)
+    if (this.isStarted) store.start()
+    return store
+  }
+
+  close(): void {
+    this.store?.leave()
+    this.store = undefined
+  }
+
+  get status(): RelayStatus {
+    const { keeper, store } = this
+    const { identity, losesOnCrash } = keeper.store
+    return {
+      name: this.options.backend.name,
+      connected: keeper.isUp,
+      problem: keeper.problem?.message,
+      store: {
+        forMs: Math.round(keeper.forMs),
+        identity,
+        losesOnCrash,
+        strongKeys: store && { revision: store.revision, epoch: store.epoch, open: store.isOpen },
+      },
+    }
+  }
+
+  async stop(): Promise<void> {
+    const { clock, scheduler } = this.options.environment
+    const endMs = clock.monotonicMs() + STOP_TIMEOUT_MS
+    const { cells, keeper, outbox } = this
+    // A new server numbers its writes once it has seen the backend.
+    const hasOffered = () => this.options.isWritten() && cells.isDone && outbox.length === 0
+    const isDone = () => keeper.isAway || (keeper.isUp && hasOffered())
+    while (!isDone() && clock.monotonicMs() < endMs) await pause(scheduler, STOP_STEP_MS)
+    this.network.stop()
+    this.store?.stop()
+    this.timer?.cancel()
+    await this.keeper.stop()
+    this.cells.down()
+  }
+
+  private poll(): void {
+    const { environment, syncIntervalMs } = this.options
+    this.look()
+    this.tasks.checking.ask()
+    this.timer = environment.scheduler.after(syncIntervalMs, () => this.poll())
+  }
+
+  private look(): void {
+    this.cells.look()
+    this.tasks.keys.ask()
+    this.tasks.receiving.ask()
+  }
+
+  private async withKeys(work: (store: BackendStore, call: Call) => Promise<void>): Promise<void> {
+    const { store } = this
+    if (!store) return
+    const requireHome = () => {
+      if (this.store !== store) throw new HomeLeft()
+    }
+    try {
+      await this.keeper.use((call) =>
+        work(store, (method) => {
+          requireHome()
+          return call(method).finally(requireHome)
+        }),
+      )
+    } catch (error) {
+      if (!(error instanceof HomeLeft)) throw error
+    }
+  }
+
+  private post(message: ServerMessage): void {
+    if (!this.keeper.isUp || this.outbox.length >= MAX_MESSAGES_QUEUED) return
+    this.outbox.push(message)
+    this.tasks.sending.ask()
+  }
+
+  private async send(): Promise<void> {
+    while (this.outbox.length > 0 && this.keeper.isUp) {
+      const messages = this.outbox.splice(0, MAX_MESSAGES_SENT)
+      await this.keeper.use((call) => call((session) => session.messages.send(messages)))
+    }
+  }
+
+  private async receive(): Promise<void> {
+    await this.keeper.use(async (call) => {
+      while (true) {
+        const messages = await call((session) => session.messages.receive())
+        if (messages.length === 0) return
+        this.network.arrived(messages)
+      }
+    })
+  }
+}

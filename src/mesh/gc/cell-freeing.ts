@@ -1,0 +1,94 @@
+import type { Scheduler, Timer } from '../../base/ports/environment.js'
+import { Freeing } from '../../state/gc/freeing.js'
+import type { Generation } from '../../state/partition/own-writes.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
+
+export interface CellFreeingOptions {
+  readonly serverId: string
+  readonly partitions: ReadonlyMap<string, Partition>
+  readonly scheduler: Scheduler
+  readonly acknowledgements: () => Acknowledgements
+  /** Servers that host a partition, as far as known, this one included. */
+  readonly knownServers: (partition: string) => readonly string[]
+  /** Own writes get numbers, and the journal takes them. */
+  readonly canWrite: () => boolean
+  /** Own writes that wait for a number outside of the partition. */
+  readonly unnumbered: (partition: Partition) => readonly Generation[]
+  /** Sees to the flush of what was written. */
+  readonly flush: (partition: Partition) => void
+}
+
+/** How often a server goes over its cells to free some. Simulated runs do so more often. */
+export const CELL_FREEING = { passMs: 60_000 }
+
+const TICK_MS = 100
+/** Cells and entries that are looked at in one turn: a millisecond or two. */
+const CELLS_PER_TURN = 2_000
+
+/** Frees the cells of items that are gone everywhere, a few at a time (decision 65). */
+export class CellFreeing {
+  private readonly work = new WeakMap<Partition, Freeing>()
+  private timer: Timer | undefined
+  private stopped = false
+  private ticks = 0
+
+  constructor(private readonly options: CellFreeingOptions) {}
+
+  start(): void {
+    this.timer = this.options.scheduler.after(TICK_MS, () => {
+      if (this.stopped) return
+      this.start()
+      this.tick()
+    })
+  }
+
+  stop(): void {
+    this.stopped = true
+    this.timer?.cancel()
+  }
+
+  /** Servers that have to hold what this one has written last before it can go on. */
+  waitingFor(): string[] {
+    const servers = new Set<string>()
+    for (const partition of this.options.partitions.values()) {
+      const awaited = this.work.get(partition)?.awaited
+      if (awaited === undefined) continue
+      for (const [server, held] of this.holders(partition)) if (held < awaited) servers.add(server)
+    }
+    return [...servers].sort()
+  }
+
+  private tick(): void {
+    const { canWrite, partitions } = this.options
+    const isDue = this.ticks % Math.ceil(CELL_FREEING.passMs / TICK_MS) === 0
+    this.ticks += 1
+    for (const partition of partitions.values()) {
+      if (!canWrite()) continue
+      this.free(partition, isDue)
+      if (isDue) partition.swept.pass()
+      const underWay = [...partition.generationsUnderWay(), ...this.options.unnumbered(partition)]
+      partition.swept.removeEntries(CELLS_PER_TURN, underWay)
+    }
+  }
+
+  private free(partition: Partition, isDue: boolean): void {
+    const freeing = this.work.get(partition) ?? new Freeing(partition)
+    this.work.set(partition, freeing)
+    if (isDue) freeing.begin()
+    if (freeing.awaited !== undefined) {
+      let held = partition.ownReplica.known
+      for (const [, number] of this.holders(partition)) held = Math.min(held, number)
+      freeing.held(held)
+    }
+    freeing.step(CELLS_PER_TURN)
+    if (!partition.own.isEmpty) this.options.flush(partition)
+  }
+
+  /** The other known servers, and how much of this server's writes each of them holds. */
+  private holders({ name, ownReplica }: Partition): [server: string, held: number][] {
+    const { acknowledgements, knownServers, serverId } = this.options
+    const others = knownServers(name).filter((server) => server !== serverId)
+    return others.map((server) => [server, acknowledgements().get(server, name, ownReplica.replica)])
+  }
+}

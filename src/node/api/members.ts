@@ -1,0 +1,100 @@
+import { checkServerId } from '../../base/model/checks.js'
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
+import type { Receipt } from '../../items/storage/receipt.js'
+import { releasedNameKey } from '../../mesh/membership/mesh-view.js'
+import { MAX_RETIRED_AT_ONCE, retire } from '../../mesh/membership/retire.js'
+import { keepsMajority } from '../../mesh/trust/core/rules.js'
+import { remove } from '../../mesh/trust/rotation.js'
+import type { StrongOptions } from '../../structure/group/strong-store.js'
+import type { NodeCore } from '../node-core.js'
+import { type MemberStatus, membersOf } from '../status/member-status.js'
+import { requireRotatable } from './keys.js'
+
+/** `node.members`: the servers of the mesh. */
+export class Members {
+  readonly #core: NodeCore
+
+  /** @internal */
+  constructor(core: NodeCore) {
+    this.#core = core
+  }
+
+  /** All servers of the mesh that this one knows of, itself included. */
+  list(): MemberStatus[] {
+    return membersOf(this.#core)
+  }
+
+  /**
+   * Says that every other process with the name of this server is gone for good. Such a process ran on a copy of its data
+   * directory, or on the original. This server then takes over what that process wrote, and the rights that it left:
+   * `status().writtenElsewhere` names it. Resolves when that is durable. If it is not true, both may spend the same items.
+   * @throws ConflictError while such a process is alive; JournalFailedError, DiskFullError
+   */
+  async takeOver(): Promise<void> {
+    await this.#core.writerIdentity.takeOver()
+  }
+
+  /**
+   * Retires servers that are gone for good: the others take over what they know of them, with rights and open withdrawals.
+   * Resolves when no server takes anything from them any more. The rest goes by itself, once every member that is left has
+   * reported what it has of them; `status().retiring` names who is missing. If one of them comes back, it begins as a new
+   * server. What it had not sent is then in a file of its data directory. A second call for the same server changes nothing.
+   * @throws RetirementRefusedError for a server that runs, is not known, or is this one;
+   *   TrustChangeRefusedError for half of the voters or more; NoQuorumError, OutcomeUnknownError
+   */
+  async retire(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('members.retire', options, { timeoutMs: true, signal: true })
+    const names = checkNames(servers)
+    this.#core.requireWritable()
+    await retire(this.#core.trust.parts, names, options, () => requireMajority(this.#core, names))
+  }
+
+  /**
+   * Removes servers that are not trusted any more, whether they run or not. One strong write retires them, unbinds their
+   * keys, deletes all invites and rotates the mesh secret. Each member closes its links to them when it applies that write.
+   * They can return only with a new token.
+   * @throws TrustChangeRefusedError for this server, for half of the voters or more, and in a mesh with a backend. Voters whose
+   *   keys are not known here count as removed;
+   *   RetirementRefusedError for an unknown name; NoQuorumError, OutcomeUnknownError
+   */
+  async remove(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('members.remove', options, { timeoutMs: true, signal: true })
+    const names = checkNames(servers)
+    const { config, trust } = this.#core
+    this.#core.requireWritable()
+    requireRotatable(this.#core)
+    if (names.includes(config.serverId))
+      throw new TrustChangeRefusedError(
+        'a server does not remove itself: ask another one, or run `silo-mesh leave`',
+      )
+    await remove(trust.parts, names, options, () => requireMajority(this.#core, names))
+  }
+
+  /**
+   * Releases the name of a server that lost its disk, and with it the key that owned the name. The server may then come
+   * back with a new key. @throws NotFoundError; ConflictError while that server is alive
+   */
+  releaseName(serverId: string): Receipt {
+    const key = this.#core.view.keysToRelease(checkServerId(serverId))
+    return this.#core.state.set(releasedNameKey(serverId), key, undefined)
+  }
+}
+
+function checkNames(servers: readonly string[]): string[] {
+  if (!Array.isArray(servers) || servers.length === 0 || servers.length > MAX_RETIRED_AT_ONCE)
+    throw new InvalidArgumentError(`servers: a list of 1 to ${MAX_RETIRED_AT_ONCE} names`)
+  return [...new Set(servers.map(checkServerId))]
+}
+
+/** @throws TrustChangeRefusedError */
+function requireMajority({ strong, view }: NodeCore, names: readonly string[]): void {
+  const voters = strong.status()?.raft.configuration.voters ?? []
+  const removed = voters.filter((voter) => names.includes(serverOfReplica(voter)) || view.isFormer(voter))
+  if (voters.length > 0 && !keepsMajority(voters, removed))
+    throw new TrustChangeRefusedError(
+      `the voters are ${voters.map(serverOfReplica).join(', ')}, and no majority of them would remain. Name fewer at once, or add servers first`,
+    )
+}

@@ -1,0 +1,99 @@
+import { counterEntries } from '../../audit/core/survey.js'
+import { ConflictError } from '../../base/model/errors.js'
+import { idOfKey } from '../../base/model/items/item-names.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import type { Quantity } from '../../state/model/rights.js'
+import type { StrongOptions } from '../../structure/group/strong-store.js'
+import type { ItemRename, RenameOptions } from '../../structure/registry/renames.js'
+import type { NodeCore } from '../node-core.js'
+import { membersOf } from '../status/member-status.js'
+
+/** Kinds of items that are looked at in one turn of the event loop. */
+const KINDS_PER_TURN = 2_000
+const OPTIONS = { timeoutMs: true, signal: true } as const
+
+/**
+ * `node.renames`: items that have another id now, because an update of the game renamed them. Their changes are strong
+ * operations with the same errors as those of `Anchors`.
+ */
+export class Renames {
+  readonly #core: NodeCore
+
+  /** @internal */
+  constructor(core: NodeCore) {
+    this.#core = core
+  }
+
+  /**
+   * Renames an item in all storages, whatever its data: `grass` becomes `short_grass`. From then on both ids mean the same
+   * item, and quantities and rights under them add up. Each server moves what it holds to the new id, in the background.
+   * The same call again changes nothing.
+   * @throws ConflictError without `merge`, when this server sees items with the new id, or an earlier rename concerns one
+   * of the ids; InvalidArgumentError
+   */
+  async create(from: string, to: string, options: RenameOptions = {}): Promise<ItemRename> {
+    requireKnownOptions('renames.create', options, { ...OPTIONS, merge: true })
+    const { renames } = this.#core.registry
+    const [former, present] = [renames.idOf(from), renames.idOf(to)]
+    const known = renames.list().find((rename) => rename.from === former)
+    if (!options.merge && known?.to !== present) {
+      const storage = await this.#storageWith(present)
+      if (storage !== undefined)
+        throw new ConflictError(
+          `${storage} holds ${present} already; with merge, they become one kind of item`,
+        )
+    }
+    return renames.write(former, present, options)
+  }
+
+  /** All renames as this server knows them, by former id. */
+  list(): ItemRename[] {
+    return this.#core.registry.renames.list()
+  }
+
+  /**
+   * Ends a rename: the former id is a name of its own again. What a server that is away holds under it comes back under that
+   * name.
+   * @throws ConflictError while this server sees items under the former id that are not moved yet, or when a server of the
+   * mesh is away; NotFoundError
+   */
+  async delete(from: string, options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('renames.delete', options, OPTIONS)
+    const { renames } = this.#core.registry
+    const former = renames.idOf(from)
+    await renames.require(former, options)
+    const away = membersOf(this.#core).filter(
+      ({ role, status }) => role !== 'observer' && status !== 'alive' && status !== 'left',
+    )
+    if (away.length > 0) {
+      const servers = away.map(({ serverId }) => serverId).join(', ')
+      throw new ConflictError(`the rename of ${former} goes on: ${servers} may hold such items, and is away`)
+    }
+    // Below zero, a withdrawal that was made under the former id is still to be settled there.
+    const storage = await this.#storageWith(former, (total) => total !== 0)
+    if (storage !== undefined)
+      throw new ConflictError(`the rename of ${former} goes on: not all of it in ${storage} is moved yet`)
+    await renames.remove(former, options)
+  }
+
+  /**
+   * Whether this server sees items that are stored under that id, with any data. For a former id that is false as soon as all
+   * servers have moved what they hold.
+   */
+  async isStored(id: string): Promise<boolean> {
+    return (await this.#storageWith(this.#core.registry.renames.idOf(id))) !== undefined
+  }
+
+  /** A storage in which something is stored under that id, with any data. */
+  async #storageWith(id: string, counts = (total: Quantity) => total > 0): Promise<string | undefined> {
+    let looked = 0
+    for (const [{ table }, entry] of counterEntries(this.#core.partitions())) {
+      if (++looked % KINDS_PER_TURN === 0) await nextTurn(this.#core.environment.scheduler)
+      if (!counts(table.total(entry))) continue
+      const key = table.keyOf(entry)
+      if (key.startsWith(id) && idOfKey(key) === id) return table.namespaceOf(entry).name
+    }
+    return undefined
+  }
+}

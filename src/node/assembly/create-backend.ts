@@ -1,0 +1,59 @@
+import { BackendDriver } from '../../backends/driver/backend-driver.js'
+import type { Environment } from '../../base/ports/environment.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
+import { BACKEND_SCHEMES, backendAddress } from '../../mesh/link/backend-address.js'
+import type { BackendsSign } from '../../structure/group/core/group-sign.js'
+import { PLACE_NAME } from '../../structure/home/core/home.js'
+import type { NodeConfig } from '../config/config.js'
+
+export interface NodeBackendOptions {
+  readonly config: NodeConfig
+  readonly environment: Environment
+  readonly durables: DurableState
+  readonly gossip: GossipDriver
+  readonly secret: Uint8Array
+  /** What this server holds by strong keys is lost. */
+  readonly onKeysReplaced: () => void
+}
+
+/** The drivers between a node and its backends: none, one or two. */
+export function createBackends(options: NodeBackendOptions): BackendDriver[] {
+  const { config, durables, environment, gossip, onKeysReplaced, secret } = options
+  const keys = {
+    disk: durables.raftDisk,
+    append: (records: readonly Uint8Array[]) => durables.append(records),
+    whenDurable: (position: Parameters<DurableState['whenDurable']>[0]) => durables.whenDurable(position),
+    onReplaced: onKeysReplaced,
+  }
+  return [config.backend, config.secondBackend]
+    .filter((backend) => backend !== undefined)
+    .map(
+      (backend, place) =>
+        new BackendDriver({
+          ...config,
+          backend,
+          scheme: BACKEND_SCHEMES[place]!,
+          environment,
+          secret,
+          keys,
+          replicator: gossip.replicator,
+          partitions: durables.partitions.byName,
+          isWritten: () => durables.committer.isIdle,
+        }),
+    )
+}
+
+/** What a server says of its backends in its heartbeats. */
+export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign {
+  const connected = backends.map(({ status }) => status).filter((status) => status.connected)
+  return {
+    places: connected.map(({ name }) => name).filter((name) => PLACE_NAME.test(name)),
+    store: connected.find(({ store }) => store?.strongKeys?.open)?.store?.identity ?? '',
+  }
+}
+
+/** Whom this server waits for when it starts, if it knows nobody yet: those configured, and its backend. */
+export function firstPeers({ backend, peers }: NodeConfig): string[] {
+  return backend ? [...peers, backendAddress('')] : [...peers]
+}

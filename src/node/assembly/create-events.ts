@@ -1,0 +1,60 @@
+import { asksForStorageEvents } from '../../base/model/subscriber.js'
+import { NamedSubscribers } from '../../items/events/named-subscribers.js'
+import { StorageEvents } from '../../items/events/storage-events.js'
+import { Subscriptions } from '../../items/events/subscriptions.js'
+import { Publications } from '../../items/shared/publications.js'
+import type { StorageHost } from '../../items/storage/storage-host.js'
+import { ServerEvents } from '../server-events.js'
+import type { NodeParts } from './node-parts.js'
+
+/** The events of a node: where they come from, and who reads them. */
+export interface EventParts {
+  readonly publications: Publications
+  readonly server: ServerEvents
+  readonly storage: StorageEvents
+  readonly subscriptions: Subscriptions
+  /** The last events have arrived. Positions of subscribers are journalled before the journal closes. */
+  stop(): Promise<void>
+}
+
+export function createEvents(
+  parts: Pick<NodeParts, 'config' | 'durables' | 'emitter' | 'environment' | 'names'>,
+  host: StorageHost,
+): EventParts {
+  const { config, durables, emitter, environment, names } = parts
+  const { logger, serverId } = config
+  const server = new ServerEvents(emitter, environment, serverId, (awayMs) => {
+    if (awayMs > config.retentionMs) subscriptions.missed(() => true)
+  })
+  const storage = new StorageEvents({
+    environment,
+    names,
+    partitions: durables.partitions.byName,
+    deliver: (event) => subscriptions.push(event),
+    missed: () => subscriptions.missed(asksForStorageEvents),
+  })
+  const missed = () => server.missed()
+  const named = new NamedSubscribers({ ...config, environment, durables, missed })
+  const subscriptions: Subscriptions = new Subscriptions({
+    scheduler: environment.scheduler,
+    logger,
+    missed,
+    named,
+    onStorageReaders: (isWanted) => storage.follow(isWanted),
+  })
+  emitter.on('event', (event) => subscriptions.push(event))
+  emitter.on('stopped', () => subscriptions.end())
+  subscriptions.start()
+  const publications = new Publications({
+    ...config,
+    environment,
+    durables,
+    host,
+    deliver: (event) => emitter.emit('event', event),
+  })
+  const stop = () => {
+    storage.flush()
+    return named.close()
+  }
+  return { publications, server, stop, storage, subscriptions }
+}

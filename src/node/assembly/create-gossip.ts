@@ -1,0 +1,107 @@
+import type { Environment, KeyPair } from '../../base/ports/environment.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { ReplicatorPorts } from '../../mesh/gossip/core/ports.js'
+import { FORGERY_TEXTS } from '../../mesh/gossip/core/signed-sum.js'
+import { GossipDriver, type GossipDriverOptions } from '../../mesh/gossip/gossip-driver.js'
+import { reportReplication } from '../../mesh/gossip/report-replication.js'
+import type { GroupGuard } from '../../structure/group/group-guard.js'
+import type { NodeConfig } from '../config/config.js'
+import type { ServerEvents } from '../server-events.js'
+
+type Callbacks = Pick<
+  ReplicatorPorts,
+  'isMember' | 'ownWritesLost' | 'digestHeard' | 'merged' | 'acknowledged'
+> &
+  Pick<
+    GossipDriverOptions,
+    'onBorrowMessage' | 'onAuditMessage' | 'knownServers' | 'isReady' | 'isFormer' | 'isObserver'
+  >
+
+export interface NodeGossipOptions extends Callbacks {
+  readonly config: NodeConfig
+  readonly environment: Environment
+  readonly durables: DurableState
+  readonly serverEvents: ServerEvents
+  readonly keyPair: KeyPair
+  /** The key that owns a name. */
+  readonly keyOf: (server: string) => Uint8Array | undefined
+  readonly groups: () => GroupGuard
+}
+
+/** The gossip of a node with its peers, connected to its disk and its application. */
+export function createGossip(options: NodeGossipOptions): GossipDriver {
+  const { config, durables, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
+  const { isMember, ownWritesLost, digestHeard, merged, acknowledged, ...handlers } = callbacks
+  const { probe, signer } = environment
+  const gossip = new GossipDriver({
+    environment,
+    ports: {
+      serverId: config.serverId,
+      observes: config.observer,
+      partitions: durables.partitions.byName,
+      definitions: durables.partitions.definitions,
+      isMember,
+      store: (delta) => durables.store(delta),
+      canStore: () => durables.canStore(),
+      takes: (...write) => durables.partitions.gone.takes(...write),
+      ownWritesLost,
+      digestHeard: (peer, digest) => {
+        probe?.digestReceived?.({ peer })
+        digestHeard(peer, digest)
+      },
+      merged,
+      acknowledged,
+      reports: probe && reportReplication(probe),
+      mismatch: (serverId, partition, replica) => {
+        probe?.checksumMismatch?.({ peer: serverId, partition, replica })
+        const isHere = serverId === config.serverId
+        const what = isHere ? 'cells were altered in memory' : 'equal vectors, unequal state'
+        config.logger.error({ serverId, partition, replica }, `${what}: the right copy is requested`)
+        serverEvents.fullSync({ server: serverId, partition, replica })
+      },
+      undecidedMismatch: (serverId, partition, replica) => {
+        const advice = 'neither copy is changed until the server that wrote the cells is linked'
+        config.logger.error({ serverId, partition, replica }, `no copy is known to be right: ${advice}`)
+      },
+      soon: (task) => environment.scheduler.soon(task),
+      uniform: () => environment.random.uniform(),
+    },
+    signatures: {
+      sign: (message) => signer.sign(message, keyPair),
+      verify: (message, server, signature) => {
+        const publicKey = keyOf(server)
+        return publicKey !== undefined && signer.verify(message, { publicKey, signature })
+      },
+      found: (finding) =>
+        config.logger[finding.state === 'differs' ? 'error' : 'warn'](
+          { ...finding },
+          FORGERY_TEXTS[finding.state],
+        ),
+    },
+    incarnation: durables.incarnation,
+    syncIntervalMs: config.syncIntervalMs,
+    heartbeatIntervalMs: config.heartbeatIntervalMs,
+    checksumIntervalMs: config.checksumIntervalMs,
+    acceptablePauseMs: config.acceptablePauseMs,
+    onStatusChange: (change) => {
+      config.logger.info({ ...change }, 'server status')
+      serverEvents.statusChanged(change)
+    },
+    onSilence: (serverId, isSilent) => {
+      if (isSilent) config.logger.warn({ serverId }, 'link silent')
+      else config.logger.info({ serverId }, 'link heard again')
+    },
+    onRaftMessage: (server, tuple) => groups().receive(server, tuple),
+    groupSign: () => groups().sign(),
+    onGroupSign: (server, sign) => groups().heard(server, sign),
+    ...handlers,
+  })
+  gossip.time.onShift((byMs) => {
+    environment.probe?.timeCorrected?.({ byMs })
+    config.logger.warn(
+      { byMs },
+      'shared state uses the time of the linked servers: the wall clock here was wrong',
+    )
+  })
+  return gossip
+}

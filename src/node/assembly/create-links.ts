@@ -1,0 +1,93 @@
+import { MessageType } from '../../base/codec/message-type.js'
+import type { Environment, KeyPair } from '../../base/ports/environment.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
+import { LinkManager } from '../../mesh/link/link-manager.js'
+import type { Relay } from '../../mesh/link/link-manager-options.js'
+import type { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Rivals } from '../../mesh/membership/name-claim.js'
+import type { NodeConfig } from '../config/config.js'
+import type { NodeEmitter } from '../node-events.js'
+import type { NodeTrust } from './node-trust.js'
+
+export interface NodeLinksOptions {
+  readonly config: NodeConfig
+  readonly environment: Environment
+  readonly durables: DurableState
+  readonly keyPair: KeyPair
+  readonly secret: Uint8Array
+  readonly view: MeshView
+  readonly trust: NodeTrust
+  readonly emitter: NodeEmitter
+  readonly gossip: GossipDriver
+  /** Ways to other servers besides the network of the environment, the better ones first. */
+  readonly relays: readonly Relay[]
+  /** A link has come or gone. */
+  readonly onLinksChanged: () => void
+  /** The link to that server is gone; either side may have closed it. */
+  readonly onLinkLost: (server: string) => void
+}
+
+/** The links of a node: gossip hears what comes over them, the application of their coming and going. */
+export function createLinks(options: NodeLinksOptions): LinkManager {
+  const { config, durables, emitter, environment, gossip, keyPair, onLinksChanged, secret, view } = options
+  const { exchange } = options.trust.parts
+  return new LinkManager({
+    trust: options.trust,
+    relays: options.relays,
+    environment,
+    logger: config.logger,
+    keyPair,
+    secret,
+    clusterId: config.clusterId,
+    serverId: config.serverId,
+    replicaId: () => durables.incarnation.replica,
+    ...(config.listen && { listen: config.listen }),
+    ...(config.advertise !== undefined && { advertisedAddress: config.advertise }),
+    protocolVersion: config.protocolVersion,
+    checksAdvertised: true,
+    compression: config.compression,
+    nameOwner: (serverId) => view.nameOwner(serverId),
+    isRetired: (replica) => durables.partitions.gone.has(replica),
+    owner: {
+      linkUp: (link) => {
+        onLinksChanged()
+        emitter.emit('linkUp', { serverId: link.remote.serverId, address: link.remote.remoteAddress })
+        exchange.linkUp(link)
+        const handler = gossip.linkUp(link)
+        return {
+          ...handler,
+          message: (message) => {
+            if (message.type !== MessageType.secrets) return handler.message(message)
+            exchange.receive(link, message.decode())
+            return true
+          },
+        }
+      },
+      linkDown: (link, { reason }) => {
+        gossip.linkDown(link, reason)
+        options.onLinkLost(link.remote.serverId)
+        onLinksChanged()
+        emitter.emit('linkDown', { serverId: link.remote.serverId, reason })
+      },
+      refused: (peer, reason, detail, by) => emitter.emit('linkRefused', { peer, reason, detail, by }),
+    },
+  })
+}
+
+/** A live process is heard in each heartbeat of each peer that knows of it: so many may be late. */
+const LATE_HEARTBEATS = 3
+
+/** Another process with the name of this node's server, as its links and its peers' heartbeats show it. */
+export function createRivals(
+  { config, durables, view }: Pick<NodeLinksOptions, 'config' | 'durables' | 'view'>,
+  links: () => LinkManager,
+): Rivals {
+  return {
+    later: () => view.formerWrites.laterThan(durables.incarnation.replica),
+    listenMs: LATE_HEARTBEATS * config.heartbeatIntervalMs,
+    lastSign: () => view.rival,
+    canHear: () => links().links.size > 0 || view.others(config.peers).length === 0,
+    giveWay: (forMs) => links().giveWay(forMs),
+  }
+}

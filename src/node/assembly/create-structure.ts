@@ -1,0 +1,263 @@
+import type { BackendDriver } from '../../backends/driver/backend-driver.js'
+import { ConfigError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import { partitionOfWorld } from '../../durable/commit/partitions.js'
+import type { SharedState } from '../../items/shared/shared-state.js'
+import { Crossings } from '../../items/transfers/crossings.js'
+import { TransferRunner } from '../../items/transfers/transfer-runner.js'
+import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
+import type { LinkManager } from '../../mesh/link/link-manager.js'
+import type { Retirement } from '../../mesh/membership/core/retirement.js'
+import { DepartedNames } from '../../mesh/membership/departed-names.js'
+import type { MemberDirectory } from '../../mesh/membership/members.js'
+import { raftLinks } from '../../mesh/membership/mesh-view.js'
+import { Retirements } from '../../mesh/membership/retirements.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { committedState } from '../../structure/group/committed-state.js'
+import { EndedGroups } from '../../structure/group/ended-groups.js'
+import { GroupGuard } from '../../structure/group/group-guard.js'
+import { type GroupEntry, StrongGroup } from '../../structure/group/strong-group.js'
+import { FIRST_HOME, homeOfGroup, MESH_PLACE } from '../../structure/home/core/home.js'
+import { BACKEND_GROUP } from '../../structure/home/core/other-homes.js'
+import { HOME_CELL, HomeKeeper } from '../../structure/home/home-keeper.js'
+import { MeshSite } from '../../structure/home/mesh-site.js'
+import type { Site } from '../../structure/home/site.js'
+import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
+import { describeEntry } from '../../structure/registry/describe-entry.js'
+import { createRegistry, type Registry } from '../../structure/registry/registry.js'
+import type { NodeConfig } from '../config/config.js'
+import { signOfBackends } from './create-backend.js'
+import type { NodeParts } from './node-parts.js'
+
+export interface StructureOptions extends NodeParts {
+  /** The strong group has written to the journal. */
+  readonly onWritten: () => void
+  readonly links: LinkManager
+  readonly directory: MemberDirectory
+  /** Servers that may be there and have not answered yet, besides those configured. */
+  readonly awaitedPeers: () => readonly string[]
+  readonly backends: readonly BackendDriver[]
+  readonly state: SharedState
+  /** What this server says of its strong group has changed. */
+  readonly signChanged: () => void
+  readonly withdrawals: WithdrawalDrivers
+  /** An own write has changed an entry. */
+  readonly changed: (partition: Partition, entry: EntryRow) => void
+  /** Other servers belong to the mesh than before. */
+  readonly membersChanged: () => void
+  /** See `RetirementsOptions`. */
+  readonly onTaken: (entry: Retirement) => void
+}
+
+interface Structure {
+  readonly home: HomeKeeper
+  readonly strong: StrongGroup
+  readonly groups: GroupGuard
+  readonly registry: Registry
+  readonly transfers: TransferRunner
+  readonly retirements: Retirements
+  readonly departedNames: DepartedNames
+  /** Begins to take part, once it is certain which replica this server writes as. */
+  readonly start: () => void
+}
+
+/** Every link carries heartbeats. When so many are missing, the link may be dead though its socket is open. */
+const QUIET_HEARTBEATS = 2.5
+
+/** The strong group of a node and what uses it: anchors, locks, transfers, and running these. */
+export function createStructure(options: StructureOptions): Structure {
+  const { backends, config, durables, emitter, environment, gossip, links, view } = options
+  const { logger, serverId } = config
+  const strong: StrongGroup = new StrongGroup({
+    environment,
+    logger,
+    serverId,
+    disk: durables.raftDisk,
+    ...config.raft,
+    keepsNothing: config.dataDir === undefined,
+    links: raftLinks(
+      () => gossip.replicator,
+      (server) => {
+        const quietMs = environment.clock.monotonicMs() - (links.links.get(server)?.lastHeardMs ?? 0)
+        return quietMs > QUIET_HEARTBEATS * config.heartbeatIntervalMs
+      },
+    ),
+    append: (records) => {
+      options.onWritten()
+      return durables.append(records)
+    },
+    whenDurable: (position) => durables.whenDurable(position),
+    hasRunBefore: () => durables.incarnation.starts > 1,
+    servers: () => view.serverViews(strong.members),
+    onLeaderChange: (leader) =>
+      emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
+  })
+  const mesh = new MeshSite(strong, () => durables.incarnation.replica)
+  const home = createHome(options, mesh)
+  const { store } = home
+  store.observes = config.observer
+  const registry = createRegistry({
+    store,
+    environment,
+    serverId,
+    itemNamespace: config.itemNamespace,
+    names: options.names,
+    // Before any server moves items to their new name: who does not know the rename yet waits for it.
+    onRenamed: options.signChanged,
+    liveServers: () => view.liveServers(),
+    hostsOf: (world) => view.hostsOf(world),
+    onEvent: (event) => emitter.emit('event', event),
+    logger,
+  })
+  const transfers = createTransfers(options, registry)
+  const exports = new EndedGroups({
+    disk: environment.disk,
+    scheduler: environment.scheduler,
+    dataDir: config.dataDir,
+    describe: describeEntry,
+  })
+  const groups = new GroupGuard({
+    environment,
+    logger,
+    serverId,
+    disk: durables.raftDisk,
+    strong,
+    store,
+    ...(backends.length > 0 && { backends: () => signOfBackends(backends) }),
+    isFounder: config.found !== undefined && config.found !== false,
+    observes: config.observer,
+    graceMs: config.rejoinGraceMs,
+    linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
+    unlinkedPeers: () => links.unlinked([...config.peers, ...options.awaitedPeers()]),
+    servers: () => view.serverViews(strong.members),
+    signChanged: options.signChanged,
+    exports,
+    electionMs: config.raft.electionMs,
+    onEnded: () => registry.groupEnded(),
+  })
+  const retirements = new Retirements({
+    store,
+    environment,
+    logger,
+    serverId,
+    partitions: durables.partitions,
+    durable: (partition, replica) => gossip.replicator.acknowledgements.get(serverId, partition, replica),
+    mesh: () => view.seen(durables.incarnation.replica),
+    onGone: () => {
+      view.refresh()
+      for (const link of links.links.values()) {
+        const { replicaId } = link.remote
+        // A server that left may have been started again before its fence committed. Only a refused link stops its writes.
+        if (retirements.isGivenUp(replicaId) || durables.partitions.gone.isRetired(replicaId))
+          link.close('the server was retired')
+      }
+      options.membersChanged()
+    },
+    onDropped: (partition, replica) => gossip.replicator.acknowledgements.forget(partition, replica),
+    onTaken: options.onTaken,
+  })
+  const departedNames = new DepartedNames({
+    ...{ environment, logger, serverId, store, view },
+    directory: options.directory,
+    gone: durables.partitions.gone,
+    canWrite: () => options.canWrite() && durables.raftDisk.belongsTo !== '',
+  })
+  // A backend shows its keys at once, and the Raft group only when this server takes part.
+  if (backends.length > 0) registry.feed.start()
+  retirements.apply()
+  const start = () => {
+    mesh.start(groups, groupStart(config, durables))
+    home.start()
+    // An observer runs no transfer.
+    if (config.observer) registry.feed.start()
+    else registry.start()
+    retirements.start()
+    departedNames.start()
+    transfers.start()
+  }
+  return { home, strong, groups, registry, transfers, retirements, departedNames, start }
+}
+
+function createHome(
+  { backends, config, durables, environment, state }: StructureOptions,
+  mesh: MeshSite,
+): HomeKeeper {
+  const sites = new Map<string, Site>(backends.map((backend) => [backend.status.name, backend]))
+  return new HomeKeeper({
+    environment,
+    logger: config.logger,
+    disk: durables.raftDisk,
+    sites: sites.set(MESH_PLACE, mesh),
+    firstPlace: config.strongKeys === 'mesh' ? MESH_PLACE : config.backend!.name,
+    replica: () => durables.incarnation.replica,
+    readCell: () => state.get(HOME_CELL),
+    writeCell: (value) => void state.set(HOME_CELL, value, undefined),
+    append: (records) => durables.append(records),
+  })
+}
+
+/** What moves items along the transfers, also between worlds. */
+function createTransfers(options: StructureOptions, registry: Registry): TransferRunner {
+  const { changed, config, durables, environment, gossip, recorder, view } = options
+  const { byName: partitions, shared } = durables.partitions
+  const groupOf = (partition: Partition) => durables.groupOf(partition)
+  const { joined } = durables.committer
+  return new TransferRunner({
+    partitions,
+    shared,
+    environment,
+    registry,
+    crossings: new Crossings({ shared, joined, groupOf, changed, probe: environment.probe }),
+    run: config.runTransfers,
+    withdrawals: (partition) => options.withdrawals.of(partition),
+    canWrite: options.canWrite,
+    canHandOver: () => durables.journalStatus === 'ok' && !durables.committer.numberingHeld,
+    receiver: (world) => {
+      const servers = new Set([...gossip.replicator.peers.keys(), ...view.liveServers()])
+      return view.heirs(servers, partitionOfWorld(world)).find((replica) => shared.own.canGrant(replica))
+    },
+    moved: (partition, move) => {
+      const group = groupOf(partition)
+      recorder?.moved(move, group)
+    },
+    changed,
+  })
+}
+
+/**
+ * Before the strong group is started. `isFirstStart`: the server has had no key before.
+ * @throws ConfigError when what the options ask for does not fit what this server already is
+ */
+export function checkGroupEntry(
+  { recoverRaft, strongKeys }: NodeConfig,
+  { raftDisk }: DurableState,
+  isFirstStart: boolean,
+): void {
+  const { belongsTo } = raftDisk
+  const isInFirstHome = belongsTo !== '' && homeOfGroup(belongsTo) === FIRST_HOME
+  if (isInFirstHome && (belongsTo === BACKEND_GROUP) !== (strongKeys === 'backend')) {
+    const present = belongsTo === BACKEND_GROUP ? 'backend' : 'mesh'
+    throw new ConfigError(
+      `strongKeys: the anchors, transfers and locks that this server knows are in the ${present}, and would be lost. Move them first: see docs/guide/moving.md`,
+    )
+  }
+  if (recoverRaft && raftDisk.belongsTo === '') {
+    throw new ConfigError('recoverRaft: this server belongs to no strong group that could be recovered')
+  }
+  const goesOn = recoverRaft && committedState(raftDisk).get(GROUP_ENDED_KEY)
+  if (goesOn) {
+    const other = Buffer.from(goesOn.value).toString()
+    throw new ConfigError(
+      `recoverRaft: the strong group of this server has ended, and ${other} goes on; start it without recoverRaft`,
+    )
+  }
+  raftDisk.past.begin(isFirstStart)
+}
+
+/** A group is founded once: a program may say `found` at every start. With `true`, the guard founds it, or not. */
+function groupStart({ found, recoverRaft }: NodeConfig, { raftDisk }: DurableState): GroupEntry {
+  if (recoverRaft) return 'recover'
+  return found === 'without-asking' && raftDisk.belongsTo === '' ? 'found' : 'rejoin'
+}

@@ -1,0 +1,72 @@
+import type { Channel } from '../../base/ports/environment.js'
+import { serverAtBackend } from '../../mesh/link/backend-address.js'
+import type { Hello } from '../../mesh/link/hello.js'
+import type { LinkTrust } from '../../mesh/link/link-manager-options.js'
+import type { JoinAnswer, JoinRequest } from '../../mesh/trust/core/join-messages.js'
+import type { OfGeneration } from '../../mesh/trust/core/secrets.js'
+import { Joins } from '../../mesh/trust/joins.js'
+import { SecretExchange } from '../../mesh/trust/secret-exchange.js'
+import type { TrustParts } from '../../mesh/trust/trust-parts.js'
+import { TrustStore } from '../../mesh/trust/trust-store.js'
+import { TrustUpkeep } from '../../mesh/trust/trust-upkeep.js'
+import { loggedState } from '../../structure/group/committed-state.js'
+import { listKeys } from '../../structure/group/logged-store.js'
+import type { RaftDisk } from '../../structure/group/raft-disk.js'
+import { TRUST_PREFIX } from '../../structure/kv/group-keys.js'
+import type { NodeCore } from '../node-core.js'
+import type { OpenParts } from './open-parts.js'
+
+/** Keys, tokens and rotations of a node. Links need it before the strong store exists, so it asks the core late. */
+export class NodeTrust implements LinkTrust {
+  readonly parts: TrustParts
+  readonly upkeep: TrustUpkeep
+  private readonly joins: Joins
+
+  constructor(core: NodeCore, { keyPair: { publicKey }, ring }: OpenParts) {
+    const { config, directory, durables, environment, gossip, view } = core
+    const { logger, serverId } = config
+    const entries = new TrustStore(() => core.home.store)
+    let ofLog: TrustStore | undefined
+    const logged = () => (ofLog ??= entriesOfLog(durables.raftDisk))
+    const exchange = new SecretExchange({ entries, logged, ring, logger, links: () => core.links.links })
+    this.parts = {
+      ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
+      configuration: () => core.strong.status()?.raft.configuration ?? { learners: [], voters: [] },
+      nowMs: () => gossip.time.nowMs(),
+      get store() {
+        return core.home.store
+      },
+    }
+    this.joins = new Joins(this.parts)
+    this.upkeep = new TrustUpkeep(this.parts, {
+      keepsKey: config.dataDir !== undefined || config.keyFile !== undefined,
+      canWrite: () => core.isWritable && durables.raftDisk.belongsTo !== '' && core.home.store.replica !== '',
+      canRotate: config.backend === undefined,
+      onChanged: () => core.membersChanged(),
+    })
+  }
+
+  proofs({ handshakeHash }: Channel): OfGeneration[] {
+    return this.parts.ring.proofs({ handshakeHash, publicKey: this.parts.publicKey })
+  }
+
+  admits(hello: Hello, { handshakeHash, remotePublicKey: publicKey }: Channel): boolean {
+    return this.parts.exchange.admits(hello, { handshakeHash, publicKey })
+  }
+
+  async join(request: JoinRequest, channel: Channel): Promise<JoinAnswer> {
+    // A backend could read the answer.
+    if (serverAtBackend(channel.remoteAddress) !== undefined) return { refusal: 'unreachable' }
+    return this.joins.answer(request, channel.remotePublicKey)
+  }
+}
+
+/** Replays the log once, and keeps only the entries about keys. */
+function entriesOfLog(disk: RaftDisk): TrustStore | undefined {
+  if (disk.belongsTo === '') return undefined
+  const kept = listKeys(loggedState(disk), TRUST_PREFIX)
+  return new TrustStore(() => ({
+    get: (wanted) => kept.find(({ key }) => key === wanted),
+    list: (prefix) => kept.filter(({ key }) => key.startsWith(prefix)),
+  }))
+}

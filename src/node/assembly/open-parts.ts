@@ -1,0 +1,43 @@
+import type { Environment, KeyPair } from '../../base/ports/environment.js'
+import type { Swarm } from '../../base/ports/swarm.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import { loadServerKey, readSecrets, SERVER_KEY_NAME } from '../../mesh/trust/key-files.js'
+import { KeyRing } from '../../mesh/trust/key-ring.js'
+import type { NodeConfig } from '../config/config.js'
+import { wasLeaving } from '../lifecycle/interrupted-leave.js'
+import { openState } from '../lifecycle/returned-server.js'
+import { checkGroupEntry } from './create-structure.js'
+import { openSwarm } from './create-swarm.js'
+
+/** What a node needs before it can be put together. */
+export interface OpenParts {
+  readonly secret: Uint8Array
+  readonly ring: KeyRing
+  readonly durables: DurableState
+  readonly keyPair: KeyPair
+  readonly swarm: Swarm | undefined
+  /** The last run ended in the middle of `leave`. */
+  readonly isLeaving: boolean
+}
+
+/** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
+export async function openParts(config: NodeConfig, environment: Environment): Promise<OpenParts> {
+  const { disk } = environment
+  const { dataDir, logger, keyFile = dataDir && `${dataDir}/${SERVER_KEY_NAME}` } = config
+  const secrets = config.secret
+    ? { first: config.secret, rotated: [] }
+    : await readSecrets(disk, config.secretFile!)
+  const durables = await openState(config, environment)
+  try {
+    const { keyPair, isNew } = await loadServerKey(environment, keyFile)
+    const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
+    checkGroupEntry(config, durables, isNew)
+    const isLeaving =
+      dataDir !== undefined && (await wasLeaving(disk, dataDir, durables.incarnation.replica, logger))
+    const swarm = await openSwarm(config, environment)
+    return { secret: secrets.first, ring, durables, keyPair, swarm, isLeaving }
+  } catch (error) {
+    await durables.close()
+    throw error
+  }
+}

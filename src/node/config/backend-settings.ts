@@ -1,0 +1,162 @@
+import * as v from 'valibot'
+import { ConfigError } from '../../base/model/errors.js'
+import type { Backend } from '../../base/ports/backend.js'
+import type { Disk } from '../../base/ports/environment.js'
+import { readTextFile } from '../../base/util/text-file.js'
+import { variable } from '../../platform/variables.js'
+import { MESH_PLACE, PLACE_NAME } from '../../structure/home/core/home.js'
+import {
+  BACKEND_TYPE_NAMES,
+  BACKEND_TYPES,
+  type BackendPlace,
+  type BackendTypeName,
+} from './backend-types.js'
+import type { Config, OptionTable } from './option-table.js'
+import {
+  type FileText,
+  isElsewhere,
+  replaceSources,
+  type TextSource,
+  type VariableText,
+} from './text-source.js'
+
+/** A backend that silo-mesh has, as plain data. */
+export interface BackendSettings {
+  /** Which one. */
+  readonly type: BackendTypeName
+  /** What `status` and `home.move` call it, the same on all servers; default: its type. */
+  readonly name?: string
+  /** Where it is, with the user name if it needs one; several for a cluster. Default: this machine, at its usual port. */
+  readonly url?: TextSource | readonly TextSource[]
+  /** Default: the variable SILO_MESH_BACKEND_PASSWORD, if it is set. */
+  readonly password?: TextSource
+  /** First part of the names of everything there; default 'silo'. */
+  readonly prefix?: string
+  /** Options of the driver, as it has them. Any text in it may be a `TextSource`, such as a certificate. */
+  readonly options?: Readonly<Record<string, unknown>>
+}
+
+/** Where the password is when nothing says it. */
+export const PASSWORD_VARIABLE = 'SILO_MESH_BACKEND_PASSWORD'
+/** A list of certificates fits in. */
+const MAX_TEXT_FILE_BYTES = 1024 * 1024
+
+// These messages must not show what was given: it may be a secret in the wrong place.
+const source = v.custom<TextSource>(
+  (value) => typeof value === 'string' || isElsewhere(value),
+  'a text, { "file": … } or { "variable": … } expected',
+)
+const isPrefix = /^[\w.-]{1,64}$/
+
+/** All settings of a backend. */
+export const BACKEND_OPTIONS = {
+  type: {
+    schema: v.picklist(BACKEND_TYPE_NAMES, `one of ${BACKEND_TYPE_NAMES.join(', ')} expected`),
+    required: true,
+    inFile: true,
+    meaning: `which one: ${BACKEND_TYPE_NAMES.join(', ')}`,
+  },
+  name: {
+    schema: v.pipe(v.string(), v.regex(PLACE_NAME, '1 to 16 of a-z 0-9 - expected')),
+    inFile: true,
+    meaning: 'what status and moves call it, the same on all servers; without it, its type',
+  },
+  url: {
+    schema: v.union([source, v.pipe(v.array(source), v.minLength(1))], 'a URL or a list of URLs expected'),
+    inFile: true,
+    meaning: 'where it is, with the user name if it needs one; several for a cluster',
+  },
+  password: {
+    schema: source,
+    inFile: 'only `{ "file": … }` or `{ "variable": … }`',
+    meaning: `the password; without it, the variable ${PASSWORD_VARIABLE}`,
+  },
+  prefix: {
+    schema: v.pipe(v.string(), v.regex(isPrefix, '1 to 64 of a-z A-Z 0-9 _ . - expected')),
+    inFile: true,
+    meaning: 'first part of the names of everything there; without it, silo',
+  },
+  options: {
+    schema: v.custom<Readonly<Record<string, unknown>>>(
+      (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+      'an object expected',
+    ),
+    inFile: true,
+    meaning: 'options of the driver, as it has them, such as tls',
+  },
+} as const satisfies OptionTable<BackendSettings>
+
+/** Settings after their check. */
+type CheckedSettings = Config<typeof BACKEND_OPTIONS>
+
+export function isBackend(value: unknown): value is Backend {
+  return typeof (value as Partial<Backend> | undefined)?.connect === 'function'
+}
+
+/** Checks what can be known before anything is read or loaded. @throws ConfigError */
+export function checkBackend({ type, url = [] }: CheckedSettings): void {
+  for (const each of [url].flat()) if (typeof each === 'string') checkUrl(type, each)
+}
+
+function checkUrl(type: BackendTypeName, url: string): void {
+  const { schemes } = BACKEND_TYPES[type]
+  if (URL.canParse(url) && schemes.some((scheme) => url.startsWith(scheme))) return
+  const beginnings = schemes.map((scheme) => `${scheme}//`).join(' or ')
+  throw new ConfigError(`backend.url: a URL that begins with ${beginnings} expected`)
+}
+
+type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>
+
+/** @throws ConfigError, also when a name would mean two places */
+export async function openBackends(
+  given: Both<Backend | CheckedSettings>,
+  disk: Disk,
+): Promise<Both<Backend>> {
+  const backend = await openBackend(given.backend, disk)
+  const secondBackend = given.secondBackend && (await openBackend(given.secondBackend, disk))
+  if (backend?.name === MESH_PLACE || secondBackend?.name === MESH_PLACE)
+    throw new ConfigError(`backend.name: '${MESH_PLACE}' means the servers themselves: choose another name`)
+  if (secondBackend && secondBackend.name === backend?.name)
+    throw new ConfigError(
+      `secondBackend.name: both backends are called '${secondBackend.name}': give the second one a name`,
+    )
+  return { backend, secondBackend }
+}
+
+/** Reads the texts that are elsewhere, and loads the module of the backend. @throws ConfigError */
+async function openBackend(
+  given: Backend | CheckedSettings | undefined,
+  disk: Disk,
+): Promise<Backend | undefined> {
+  if (given === undefined || isBackend(given)) return given
+  const { type, name, ...others } = given
+  const settings = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== undefined))
+  const texts = new Map<FileText | VariableText, string>()
+  const wanted: (FileText | VariableText)[] = []
+  replaceSources(settings, (each) => wanted.push(each))
+  for (const each of wanted) texts.set(each, await textOf(each, disk))
+  const place = replaceSources(settings, (each) => texts.get(each)) as BackendPlace
+  for (const url of [place.url ?? []].flat()) checkUrl(type, url)
+  const password = place.password ?? (hasPassword(place) ? undefined : variable(PASSWORD_VARIABLE))
+  const backend = await BACKEND_TYPES[type].make({ ...place, ...(password !== undefined && { password }) })
+  return name === undefined ? backend : { name, connect: (options) => backend.connect(options) }
+}
+
+function hasPassword({ options, url = [] }: BackendPlace): boolean {
+  return options?.password !== undefined || [url].flat().some(hasPasswordIn)
+}
+
+export function hasPasswordIn(url: string): boolean {
+  return URL.canParse(url) && new URL(url).password !== ''
+}
+
+async function textOf(source: FileText | VariableText, disk: Disk): Promise<string> {
+  if ('variable' in source) {
+    const text = variable(source.variable)
+    if (text === undefined) throw new ConfigError(`backend: the variable ${source.variable} is not set`)
+    return text
+  }
+  const text = await readTextFile(disk, source.file, MAX_TEXT_FILE_BYTES)
+  if (text === undefined) throw new ConfigError(`backend: the file ${source.file} does not exist`)
+  return text.replace(/\r?\n$/, '')
+}

@@ -1,0 +1,398 @@
+import * as v from 'valibot'
+import { MAX_SCALE } from '../../base/model/decimal.js'
+import { DEFAULT_NAMESPACE } from '../../base/model/items/item-id.js'
+import { type Logger, silentLogger } from '../../base/model/logger.js'
+import type { Backend } from '../../base/ports/backend.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { type ConflictResolver, lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
+import { MAX_PROTOCOL_VERSION, MIN_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
+import { BACKEND_OPTIONS, isBackend } from './backend-settings.js'
+import type {
+  LedgerConfigOptions,
+  ListenAddress,
+  MeshNodeOptions,
+  RaftConfigOptions,
+  SwarmConfigOptions,
+} from './config.js'
+import type { OptionTable } from './option-table.js'
+
+const DAY_MS = 24 * 60 * 60 * 1000
+const MAX_RETENTION_MS = 10 * 366 * DAY_MS
+const MAX_PEERS = 256
+/** Worlds that one server may host. */
+export const MAX_WORLDS = 256
+
+const milliseconds = (least: number, most = DAY_MS) =>
+  v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most))
+/** What is kept for people and their retries may be kept for years. */
+const retention = milliseconds(500, MAX_RETENTION_MS)
+const text = v.pipe(v.string(), v.nonEmpty())
+const address = v.pipe(
+  v.string(),
+  v.check(
+    isAddress,
+    ({ input }) =>
+      `${JSON.stringify(input)} must look like ws://host:port or wss://host/path, with an IPv6 host in brackets`,
+  ),
+)
+
+const ADDRESS = /^(wss?):\/\/(?:\[[0-9a-fA-F:.]+\]|[^\s/:@?#[\]]+)(?::(\d{1,5}))?(?:\/[^\s?#]*)?$/
+
+/** Whether it can be dialled. Only wss:// has a port that goes without saying, 443: a proxy is there. */
+function isAddress(text: string): boolean {
+  const [, scheme, port = scheme === 'wss' ? '443' : undefined] = ADDRESS.exec(text) ?? []
+  return isPort(port) && URL.canParse(text)
+}
+
+const dhtAddress = v.pipe(
+  v.string(),
+  v.regex(/^[^\s:/@?#[\]]+:\d{1,5}$/, 'must look like host:port, with a name or an IPv4 address'),
+  v.check((text) => isPort(text.slice(text.lastIndexOf(':') + 1)), 'the port is from 1 to 65535'),
+)
+
+function isPort(text: string | undefined): boolean {
+  return Number(text) >= 1 && Number(text) <= 65_535
+}
+
+const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
+
+function hasMethods(value: unknown, names: readonly string[]): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return names.every((name) => typeof (value as Record<string, unknown>)[name] === 'function')
+}
+
+const LISTEN_OPTIONS = {
+  host: { schema: text, required: true, inFile: true, meaning: 'name or address of an interface' },
+  port: {
+    schema: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),
+    required: true,
+    inFile: true,
+    meaning: 'port; 0 picks a free one',
+  },
+} as const satisfies OptionTable<ListenAddress>
+
+const MIN_TOPIC_LENGTH = 16
+const MAX_TOPIC_LENGTH = 256
+const MAX_DHT_ADDRESSES = 16
+
+const SWARM_OPTIONS = {
+  topic: {
+    schema: v.pipe(
+      v.string(),
+      v.regex(/^[\x21-\x7e]+$/, 'printable characters without spaces expected'),
+      v.minLength(MIN_TOPIC_LENGTH),
+      v.maxLength(MAX_TOPIC_LENGTH),
+    ),
+    required: true,
+    inFile: true,
+    meaning:
+      'what the servers meet under, the same on all of them: at least 16 characters that nobody can guess; it stays when the mesh secret changes',
+  },
+  dht: {
+    schema: v.pipe(v.array(dhtAddress), v.maxLength(MAX_DHT_ADDRESSES)),
+    default: [],
+    inFile: true,
+    meaning:
+      'host:port of DHT nodes to begin with, such as those of `silo-mesh dht`; without any, the public ones',
+  },
+  port: {
+    schema: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),
+    default: 0,
+    inFile: true,
+    meaning: 'UDP port; 0 picks a free one',
+  },
+} as const satisfies OptionTable<SwarmConfigOptions>
+
+const RAFT_OPTIONS = {
+  heartbeatMs: {
+    schema: milliseconds(10),
+    default: 150,
+    unit: 'ms',
+    meaning: "time between the leader's heartbeats",
+    tooHigh: 'slow failover',
+  },
+  electionMs: {
+    schema: milliseconds(40),
+    default: 1_000,
+    unit: 'ms',
+    meaning:
+      'shortest silence of the leader after which a voter starts an election; at least four heartbeats',
+    tooLow: 'elections without need',
+    tooHigh: 'slow failover',
+  },
+  maxVoters: {
+    schema: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(15)),
+    default: 5,
+    meaning: 'most voters, an odd number; all other servers are learners',
+    tooHigh: 'slow strong writes',
+  },
+  voterGraceMs: {
+    schema: milliseconds(0),
+    default: 30_000,
+    unit: 'ms',
+    meaning: 'a voter that has been away for so long is replaced by a learner',
+    tooLow: 'voters change at every restart',
+  },
+} as const satisfies OptionTable<RaftConfigOptions>
+
+export const LEDGER_OPTIONS = {
+  retentionMs: {
+    schema: retention,
+    default: 7 * DAY_MS,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'how long lines are kept',
+  },
+  maxBytes: {
+    schema: v.pipe(v.number(), v.safeInteger(), v.minValue(64 * 1024)),
+    default: 64 * 1024 * 1024,
+    unit: 'bytes',
+    inFile: true,
+    meaning: 'about the most bytes of its files; the oldest lines go first',
+  },
+} as const satisfies OptionTable<LedgerConfigOptions>
+
+/** All options of a node. A row here and a line in `MeshNodeOptions` are all that a new option takes. */
+export const NODE_OPTIONS = {
+  clusterId: {
+    schema: v.string(),
+    required: true,
+    inFile: true,
+    flag: '-c, --cluster <id>',
+    meaning: 'name of the mesh; servers of another one are refused',
+  },
+  serverId: {
+    schema: v.string(),
+    required: true,
+    inFile: true,
+    flag: '-s, --server <id>',
+    meaning: 'lasting name of this server, unique in the mesh',
+  },
+  secret: {
+    schema: v.instance(Uint8Array),
+    meaning: 'the mesh secret, at least 16 bytes; either this or secretFile',
+  },
+  secretFile: {
+    schema: text,
+    inFile: 'relative to this directory; keep it at mode 0600',
+    meaning: 'file with the mesh secret (hex or base64url)',
+  },
+  keyFile: {
+    schema: text,
+    meaning: "file with the server's own key, made at the first start; without one, server.key in dataDir",
+  },
+  observer: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning: "true on a server that has joined with an observer's token: it only reads",
+  },
+  protocolVersion: {
+    schema: v.pipe(
+      v.number(),
+      v.integer(),
+      v.minValue(MIN_PROTOCOL_VERSION),
+      v.maxValue(MAX_PROTOCOL_VERSION),
+    ),
+    default: MAX_PROTOCOL_VERSION,
+    inFile: true,
+    meaning:
+      'the highest protocol version that this server offers; the one before keeps a downgrade possible',
+  },
+  dataDir: {
+    schema: text,
+    meaning: "directory of the journal, the snapshots and the server's key; without one all is in memory",
+  },
+  listen: {
+    fields: LISTEN_OPTIONS,
+    inFile: true,
+    flag: '-l, --listen <host:port>',
+    meaning: 'where it listens; without it, this server only dials',
+  },
+  advertise: {
+    schema: address,
+    inFile: true,
+    flag: '--advertise <ws://host:port>',
+    meaning:
+      'what others dial, where it differs from listen (0.0.0.0, NAT, containers); wss://host/path behind a proxy',
+  },
+  peers: {
+    schema: v.pipe(v.array(address), v.maxLength(MAX_PEERS)),
+    default: [],
+    inFile: true,
+    meaning: 'ws://host:port of servers to begin with; further ones are learned from the mesh',
+  },
+  swarm: {
+    fields: SWARM_OPTIONS,
+    inFile: true,
+    meaning:
+      'finds the other servers over a DHT, also behind NAT; needs the package hyperdht; without it, none',
+  },
+  backend: {
+    fields: BACKEND_OPTIONS,
+    instance: v.custom<Backend>(isBackend),
+    inFile: true,
+    flag: '--backend <url>',
+    meaning:
+      'a store that servers share, instead of links or together with them; without it, links carry everything',
+  },
+  secondBackend: {
+    fields: BACKEND_OPTIONS,
+    instance: v.custom<Backend>(isBackend),
+    inFile: true,
+    meaning: 'a further backend, for the time of a move from one to the other; without it, none',
+  },
+  strongKeys: {
+    schema: v.picklist(['backend', 'mesh']),
+    inFile: true,
+    flag: '--strong-keys <place>',
+    meaning:
+      "where anchors, transfers, renames and locks are, the same on all servers: 'backend' or 'mesh'; a server with links and a backend must say it",
+  },
+  worlds: {
+    schema: v.pipe(v.array(v.string()), v.maxLength(MAX_WORLDS)),
+    default: [],
+    inFile: true,
+    flag: '--world <id>',
+    meaning: 'a world whose storages this server hosts, besides the shared ones (repeatable)',
+  },
+  itemNamespace: {
+    schema: v.pipe(v.string(), v.maxLength(64), v.regex(/^[a-z0-9_.-]+$/, 'a-z 0-9 _ . - expected')),
+    default: DEFAULT_NAMESPACE,
+    inFile: true,
+    meaning: 'the namespace of item ids without one, the same on all servers: `stone` is `minecraft:stone`',
+  },
+  itemScales: {
+    schema: v.record(v.string(), v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_SCALE))),
+    default: {},
+    meaning: "decimals of money and the like, by item id, the same on all servers: `{ 'shop:coins': 2 }`",
+  },
+  durability: {
+    schema: v.picklist(['sync', 'group', 'memory']),
+    inFile: 'this file does not take "memory"',
+    meaning:
+      '"group", the default with a data directory: writes are journalled within milliseconds; "sync": a withdrawal that is awaited also waits for the journal; "memory": no disk',
+  },
+  syncIntervalMs: {
+    schema: milliseconds(50),
+    default: 1_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'comparison and repair with a random peer this often',
+    tooLow: 'much traffic',
+    tooHigh: 'slow repair',
+  },
+  heartbeatIntervalMs: {
+    schema: milliseconds(50),
+    default: 1_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'heartbeats this often; failure detection takes a handful of them',
+    tooLow: 'much traffic',
+    tooHigh: 'slow failure detection',
+  },
+  checksumIntervalMs: {
+    schema: milliseconds(100),
+    default: 60_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'comparison of checksums with a random peer this often',
+  },
+  acceptablePauseMs: {
+    schema: milliseconds(0),
+    default: 2_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'a silence that is normal for these servers',
+    tooLow: 'servers are suspected during a pause for garbage collection',
+    tooHigh: 'slow failure detection',
+  },
+  rejoinGraceMs: {
+    schema: milliseconds(0),
+    default: 2_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'after a restart, writes get no number until so long after the first peer was heard',
+    tooLow: 'a restored backup may use a number twice',
+    tooHigh: 'writes stay on this server for longer after a restart',
+  },
+  formerGraceMs: {
+    schema: milliseconds(0),
+    default: 3_600_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'so long after a replica of a server has ended, the server folds its cells into its present one',
+    tooLow: 'writes are lost that only a server holds which nobody present knows',
+    tooHigh: 'memory: former replicas keep their cells for longer',
+  },
+  retentionMs: {
+    schema: retention,
+    default: 3_600_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'how long published events (in running time of the server) and expired shared state are kept',
+  },
+  found: {
+    schema: v.union([v.boolean(), v.literal('without-asking')]),
+    default: false,
+    meaning:
+      "true on the one server that founds the mesh's strong group, once no peer knows of one; 'without-asking': at once",
+  },
+  ephemeral: {
+    schema: v.boolean(),
+    default: false,
+    meaning: 'true on a founder without dataDir: its strong group may end with it',
+  },
+  recoverRaft: {
+    schema: v.literal('accept-data-loss'),
+    meaning: 'gives up the other voters of the strong group, which are lost for good, and what only they had',
+  },
+  raft: { fields: RAFT_OPTIONS, always: true, meaning: 'the strong group: timings and size' },
+  resolver: {
+    schema: v.custom<ConflictResolver>(
+      (value) => hasMethods(value, ['resolve']),
+      'must have a method resolve',
+    ),
+    default: lowerIdResolver,
+    meaning: 'decides which of two conflicting provisional withdrawals wins; without it, the lower id',
+  },
+  operationRetentionMs: {
+    schema: retention,
+    default: DAY_MS,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'how long operation ids are remembered, in running time of the server: a minimum',
+    tooLow: 'a late retry takes effect twice',
+    tooHigh: 'memory: each id takes a cell on every server meanwhile',
+  },
+  runTransfers: {
+    schema: v.boolean(),
+    default: true,
+    inFile: true,
+    meaning: 'whether this server moves the items of the transfers that it owns; false: the application does',
+  },
+  ledger: {
+    fields: LEDGER_OPTIONS,
+    inFile: true,
+    meaning: 'keeps a ledger of what is done on this server; without it, none',
+  },
+  keepProcessAlive: {
+    schema: v.boolean(),
+    default: true,
+    meaning:
+      'whether the process stays alive until the node has stopped; false: it may end while a promise of the node is pending',
+  },
+  compression: { schema: v.boolean(), default: true, inFile: true, meaning: 'compress large frames' },
+  logger: {
+    schema: v.custom<Logger>(
+      (value) => hasMethods(value, LOG_LEVELS),
+      `must have the methods ${LOG_LEVELS.join(', ')}`,
+    ),
+    default: silentLogger,
+    meaning: 'gets what the node logs; without it, nobody does. A pino logger fits',
+  },
+  environment: {
+    schema: v.custom<Environment>((value) => typeof value === 'object' && value !== null),
+    meaning: 'time, randomness, network and disk; without it, the real ones',
+  },
+} as const satisfies OptionTable<MeshNodeOptions>

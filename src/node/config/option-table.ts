@@ -1,0 +1,158 @@
+import * as v from 'valibot'
+import { ConfigError } from '../../base/model/errors.js'
+
+/** What every row of an option table says. */
+interface OptionText {
+  /** One line for help and documents: what it is, in lower case, without a full stop. */
+  readonly meaning: string
+  readonly unit?: 'ms' | 'bytes'
+  /** What a value too low, or too high, leads to. */
+  readonly tooLow?: string
+  readonly tooHigh?: string
+  readonly required?: true
+  /** Whether config.json has it, under its name in snake case; a text says what only the file's user must know. */
+  readonly inFile?: true | string
+  /** Its flag in the commands that write config.json, as commander takes it. */
+  readonly flag?: string
+}
+
+interface SingleOption<Value> extends OptionText {
+  readonly schema: v.GenericSchema<unknown, Value>
+  /** Absent: none. `meaning` says what happens then. */
+  readonly default?: Value
+}
+
+/** An object that the application makes, and that is no plain data. */
+type Instance = { connect(...given: never[]): unknown }
+
+interface GroupOption<Value> extends OptionText {
+  readonly fields: OptionTable<Exclude<Value, Instance>>
+  /** What may be there instead of the fields. */
+  readonly instance?: v.GenericSchema<unknown, Extract<Value, Instance>>
+  /** Whether the group is there, with its defaults, when it is not given. */
+  readonly always?: true
+}
+
+export type Option<Value = unknown> = SingleOption<Value> | GroupOption<Value & object>
+
+/**
+ * One row for each option of `Options`; the compiler refuses a table that lacks a row, has one too many, or has a schema
+ * or a default of another type. Validation, defaults, keys of config.json, help and documents are derived from it.
+ */
+export type OptionTable<Options> = { readonly [Name in keyof Options]-?: Option<NonNullable<Options[Name]>> }
+
+type Row = SingleOption<unknown> | GroupRow
+type GroupRow = OptionText & {
+  readonly fields: Table
+  readonly always?: true
+  readonly instance?: v.GenericSchema
+}
+export type Table = { readonly [name: string]: Row }
+
+/** A value of the row, once it is there. */
+type ValueOf<R> = R extends { readonly fields: infer Fields }
+  ? Config<Fields> | InstanceOf<R>
+  : R extends { readonly schema: infer Schema extends v.GenericSchema }
+    ? v.InferOutput<Schema>
+    : never
+
+type InstanceOf<R> = R extends { readonly instance: infer Schema extends v.GenericSchema }
+  ? v.InferOutput<Schema>
+  : never
+
+type AlwaysThere = { readonly default: unknown } | { readonly always: true } | { readonly required: true }
+
+/** The options with every default in place; `undefined` where there is none. */
+export type Config<T> = {
+  readonly [Name in keyof T]: T[Name] extends AlwaysThere ? ValueOf<T[Name]> : ValueOf<T[Name]> | undefined
+}
+
+/** Checks options and fills in the defaults. @throws ConfigError that names the option */
+export function readOptions<const T>(table: T, given: unknown): Config<T> {
+  const result = v.safeParse(schemaOf(table as Table), given)
+  if (result.success) return result.output as Config<T>
+  throw new ConfigError(describeIssue(result.issues[0], 'options'))
+}
+
+/** `path.to.option: what is wrong`; `whole` names the object itself. */
+export function describeIssue(issue: v.BaseIssue<unknown>, whole: string): string {
+  return `${issue.path?.map(({ key }) => String(key)).join('.') ?? whole}: ${issue.message}`
+}
+
+/** Made once for each table: a test or the simulator starts thousands of nodes in one process. */
+const schemas = new WeakMap<Table, v.GenericSchema>()
+
+function schemaOf(table: Table): v.GenericSchema {
+  const schema = schemas.get(table) ?? makeSchema(table)
+  schemas.set(table, schema)
+  return schema
+}
+
+function makeSchema(table: Table): v.GenericSchema {
+  const entries = Object.entries(table).map(([name, row]): [string, v.GenericSchema] => {
+    const schema = 'fields' in row ? groupSchema(row) : row.schema
+    if (row.required) return [name, schema]
+    const otherwise = 'fields' in row ? (row.always ? {} : undefined) : row.default
+    return [name, v.optional(schema, otherwise)]
+  })
+  const names = Object.keys(table)
+  return v.pipe(
+    v.strictObject(Object.fromEntries(entries)),
+    // Every name is there, if only as undefined.
+    v.transform((output) => Object.fromEntries(names.map((name) => [name, output[name]]))),
+  )
+}
+
+function groupSchema({ fields, instance }: GroupRow): v.GenericSchema {
+  if (!instance) return schemaOf(fields)
+  return v.lazy((given) => (v.is(instance, given) ? instance : schemaOf(fields)))
+}
+
+/** A row as people read it. */
+export interface OptionDescription {
+  /** Those of a group as `group.name`. */
+  readonly name: string
+  /** 'required', a value, or '' when there is none. */
+  readonly default: string
+  readonly meaning: string
+}
+
+interface DescribeOptions {
+  readonly nameOf?: (name: string) => string
+  readonly isShown?: (row: Row) => boolean
+  readonly prefix?: string
+}
+
+/** All rows for help and documents, those of groups behind their group. */
+export function describeOptions(table: Table, options: DescribeOptions = {}): OptionDescription[] {
+  const { nameOf = (name) => name, isShown = () => true, prefix = '' } = options
+  return Object.entries(table).flatMap(([key, row]) => {
+    if (!isShown(row)) return []
+    const name = `${prefix}${nameOf(key)}`
+    const { meaning, tooLow, tooHigh, inFile } = row
+    const note = options.nameOf && typeof inFile === 'string' ? inFile : undefined
+    const parts = [meaning, note, tooLow && `too low: ${tooLow}`, tooHigh && `too high: ${tooHigh}`]
+    const own = { name, default: defaultOf(row), meaning: parts.filter(Boolean).join('; ') }
+    return 'fields' in row ? [own, ...describeOptions(row.fields, { ...options, prefix: `${name}.` })] : [own]
+  })
+}
+
+function defaultOf(row: Row): string {
+  if (row.required) return 'required'
+  if ('fields' in row || row.default === undefined || typeof row.default === 'object') return ''
+  return `${row.default}${row.unit ? ` ${row.unit}` : ''}${rounded(row.default, row.unit)}`
+}
+
+const ROUND: readonly [OptionText['unit'], number, string][] = [
+  ['ms', 24 * 60 * 60 * 1000, 'd'],
+  ['ms', 60 * 60 * 1000, 'h'],
+  ['ms', 60 * 1000, 'min'],
+  ['bytes', 1024 * 1024, 'MiB'],
+]
+
+/** The same in a larger unit, where that is a whole number. */
+function rounded(value: unknown, unit: OptionText['unit']): string {
+  if (typeof value !== 'number') return ''
+  const found = ROUND.find(([of, size]) => of === unit && value >= size && value % size === 0)
+  return found ? ` (${value / found[1]} ${found[2]})` : ''
+}

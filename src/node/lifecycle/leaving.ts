@@ -1,0 +1,160 @@
+import { NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
+import { DepartureRefusedError } from '../../base/model/membership-errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { writeTextFile } from '../../base/util/text-file.js'
+import { partitionOfWorld } from '../../durable/commit/partitions.js'
+import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
+import { putEntry } from '../../mesh/membership/retirements.js'
+import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'
+import type { NodeCore } from '../node-core.js'
+import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
+
+/** How long a server that leaves looks for a majority, and for others that hold what it wrote. */
+const QUORUM_MS = 5_000
+const HELD_MS = 10_000
+/** How long it votes on, until the strong group counts without it. */
+const UNCOUNTED_MS = 10_000
+const LOOK_EVERY_MS = 20
+
+/** Before anything has changed. @throws DepartureRefusedError */
+export async function requireMayLeave(core: NodeCore): Promise<void> {
+  const { durables, links, registry, view } = core
+  if ([...links.links.keys()].every((server) => view.isObserver(server)))
+    throw new DepartureRefusedError(
+      'no-peer',
+      'no other server is linked that could take over what it has. Stop it instead, or leave when one is linked',
+    )
+  // In a mesh without a strong group its member cell has to do.
+  if (durables.raftDisk.belongsTo === '') return
+  await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
+    const advice = 'no majority of the strong group answers. Wait for it, or stop this server instead'
+    throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
+  })
+  // The entry of a name holds one retirement. A second one would declare the first over, and drop cells that nobody has folded.
+  if (isBeingRetired(core))
+    throw new DepartureRefusedError(
+      'retiring',
+      'the mesh still takes over its former incarnation. `silo-mesh status` names the servers that this waits for',
+    )
+  for (const world of durables.partitions.worlds()) {
+    const hosts = view
+      .knownServers(partitionOfWorld(world))
+      .filter((server) => server !== core.config.serverId)
+    if (hosts.length === 0)
+      throw new DepartureRefusedError(
+        'last-host',
+        `no other server hosts ${world}. Have another one host it, or drop it here with force`,
+      )
+  }
+  requireOtherVoters(core)
+}
+
+function isBeingRetired({ config, retirements }: NodeCore): boolean {
+  const entry = retirements.get(config.serverId)
+  return entry !== undefined && entry.phase !== 'over'
+}
+
+/** The others must be able to decide without it. */
+function requireOtherVoters({ strong, view }: NodeCore): void {
+  const raft = strong.status()?.raft
+  const { learners, voters } = raft?.configuration ?? { learners: [], voters: [] }
+  if (!raft || !voters.includes(raft.id)) return
+  const others = voters.filter((voter) => voter !== raft.id)
+  const mayVote = (learner: string) => view.roleOf(serverOfReplica(learner)) === 'voter'
+  if (others.length === 0 && !learners.some(mayVote))
+    throw new DepartureRefusedError(
+      'last-voter',
+      'it is the only member of the strong group, and takes anchors, transfers and locks with it. Wait until another one has joined',
+    )
+  // Only the leader knows who answers.
+  const answers = new Set(raft.members.flatMap(({ active, node }) => (active ? [node] : [])))
+  const present = others.filter((voter) => answers.has(voter))
+  if (raft.role === 'leader' && others.length > 0 && 2 * present.length <= others.length)
+    throw new DepartureRefusedError(
+      'no-quorum',
+      'without it the strong group has no majority. Wait for its other voters, or retire those that are gone for good',
+    )
+}
+
+/** Another server has all that this one wrote on its disk, in each partition. */
+function isHeld({ durables, gossip, links, view }: NodeCore): boolean {
+  const { partitions } = durables
+  return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
+    const holds = (server: string) => gossip.replicator.acknowledgements.get(server, name, replica) >= known
+    return known === 0 || [...links.links.keys()].some((server) => holds(server) && !view.isObserver(server))
+  })
+}
+
+/**
+ * The last step of a server that leaves: its debts are settled, and its rights handed over. The others fold what it wrote, as they do with a
+ * server that was retired (decision 83), and the strong group counts without it. When that cannot be written any more, its member
+ * cell says that it has left, and an operator may retire it.
+ */
+export async function leaveMesh(core: NodeCore): Promise<void> {
+  const { config, durables, environment, registry } = core
+  const { clock, scheduler } = environment
+  const until = async (isDone: () => boolean, forMs: number) => {
+    const untilMs = clock.monotonicMs() + forMs
+    while (!isDone() && clock.monotonicMs() < untilMs) await pause(scheduler, LOOK_EVERY_MS)
+    return isDone()
+  }
+  const { replica } = durables.incarnation
+  await durables.committer.whenIdle()
+  if (!(await until(() => isHeld(core), HELD_MS)))
+    config.logger.warn({}, 'this server leaves, and no other one is known to hold all that it wrote')
+  // Its peers refuse it once it is fenced. A group that still needed its vote would be lost for good.
+  if (!(await until(() => givesUpVote(core), UNCOUNTED_MS))) {
+    config.logger.warn(
+      {},
+      'this server stops, but it still has a vote: start it again, and leave when the strong group has a leader',
+    )
+    return
+  }
+  if (isBeingRetired(core)) {
+    config.logger.warn({}, 'this server leaves while an operator retires it')
+    return
+  }
+  const { serverId } = config
+  const before = core.retirements.get(serverId)?.last ?? ''
+  const entry = { last: replica, by: serverId, phase: 'fenced', before, shares: [] } as const
+  const key = RETIREMENT_PREFIX + serverId
+  const operand = registry.parts.store.get(key)?.modRevision ?? 0
+  const { dataDir: directory } = config
+  try {
+    if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
+    await registry.parts.store.transact(
+      {
+        comparisons: [{ key, target: 'mod-revision', operator: '=', operand }],
+        success: [
+          { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
+          putEntry(serverId, entry),
+          { kind: 'delete', key: BINDING_PREFIX + serverId },
+        ],
+      },
+      { timeoutMs: QUORUM_MS },
+    )
+    if (directory !== undefined)
+      await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
+  } catch (error) {
+    if (!(error instanceof SiloMeshError)) throw error
+    config.logger.warn(
+      { error },
+      'this server leaves, but the strong group did not take it: retire it on another one',
+    )
+    // Otherwise its next start needs a majority before it takes a deposit.
+    if (directory !== undefined && error instanceof NoQuorumError)
+      await forgetLeaving(environment.disk, directory, config.logger)
+  }
+}
+
+/** Whether the strong group counts without this server. A leader does not demote itself, so it hands over first. */
+function givesUpVote({ durables, strong }: NodeCore): boolean {
+  const { replica } = durables.incarnation
+  const raft = strong.status()?.raft
+  if (!raft?.configuration.voters.includes(replica)) return true
+  const { voters } = raft.configuration
+  const heir = raft.members.find(({ active, node }) => active && node !== replica && voters.includes(node))
+  if (raft.role === 'leader' && heir) strong.handLeadershipTo(heir.node)
+  return false
+}

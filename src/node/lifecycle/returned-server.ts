@@ -1,0 +1,127 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { ServerRetiredError } from '../../base/model/membership-errors.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
+import { DurableState } from '../../durable/commit/durable-state.js'
+import {
+  formerDirectory,
+  formerReplicasOf,
+  RETIRED_FILE,
+  setRetiredAside,
+} from '../../durable/commit/set-aside.js'
+import { readUnsent, type UnsentWrite } from '../../durable/commit/unsent-writes.js'
+import type { Retirement } from '../../mesh/membership/core/retirement.js'
+import { numberIn } from '../../mesh/membership/core/retiring.js'
+import type { NodeConfig } from '../config/config.js'
+import type { NodeEmitter } from '../node-events.js'
+import type { Readiness } from './readiness.js'
+
+export interface ReturnedServerOptions {
+  readonly config: Pick<NodeConfig, 'dataDir' | 'logger'>
+  readonly environment: Pick<Environment, 'disk' | 'scheduler'>
+  readonly durables: DurableState
+  readonly emitter: NodeEmitter
+  readonly readiness: Readiness
+}
+
+/**
+ * The state of a server. One that was retired begins as a new incarnation, later than the former one whatever its clock says.
+ * @throws DirectoryInUseError, JournalDamagedError, DiskError
+ */
+export async function openState(config: NodeConfig, environment: Environment): Promise<DurableState> {
+  const { dataDir } = config
+  const former = dataDir === undefined ? undefined : await setRetiredAside(environment.disk, dataDir)
+  const durables = await DurableState.open(config, environment)
+  if (former !== undefined && former >= durables.incarnation.replica)
+    await durables.takeNewIncarnation([], former)
+  return durables
+}
+
+const MAX_LIST_BYTES = 64 * 1024 * 1024
+
+/**
+ * A server that comes back after it was retired. Its peers refuse it, so it takes no writes any more, and its next start begins as a new
+ * server (durable/commit/set-aside.ts). Once the mesh says how far it had known the former one, the rest is listed in a file. Nothing of
+ * it is merged: an operator decides.
+ */
+export class ReturnedServer {
+  /** Why this server takes no writes. */
+  error: ServerRetiredError | undefined
+  private isListing = false
+
+  constructor(private readonly options: ReturnedServerOptions) {
+    options.emitter.on('linkRefused', ({ by, reason }) => {
+      if (by === 'remote' && reason === 'retired') this.retired()
+    })
+  }
+
+  retired(): void {
+    if (this.error) return
+    const { config, durables, environment, readiness } = this.options
+    const { dataDir: directory, logger } = config
+    const { replica } = durables.incarnation
+    this.error = new ServerRetiredError(
+      'this server was retired while it was away: start it again, and it begins as a new one',
+    )
+    logger.error({ replica }, this.error.message)
+    readiness.fail(this.error, true)
+    if (directory === undefined) return
+    writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
+      // Its peers refuse the next start as well.
+      (error: unknown) => logger.warn({ error }, 'the retirement could not be noted'),
+    )
+  }
+
+  /** The mesh has fixed how far it knew this server's former replica. */
+  taken(entry: Retirement): void {
+    if (this.isListing || this.options.config.dataDir === undefined) return
+    this.isListing = true
+    this.list(this.options.config.dataDir, entry).then(
+      () => {
+        this.isListing = false
+      },
+      (error: unknown) => {
+        this.options.config.logger.warn({ error }, 'what this server had not sent could not be listed')
+      },
+    )
+  }
+
+  private async list(directory: string, { last, shares }: Retirement): Promise<void> {
+    const { config, environment } = this.options
+    const { disk, scheduler } = environment
+    for (const replica of await formerReplicasOf(disk, directory)) {
+      if (
+        replica !== last ||
+        (await readTextFile(disk, listPath(directory, replica), MAX_LIST_BYTES)) !== undefined
+      )
+        continue
+      const known = new Map(
+        shares.map(({ partition }): [string, number] => [partition, numberIn(shares, partition, replica)]),
+      )
+      const unsent = await readUnsent(disk, scheduler, formerDirectory(directory, replica), replica, known)
+      const text = unsent.map((write) => `${JSON.stringify(lineOf(write))}\n`).join('')
+      await writeTextFile(disk, { directory, name: listName(replica) }, text)
+      if (unsent.length > 0)
+        config.logger.warn(
+          { file: listPath(directory, replica), writes: unsent.length },
+          'before it was retired, this server had done things that no other server knew: look at the file',
+        )
+    }
+  }
+}
+
+function lineOf({ change, isExact, key, storage, type, world }: UnsentWrite) {
+  return {
+    type,
+    ...(world !== undefined && { world }),
+    ...(type === 'items' ? { storage, item: key, change: String(change), is_exact: isExact } : { key }),
+  }
+}
+
+function listName(replica: ReplicaId): string {
+  return `unsent-${replica.slice(replica.lastIndexOf('@') + 1)}.ndjson`
+}
+
+function listPath(directory: string, replica: ReplicaId): string {
+  return `${directory}/${listName(replica)}`
+}

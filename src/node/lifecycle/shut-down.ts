@@ -1,0 +1,77 @@
+import { NotRunningError } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { NodeCore } from '../node-core.js'
+import { leaveMesh } from './leaving.js'
+
+/** For a first answer of a peer, and for a change of incarnation. */
+const NUMBERING_MS = 2_000
+const LOOK_EVERY_MS = 10
+
+/** Stops the parts of a node, each while those that it needs still work. */
+export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
+  const { consistency, durables, gossip, groups, links, presence, reachable, retirements } = core
+  const { settlements, startupCheck, targets, transfers, upkeep } = core
+  if (awaitsNumbering(core)) await untilNumbering(core)
+  for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
+    part.stop()
+  for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity]) part.stop()
+  consistency.stopReads()
+  core.home.stop()
+  await core.registry.stop()
+  const isLeaving = depart || core.config.dataDir === undefined
+  const handOver = async () => {
+    // Others have to know, or servers that leave together would hand their rights to each other again and again.
+    const others = links.links.size > 0 ? consistency.waiters : undefined
+    await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
+  }
+  const leavesGroup = depart && durables.raftDisk.belongsTo !== ''
+  if (leavesGroup) {
+    await handOver()
+    await leaveMesh(core)
+  }
+  await core.strong.stop()
+  if (!leavesGroup) await handOver()
+  gossip.announceLeave()
+  // Writes become durable and go out before the links close; a disk that takes none is reported by `close`.
+  await durables.committer.whenIdle()
+  if (core.config.dataDir === undefined) reportUnnumbered(core)
+  for (const part of [core.auditor, gossip]) part.stop()
+  await links.stop()
+  await core.trust.parts.ring.saved
+  await core.events.stop()
+  core.recorder?.writeSums()
+  const failure = await durables.close().catch((error: unknown) => error)
+  consistency.stop()
+  core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
+  core.emitter.emit('stopped')
+  if (failure) throw failure
+}
+
+/** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */
+function awaitsNumbering({ config, durables, links }: NodeCore): boolean {
+  return config.dataDir === undefined && durables.committer.numberingHeld && links.links.size > 0
+}
+
+/** Numbering begins at the latest when the grace time for absent peers is over. */
+async function untilNumbering(core: NodeCore): Promise<void> {
+  const { clock, scheduler } = core.environment
+  const waitMs = NUMBERING_MS + (unnumberedWrites(core) > 0 ? core.config.rejoinGraceMs : 0)
+  const endMs = clock.monotonicMs() + waitMs
+  while (awaitsNumbering(core) && clock.monotonicMs() < endMs) await pause(scheduler, LOOK_EVERY_MS)
+}
+
+function reportUnnumbered(core: NodeCore): void {
+  const entries = unnumberedWrites(core)
+  if (entries > 0)
+    core.config.logger.warn({ entries }, 'this memory-only server stops with writes that it could not send')
+}
+
+/** Without the member cell, which every server writes at its start. */
+function unnumberedWrites({ durables: { committer, partitions } }: NodeCore): number {
+  return [...partitions.byName.values()].flatMap((partition) =>
+    [...partition.generationsUnderWay(), ...committer.unnumberedGenerations(partition)]
+      .flat()
+      .filter(({ entry }) => partition.table.namespaceOf(entry).kind !== CellKind.member),
+  ).length
+}

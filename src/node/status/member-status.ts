@@ -1,0 +1,70 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { REASONS, type ServerStatus } from '../../mesh/gossip/core/membership.js'
+import type { MemberCard } from '../../mesh/membership/members.js'
+import type { ServerRole } from '../../mesh/trust/core/entries.js'
+import type { NodeCore } from '../node-core.js'
+
+/** One server as this one sees it. */
+export interface MemberStatus {
+  /** Name of the server. */
+  readonly serverId: string
+  /** 'unknown': it is a member, but no heartbeat of it arrived since this node started. */
+  readonly status: ServerStatus
+  /** Why it has that status, for people. */
+  readonly reason: string
+  /** How long it has had that status here, in milliseconds. */
+  readonly forMs: number
+  /** Milliseconds since its last heartbeat; undefined for this server, and when none has come. */
+  readonly silentMs: number | undefined
+  /** How often it was suspect or dead, and then alive again without a restart. Counted since this node started. */
+  readonly flaps: number
+  /** What it may do. `node.raft.view()` shows who has a vote now. */
+  readonly role: ServerRole
+  /** Whether it is this server. */
+  readonly self: boolean
+  /** Whether this server has a link to it on which something arrives. */
+  readonly linked: boolean
+  /** `ws://host:port` where others dial it; empty when it only dials. */
+  readonly address: string
+  /** The replica as which it writes now. */
+  readonly replica: ReplicaId
+  /** Worlds that it hosts. */
+  readonly worlds: readonly string[]
+  /** Version of silo-mesh that it runs. */
+  readonly version: string
+}
+
+export function membersOf(core: NodeCore): MemberStatus[] {
+  const { directory, gossip } = core
+  // A name that departed is listed while its departure is recent; its cell stays until it is retired.
+  return [...directory.all()]
+    .filter(([serverId, { departed }]) => !departed || gossip.membership.status(serverId) !== 'unknown')
+    .map(([serverId, card]) => describeMember(core, serverId, card))
+    .sort((left, right) => (left.serverId < right.serverId ? -1 : 1))
+}
+
+function describeMember(core: NodeCore, serverId: string, card: MemberCard): MemberStatus {
+  const { config, environment, gossip, links, retirements, view } = core
+  const { address, departed, replica, version, worlds } = card
+  const nowMs = environment.clock.monotonicMs()
+  const self = serverId === config.serverId
+  const detail = gossip.membership.detail(serverId, nowMs)
+  const isSilent = gossip.silence.isSilent(serverId)
+  const heard = self ? 'it is this server' : (detail?.reason ?? REASONS.unknown)
+  const gone = retirements.isGivenUp(replica) ? 'an operator has retired it' : 'it has left the mesh'
+  return {
+    serverId,
+    status: departed ? 'left' : gossip.membership.status(serverId),
+    reason: departed ? gone : heard + (isSilent ? '; its link is silent' : ''),
+    forMs: Math.round(detail?.forMs ?? nowMs - core.startedMs),
+    silentMs: detail && Math.round(detail.silentMs),
+    flaps: detail?.flaps ?? 0,
+    role: view.roleOf(serverId),
+    self,
+    linked: links.links.has(serverId) && !isSilent,
+    address,
+    replica,
+    worlds,
+    version,
+  }
+}

@@ -1,0 +1,53 @@
+import { MAX_DIGEST_ROWS, MAX_SERVERS } from '../../mesh/gossip/core/messages.js'
+import { MAX_LINKS } from '../../mesh/link/link-manager-options.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { StrongStatus } from '../../structure/group/strong-status.js'
+import { STATE_MACHINE_LIMITS } from '../../structure/kv/limits.js'
+import { MAX_MEMBERS } from '../../structure/raft/configuration.js'
+
+/** A collection of fixed size, and how much of it is taken. */
+export interface Fullness {
+  /** What it holds, such as 'servers'. */
+  readonly what: string
+  /** How many there are. */
+  readonly used: number
+  /** How many there may be. */
+  readonly most: number
+}
+
+/** From this share on, the status of the node warns the operator. */
+const WARN_FROM = 0.8
+
+export interface Collections {
+  /** Servers of the mesh, this one included. */
+  readonly members: number
+  readonly links: number
+  readonly partitions: readonly Partition[]
+  readonly strong: StrongStatus | undefined
+}
+
+/** What grows with the mesh and its past and has a bound, where at least 80 % of it is taken (docs/bounds.md). */
+export function nearlyFull({ links, members, partitions, strong }: Collections): Fullness[] {
+  const all: Fullness[] = [
+    { what: 'servers', used: members, most: MAX_SERVERS },
+    { what: 'links', used: links, most: MAX_LINKS },
+  ]
+  for (const partition of partitions) {
+    const { name } = partition
+    const where = name === '' ? '' : ` of ${name}`
+    all.push({ what: `replicas${where}`, used: partition.replicas().length, most: MAX_DIGEST_ROWS })
+  }
+  if (strong) {
+    const { voters, learners } = strong.raft.configuration
+    const { maxKeys, maxLeases, maxStoreBytes } = STATE_MACHINE_LIMITS
+    all.push({
+      what: 'members of the strong group',
+      used: voters.length + learners.length,
+      most: MAX_MEMBERS,
+    })
+    all.push({ what: 'strong keys', used: strong.store.keys, most: maxKeys })
+    all.push({ what: 'bytes of strong keys', used: strong.store.bytes, most: maxStoreBytes })
+    all.push({ what: 'leases', used: strong.store.leases, most: maxLeases })
+  }
+  return all.filter(({ most, used }) => used >= WARN_FROM * most)
+}

@@ -1,0 +1,221 @@
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { RelayStatus } from '../../mesh/link/link-manager-options.js'
+import type { RetirementStatus } from '../../mesh/membership/retirements.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { isComplete } from '../../state/partition/replica-state.js'
+import type { GroupGuard } from '../../structure/group/group-guard.js'
+import type { StrongStatus } from '../../structure/group/strong-status.js'
+import type { NodeConfig } from '../config/config.js'
+import { type Fullness, nearlyFull } from './nearly-full.js'
+
+/** One partition of the replicated state, as this server holds it. */
+export interface PartitionStatus {
+  /** Name of the partition; the shared one has the empty name. */
+  readonly partition: string
+  /** Cells of all replicas. */
+  readonly cells: number
+  /** Different keys, such as an item in a storage. One entry has a cell of each replica that wrote it. */
+  readonly entries: number
+  /** Replica → number up to which everything has been seen. */
+  readonly versionVector: Readonly<Record<ReplicaId, number>>
+  /** False while a catch-up is under way: quantities may lag behind. */
+  readonly complete: boolean
+  /**
+   * Entries with own writes that have no number yet. Quantities include them, `versionVector` and `checksum` do not,
+   * and no other server has seen them. More than a moment only while numbering is held, or the disk is full.
+   */
+  readonly unnumbered: number
+  /** Over all cells. Two servers with equal version vectors have the same. */
+  readonly checksum: number
+}
+
+/** What a node is and how it does. */
+export interface NodeStatus {
+  /** Name of this server. */
+  readonly serverId: string
+  /** Name of the mesh. */
+  readonly clusterId: string
+  /** The replica as which it writes now. */
+  readonly replica: ReplicaId
+  /** `ws://host:port` where others dial it; empty when it only dials. */
+  readonly address: string
+  /** 'sync', 'group' or 'memory'; see `MeshNodeOptions.durability`. */
+  readonly durability: string
+  /** 'full': the disk is full, writes are refused until there is space. 'failed': restart the node. */
+  readonly journal: 'ok' | 'full' | 'failed'
+  /** True after a restart until this server has heard from its peers (docs/invariants.md, I2). */
+  readonly numberingHeld: boolean
+  /** Why this server's member of the strong group has stopped although the server runs on; undefined while it runs. */
+  readonly strongStopped: string | undefined
+  /** What is wrong with the strong group, as this server sees it; undefined when nothing is. */
+  readonly strongProblem: string | undefined
+  /** Which peer refuses the name of this server, and why; undefined since a link was opened. */
+  readonly nameRefused: string | undefined
+  /**
+   * Servers that are missing before this one can take over, or others can drop, what it wrote as former replicas. A
+   * server that never comes back has to depart.
+   */
+  readonly formersWaitFor: readonly string[]
+  /** Servers that are missing before this one can free the cells of items that are gone everywhere. */
+  readonly freeingWaitsFor: readonly string[]
+  /** Servers that are gone for good and not taken over yet, and who is missing for that. */
+  readonly retiring: readonly RetirementStatus[]
+  /**
+   * Replicas of this server that a process on another copy of its data directory may still write. Their rights stay locked
+   * until `node.members.takeOver()` says that this process is gone for good.
+   */
+  readonly writtenElsewhere: readonly ReplicaId[]
+  /** Open links. */
+  readonly links: number
+  /** The backend of this server; undefined when it has none. */
+  readonly backend: RelayStatus | undefined
+  /** Its second backend, if it has one. */
+  readonly secondBackend: RelayStatus | undefined
+  /** How it finds servers over a DHT; undefined when it does not. Links that are open need no DHT. */
+  readonly swarm: RelayStatus | undefined
+  /** Servers of the mesh that it knows of, itself included. */
+  readonly members: number
+  /** Collections of fixed size that are at least 80 % full; docs/bounds.md says what happens then. */
+  readonly nearlyFull: readonly Fullness[]
+  /** The partitions that it hosts. */
+  readonly partitions: readonly PartitionStatus[]
+  /** Transfers that this server runs. */
+  readonly transfers: {
+    /** How many transfers this server owns. */
+    readonly owned: number
+    /** How many items it has moved since it started. */
+    readonly moved: bigint
+  }
+  /** Time since the node started, in milliseconds. */
+  readonly uptimeMs: number
+}
+
+/** The strong (Raft) group as one server sees it. */
+export interface RaftView {
+  /** Id of the group; fixed when it was founded. */
+  readonly groupId: string
+  /** Counts recoveries that gave up lost voters. */
+  readonly epoch: number
+  /** 'stopped': this member has found an invariant broken or its journal failed; see `stopped`. */
+  readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'stopped'
+  /** Why this member has stopped although its server runs on; undefined while it runs. */
+  readonly stopped: string | undefined
+  /**
+   * False while the data directory may be an older copy: after a start of the machine, or when it was put back. Until a
+   * majority of the other voters has confirmed this member, decisions need one voter more than a majority.
+   */
+  readonly confirmed: boolean
+  /** While it is not confirmed: the voters that are away. */
+  readonly awaited: readonly string[]
+  /** Raft term. */
+  readonly term: number
+  /** Server id of the leader, as far as known. */
+  readonly leader: string | undefined
+  /** Log index up to which entries are committed, as far as this member knows. */
+  readonly commitIndex: number
+  /** Log index up to which this member has applied them. */
+  readonly appliedIndex: number
+  /** Messages that were not taken because they contradict the membership or the log, by reason. */
+  readonly rejections: Readonly<Record<string, number>>
+  /** All members, voters first. */
+  readonly peers: readonly RaftPeerView[]
+}
+
+/** One member of the strong group. */
+export interface RaftPeerView {
+  /** Name of the server. */
+  readonly serverId: string
+  /** The replica as which it joined the group. */
+  readonly replica: ReplicaId
+  /** True: a voter. False: a learner. */
+  readonly voter: boolean
+  /** Log index up to which its log agrees with the leader's. Undefined: only the leader knows. */
+  readonly matchIndex: number | undefined
+  /** Whether it answers the leader. Undefined: only the leader knows. */
+  readonly active: boolean | undefined
+}
+
+export function describeRaft(status: StrongStatus | undefined): RaftView | undefined {
+  if (!status) return undefined
+  const { awaited, group, raft, stopped } = status
+  const progress = new Map(raft.members.map((member) => [member.node, member]))
+  const view = (voter: boolean) => (replica: ReplicaId) => ({
+    serverId: serverOfReplica(replica),
+    replica,
+    voter,
+    matchIndex: progress.get(replica)?.match,
+    active: progress.get(replica)?.active,
+  })
+  const { voters, learners } = raft.configuration
+  return {
+    groupId: group.groupId,
+    epoch: group.epoch,
+    role: stopped === undefined ? raft.role : 'stopped',
+    stopped,
+    confirmed: raft.isConfirmed,
+    awaited: awaited.map(serverOfReplica),
+    term: raft.term,
+    leader: stopped !== undefined || raft.leader === undefined ? undefined : serverOfReplica(raft.leader),
+    commitIndex: raft.commit,
+    appliedIndex: raft.applied,
+    rejections: { ...raft.rejections },
+    peers: [...voters.map(view(true)), ...learners.map(view(false))],
+  }
+}
+
+interface NodeFacts {
+  readonly config: NodeConfig
+  readonly durables: DurableState
+  readonly groups: GroupGuard
+  readonly strongProblem: string | undefined
+  readonly secondBackend: RelayStatus | undefined
+  readonly nameRefused: string | undefined
+  readonly address: string
+  readonly links: number
+  readonly backend: RelayStatus | undefined
+  readonly swarm: RelayStatus | undefined
+  readonly members: number
+  readonly partitions: readonly Partition[]
+  readonly formersWaitFor: readonly string[]
+  readonly freeingWaitsFor: readonly string[]
+  readonly retiring: readonly RetirementStatus[]
+  readonly transfers: NodeStatus['transfers']
+  readonly uptimeMs: number
+}
+
+export function describeNode(given: NodeFacts): NodeStatus {
+  const { config, durables, groups, partitions, ...facts } = given
+  const { serverId, clusterId, durability } = config
+  const { committer, incarnation, journalStatus } = durables
+  return jsonSafe({
+    serverId,
+    clusterId,
+    replica: incarnation.replica,
+    durability,
+    journal: journalStatus,
+    numberingHeld: committer.numberingHeld,
+    strongStopped: groups.stopped,
+    ...facts,
+    writtenElsewhere: incarnation.elsewhere ?? [],
+    nearlyFull: nearlyFull({ ...given, strong: groups.strong }),
+    partitions: partitions.map((partition) =>
+      describePartition(partition, committer.unnumberedEntries(partition)),
+    ),
+  })
+}
+
+/** `unnumbered`: entries with own writes that have no number yet. */
+export function describePartition(partition: Partition, unnumbered: number): PartitionStatus {
+  const states = partition.replicas().filter(({ known }) => known > 0)
+  return {
+    partition: partition.name,
+    cells: partition.table.cellCount,
+    entries: partition.table.entryCount,
+    versionVector: Object.fromEntries(states.map(({ replica, known }) => [replica, known])),
+    complete: states.every(isComplete),
+    unnumbered,
+    checksum: states.reduce((sum, { checksum }) => (sum + checksum) | 0, 0),
+  }
+}

@@ -1,0 +1,177 @@
+import { ConflictError, OverloadedError } from '../../base/model/errors.js'
+import { WorldNotHostedError } from '../../base/model/world-errors.js'
+import { dropPartition, hostPartition } from '../../durable/commit/hosting.js'
+import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
+import type { ReadOptions } from '../../items/levels/fresh-reads.js'
+import { heldRows } from '../../mesh/membership/core/host-entry.js'
+import { WorldHosts } from '../../mesh/membership/world-hosts.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { NodeConfig } from '../config/config.js'
+import { MAX_WORLDS } from '../config/node-options.js'
+import type { NodeCore } from '../node-core.js'
+import { WorldVisits } from './world-visits.js'
+
+interface Leaving {
+  readonly world: string
+  readonly partition: Partition
+  /** Nobody is asked. */
+  readonly force: boolean
+  readonly untilMs: number
+  /** Asked at the very end. */
+  readonly mayGo: () => boolean
+}
+
+/** Worlds come to a running node, and go. */
+export class HostedWorlds {
+  readonly hosts: WorldHosts
+  private readonly visits: WorldVisits
+
+  constructor(
+    private readonly core: NodeCore,
+    { logger, serverId }: Pick<NodeConfig, 'logger' | 'serverId'>,
+    /** The storages of a world are not to be used any more. */
+    private readonly onDropped: (partition: Partition) => void,
+  ) {
+    const { durables, environment, gossip, registry, view } = core
+    const { partitions } = durables
+    this.hosts = new WorldHosts({
+      store: registry.parts.store,
+      environment,
+      logger,
+      serverId,
+      partitions,
+      durable: (partition, replica) =>
+        replica === durables.incarnation.replica
+          ? partitions.byName.get(partition)!.known(replica)
+          : gossip.replicator.acknowledgements.get(serverId, partition, replica),
+      hasDeparted: (server) => view.hasDeparted(server),
+    })
+    core.on('stopped', () => this.hosts.stop())
+    this.visits = new WorldVisits({
+      core,
+      logger,
+      giveUp: (partition, untilMs) => this.giveUp(partition, false, untilMs),
+      announce: () => this.announce(),
+    })
+  }
+
+  list(): string[] {
+    return this.core.durables.partitions.worlds()
+  }
+
+  async add(world: string, options: Omit<ReadOptions, 'level'>): Promise<void> {
+    const name = partitionOfWorld(world)
+    const { core } = this
+    core.requireWritable()
+    const isVisited = core.durables.partitions.visited.has(name)
+    if (isVisited || !core.partition(name)) {
+      if (this.list().length >= MAX_WORLDS)
+        throw new OverloadedError(`a server hosts at most ${MAX_WORLDS} worlds`)
+      const position = hostPartition(core.durables, name)
+      if (isVisited) await this.visits.end(name)
+      const partition = core.partition(name)!
+      partition.takes = 'everything'
+      core.settlements.host(partition)
+      core.environment.probe?.hostingChanged?.({ partition: name, isHosted: true })
+      await core.durables.whenDurable(position)
+      this.announce()
+    }
+    const partition = core.partition(name)
+    if (partition?.takes !== 'everything') throw new ConflictError(`${world} is being dropped here`)
+    await core.read(partition, { ...options, level: 'QUORUM' }, () => undefined)
+    core.events.storage.hostingChanged()
+    await this.hosts.whenEntered()
+  }
+
+  async drop(world: string, force: boolean, timeoutMs: number): Promise<void> {
+    const { core } = this
+    const partition = core.partition(partitionOfWorld(world))
+    if (!partition || !this.list().includes(world)) throw new WorldNotHostedError(world)
+    core.requireWritable()
+    const untilMs = core.environment.clock.monotonicMs() + timeoutMs
+    if (!force) await this.requireOtherHost(world, timeoutMs)
+    if (partition.takes !== 'everything') throw new ConflictError(`${world} is being dropped already`)
+    await this.giveUp(partition, force, untilMs)
+  }
+
+  /** All that is here goes to other hosts, then from here. After an error it stays as it was. */
+  private async giveUp(partition: Partition, force: boolean, untilMs: number): Promise<void> {
+    const { core, hosts } = this
+    const { visited } = core.durables.partitions
+    const world = worldOfPartition(partition.name)!
+    const isVisit = visited.has(partition.name)
+    // The application may host it again while this server only visits it.
+    const mayGo = () => visited.has(partition.name) === isVisit
+    partition.takes = 'merges'
+    try {
+      await this.leave(partition, force)
+      while (!(await this.handOver({ world, partition, force, untilMs, mayGo })));
+    } finally {
+      if (core.partition(partition.name) === partition) {
+        partition.takes = visited.has(partition.name) ? 'merges' : 'everything'
+        core.settlements.host(partition)
+      }
+      hosts.settle(world)
+      if (core.isWritable) this.announce()
+    }
+  }
+
+  private async requireOtherHost(world: string, timeoutMs: number): Promise<void> {
+    if (this.hosts.others(world).length > 0) return
+    // What is known here may be old.
+    await this.core.registry.parts.store.barrier({ timeoutMs })
+    if (this.hosts.others(world).length === 0)
+      throw new ConflictError(`no other server hosts ${world}: its last copy goes only when forced`)
+  }
+
+  /** The last own writes: no further ones are taken. */
+  private async leave(partition: Partition, force: boolean): Promise<void> {
+    const others = () => this.hosts.others(worldOfPartition(partition.name)!)
+    const isGiven = await this.core.settlements.leave(
+      partition,
+      (server) => force || others().includes(server),
+    )
+    if (!force && !isGiven)
+      throw new ConflictError('other hosts have not taken over all rights of this server')
+    partition.takes = 'nothing'
+  }
+
+  /** Returns false when the upkeep has written something meanwhile: that has to be held elsewhere, too. */
+  private async handOver({ force, mayGo, partition, untilMs, world }: Leaving): Promise<boolean> {
+    const { durables, environment, events, settlements, view } = this.core
+    // After a restart they wait for peers, and would be lost with the partition.
+    if (durables.committer.held.count(partition) > 0)
+      throw new ConflictError(`writes of this server in ${world} wait for a number: try again later`)
+    await durables.groupOf(partition).numbered.wait()
+    const withdrawals = settlements.of(partition)
+    if (!force && (withdrawals.open().length > 0 || withdrawals.unacknowledged().length > 0))
+      throw new ConflictError('withdrawals of this server are not settled, or compensations not acknowledged')
+    const rows = heldRows(partition)
+    if (!force) await this.hosts.handOver(world, rows, untilMs)
+    const isSame = () => {
+      const now = heldRows(partition)
+      return now.length === rows.length && now.every(({ number }, index) => number === rows[index]!.number)
+    }
+    if (!mayGo()) throw new ConflictError(`${world} is hosted here again`)
+    const position = await dropPartition(
+      durables,
+      partition,
+      environment.scheduler,
+      () => mayGo() && isSame(),
+    )
+    if (position === undefined) return false
+    environment.probe?.hostingChanged?.({ partition: partition.name, isHosted: false })
+    settlements.forget(partition)
+    view.formerWrites.forget(partition)
+    events.storage.hostingChanged()
+    this.onDropped(partition)
+    await durables.whenDurable(position)
+    return true
+  }
+
+  private announce(): void {
+    this.core.presence.announce()
+    this.core.gossip.replicator.hostingChanged()
+    this.hosts.changed()
+  }
+}

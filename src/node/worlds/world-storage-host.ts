@@ -1,0 +1,22 @@
+import { WorldNotHostedError } from '../../base/model/world-errors.js'
+import type { StorageHost } from '../../items/storage/storage-host.js'
+import type { Partition } from '../../state/partition/partition.js'
+
+/** The node as the storages of a world see it: it takes their writes only while the world stays here. */
+export function worldStorageHost(node: StorageHost, partition: Partition, world: string): StorageHost {
+  return {
+    environment: node.environment,
+    get isWritable() {
+      return partition.takes === 'everything' && node.isWritable
+    },
+    requireWritable() {
+      node.requireWritable()
+      if (partition.takes !== 'everything') throw new WorldNotHostedError(world)
+    },
+    groupOf: (of) => node.groupOf(of),
+    read: (of, options, take) => node.read(of, options, take),
+    reached: (group, level, options) => node.reached(group, level, options),
+    withdrawalId: () => node.withdrawalId(),
+    changedHere: (of, entry) => node.changedHere(of, entry),
+  }
+}

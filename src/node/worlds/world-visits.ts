@@ -1,0 +1,90 @@
+import { SiloMeshError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
+import { pause } from '../../base/util/deadline.js'
+import { hostPartition } from '../../durable/commit/hosting.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { NodeCore } from '../node-core.js'
+
+/** So long one attempt may wait for the data of the world, and for another host. */
+const ATTEMPT_MS = 10_000
+const RETRY_MS = 2_000
+
+export interface WorldVisitsOptions {
+  readonly core: NodeCore
+  readonly logger: Logger
+  /** Hands over all that this server has in a partition, and drops it. */
+  readonly giveUp: (partition: Partition, untilMs: number) => Promise<void>
+  /** This server exchanges other partitions than before. */
+  readonly announce: () => void
+}
+
+/**
+ * Rights to items may be granted to a server that has just dropped their world. They count in the quantities, and nobody
+ * else can use them. When another host asks for them, this server takes the world in once more, hands them over, and drops
+ * it again. The application does not see that.
+ */
+export class WorldVisits {
+  private readonly underWay = new Map<string, Promise<void>>()
+  private stopped = false
+
+  constructor(private readonly options: WorldVisitsOptions) {
+    const { core } = options
+    core.settlements.askedElsewhere = (name, known) => this.asked(name, known)
+    core.on('stopped', () => {
+      this.stopped = true
+    })
+    // A visit that the last stop has interrupted.
+    for (const name of core.durables.partitions.visited) {
+      core.partition(name)!.takes = 'merges'
+      this.begin(name)
+    }
+  }
+
+  /** Resolves when no visit of the partition is under way. */
+  async end(name: string): Promise<void> {
+    await this.underWay.get(name)
+  }
+
+  /** Who does not know all that this server has written there may ask for what was handed over long ago. */
+  private asked(name: string, known: number): void {
+    const { durables, isWritable } = this.options.core
+    const { dropped } = durables.partitions
+    const written = dropped.get(name)?.known(durables.incarnation.replica)
+    if (isWritable && written !== undefined && known >= written && !this.underWay.has(name)) this.begin(name)
+  }
+
+  private begin(name: string): void {
+    const { logger } = this.options
+    const visit = this.visit(name)
+      .catch((error: unknown) =>
+        logger.error({ partition: name, error }, 'rights in a dropped world stay here'),
+      )
+      .finally(() => this.underWay.delete(name))
+    this.underWay.set(name, visit)
+  }
+
+  /** Ends early when the application hosts the world again. */
+  private async visit(name: string): Promise<void> {
+    const { announce, core, giveUp, logger } = this.options
+    const { durables, environment, settlements } = core
+    const { visited } = durables.partitions
+    if (!core.partition(name)) {
+      hostPartition(durables, name, true)
+      core.partition(name)!.takes = 'merges'
+      settlements.host(core.partition(name)!)
+      environment.probe?.hostingChanged?.({ partition: name, isHosted: true })
+      announce()
+    }
+    const partition = core.partition(name)!
+    while (!this.stopped && visited.has(name)) {
+      try {
+        await core.read(partition, { level: 'QUORUM', timeoutMs: ATTEMPT_MS }, () => undefined)
+        if (visited.has(name)) await giveUp(partition, environment.clock.monotonicMs() + ATTEMPT_MS)
+      } catch (error) {
+        if (!(error instanceof SiloMeshError)) throw error
+        logger.warn({ partition: name, error }, 'rights in a dropped world could not be handed over yet')
+        if (visited.has(name)) await pause(environment.scheduler, RETRY_MS)
+      }
+    }
+  }
+}

@@ -1,0 +1,89 @@
+import { CborWriter } from '../../base/codec/cbor-writer.js'
+import { encodeMessage } from '../../base/codec/encode.js'
+import { bigintToWire } from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import { MAX_PARTED_BYTES } from '../../base/codec/wire-value.js'
+import { type Cell, type CounterCell, type CounterValue, type Delta, isCounterCell } from '../model/cell.js'
+import type { Quantity } from '../model/rights.js'
+import { cellToTuple } from './delta-codec.js'
+
+const writer = new CborWriter()
+
+/**
+ * Encodes a delta as the message for peers and journals, of at most `MAX_PARTED_BYTES`. The bytes equal those of
+ * `encodeMessage(deltaToTuple(delta))`, which remains the definition. This function takes 0.17 us of CPU a cell, where the definition takes 0.39 (decision
+ * 26). Every own write and every loaded cell passes through here.
+ * @throws InvalidArgumentError as `encodeMessage` does
+ */
+export function encodeDelta(delta: Delta): Uint8Array {
+  const { batches, cells } = delta
+  const hasBatches = batches !== undefined && batches.length > 0
+  writer.begin()
+  writer.array(hasBatches ? 9 : 8)
+  writer.uint(MessageType.delta)
+  writer.text(delta.partition)
+  writer.text(delta.replica)
+  writer.uint(delta.from)
+  writer.uint(delta.to)
+  writer.uint(delta.horizon)
+  writer.boolean(delta.repair)
+  writer.array(cells.length)
+  for (const cell of cells) writeCell(cell)
+  if (hasBatches) {
+    writer.array(2 * batches.length)
+    for (const [first, last] of batches) {
+      writer.uint(first)
+      writer.uint(last)
+    }
+  }
+  return writer.finish(MAX_PARTED_BYTES)
+}
+
+function writeCell(cell: Cell): void {
+  if (isCounterCell(cell)) writeCounter(cell)
+  else writer.encoded(encodeMessage(cellToTuple(cell)))
+}
+
+function writeCounter({ kind, number, namespace, key, value }: CounterCell): void {
+  const { deposited, withdrawn, compensated, granted, passed, taken } = value
+  const isPlain = passed === undefined && taken === undefined
+  const isShort = isPlain && compensated === 0 && granted.length === 0
+  writer.array(isShort ? 6 : isPlain ? 8 : 10)
+  writer.uint(kind)
+  writer.uint(number)
+  writer.text(namespace)
+  writer.text(key)
+  writeQuantity(deposited)
+  writeQuantity(withdrawn)
+  if (isShort) return
+  writeQuantity(compensated)
+  writer.array(2 * granted.length)
+  for (const [replica, amount] of granted) {
+    writer.text(replica)
+    // A claim is negative, and never large.
+    if (amount < 0) writer.integer(Number(amount))
+    else writeQuantity(amount)
+  }
+  if (!isPlain) writePassed(value)
+}
+
+function writePassed({ passed = [], taken = [] }: CounterValue): void {
+  writer.array(4 * passed.length)
+  for (const { amount, giver, number, receiver } of passed) {
+    writer.text(giver)
+    writer.uint(number)
+    writer.text(receiver)
+    writeQuantity(amount)
+  }
+  writer.array(2 * taken.length)
+  for (const { giver, number } of taken) {
+    writer.text(giver)
+    writer.uint(number)
+  }
+}
+
+function writeQuantity(value: Quantity): void {
+  const wire = typeof value === 'number' ? value : bigintToWire(value)
+  if (typeof wire === 'number') writer.uint(wire)
+  else writer.byteString(wire)
+}

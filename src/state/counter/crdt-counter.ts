@@ -1,0 +1,103 @@
+import { COUNTER_LIMIT, checkAmount, checkServerId } from '../../base/model/checks.js'
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { INSPECT, inspected } from '../../base/util/inspection.js'
+import { type CounterCopy, type CounterShare, EMPTY_COPY, mergeCopies, sumOf } from './counter-copy.js'
+import { type CrdtCounterJson, copyFromBytes, copyFromJson, copyToJson } from './counter-json.js'
+
+const NOTHING: CounterShare = { number: 0, deposits: 0n, withdrawals: 0n, passed: [], taken: [] }
+
+/**
+ * A quantity as a value: a PN-counter (Shapiro et al. 2011). Each server has a share of its own, which says what it has put in
+ * and taken out. So copies that were changed apart merge to one result, in any order and however often.
+ *
+ * It is immutable: every change returns a new one. One server must not change two copies at once: of its own writes the later
+ * one counts. `Storage.counter` gives the counter of an item.
+ */
+export class CrdtCounter {
+  readonly #copy: CounterCopy
+
+  private constructor(copy: CounterCopy) {
+    this.#copy = copy
+  }
+
+  /** A counter to which nobody has added anything. */
+  static zero(): CrdtCounter {
+    return new CrdtCounter(EMPTY_COPY)
+  }
+
+  /** @internal */
+  static of(copy: CounterCopy): CrdtCounter {
+    return new CrdtCounter(copy)
+  }
+
+  /** All deposits less all withdrawals. It may be negative. */
+  get value(): bigint {
+    return sumOf(this.#copy)
+  }
+
+  /** Adds a positive amount in the name of a server. @throws InvalidArgumentError, also when the value would exceed 2^511 */
+  deposit(serverId: string, amount: number | bigint): CrdtCounter {
+    return this.#add(serverId, BigInt(checkAmount(amount)), 0n)
+  }
+
+  /** Takes a positive amount in the name of a server, whether it is there or not. @throws as `deposit` */
+  withdraw(serverId: string, amount: number | bigint): CrdtCounter {
+    return this.#add(serverId, 0n, BigInt(checkAmount(amount)))
+  }
+
+  #add(serverId: string, deposited: bigint, withdrawn: bigint): CrdtCounter {
+    const writer = checkServerId(serverId)
+    const value = this.value + deposited - withdrawn
+    if (value > COUNTER_LIMIT || value < -COUNTER_LIMIT)
+      throw new InvalidArgumentError('counter: the value would be beyond 2^511')
+    const { shares, seen, ended } = this.#copy
+    const share = shares.get(writer) ?? NOTHING
+    const number = share.number + 1
+    const changed = {
+      ...share,
+      number,
+      deposits: share.deposits + deposited,
+      withdrawals: share.withdrawals + withdrawn,
+    }
+    return new CrdtCounter({
+      shares: new Map(shares).set(writer, changed),
+      seen: new Map(seen).set(writer, number),
+      ended,
+    })
+  }
+
+  /** Everything that both have seen. Commutative, associative and idempotent. */
+  merge(other: CrdtCounter): CrdtCounter {
+    return new CrdtCounter(mergeCopies(this.#copy, other.#copy))
+  }
+
+  /** Whether both have seen the same, not only whether their values are equal. */
+  equals(other: CrdtCounter): boolean {
+    return JSON.stringify(this) === JSON.stringify(other)
+  }
+
+  /** For `JSON.stringify`. Quantities are decimal strings. */
+  toJSON(): CrdtCounterJson {
+    return copyToJson(this.#copy)
+  }
+
+  /** Reads what `toJSON` has given. @throws InvalidArgumentError */
+  static fromJSON(json: unknown): CrdtCounter {
+    return new CrdtCounter(copyFromJson(json))
+  }
+
+  /** The JSON as UTF-8, for `setState` and files. Equal counters have equal bytes. */
+  toBytes(): Uint8Array {
+    return new TextEncoder().encode(JSON.stringify(this))
+  }
+
+  /** Reads what `toBytes` has given. @throws InvalidArgumentError */
+  static fromBytes(bytes: Uint8Array): CrdtCounter {
+    return new CrdtCounter(copyFromBytes(bytes))
+  }
+
+  /** @internal */
+  [INSPECT](_depth: number, options: unknown, inspect: (value: unknown, options: unknown) => string): string {
+    return inspected(this, options, inspect)
+  }
+}

@@ -1,0 +1,37 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { EntryRow } from '../model/rows.js'
+import { foldsBefore } from '../partition/folds.js'
+import type { Partition } from '../partition/partition.js'
+import { hasAll } from '../partition/replica-state.js'
+import { type CounterShare, latestOfServers } from './counter-copy.js'
+import { CrdtCounter } from './crdt-counter.js'
+
+/**
+ * What the cells of an entry hold, as a value. Own writes that are not durable are in no cell, and not in it. Items that came
+ * back from a withdrawal count as deposits.
+ */
+export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
+  const { folds, table } = partition
+  const shares = new Map<ReplicaId, CounterShare>()
+  const ended = folds.ended()
+  for (const row of table.cellsOf(entry)) {
+    const state = partition.stateAt(table.replicaOf(row))
+    const number = table.numberOf(row)
+    if (!folds.counts(row) || number <= state.sweptTo) continue
+    const { deposited, withdrawn, compensated, passed = [], taken = [] } = table.counterValue(row)
+    shares.set(state.replica, {
+      number,
+      deposits: BigInt(deposited) + BigInt(compensated),
+      withdrawals: BigInt(withdrawn),
+      passed: passed.map(({ giver, number, amount }) => ({ giver, number, amount: BigInt(amount) })),
+      taken,
+    })
+    for (const { last } of foldsBefore(state, number)) ended.push(last)
+  }
+  // While cells are still coming, those that are missing may have been overwritten, and not removed.
+  const seen = partition.replicas().flatMap((state): [ReplicaId, number][] => {
+    const number = hasAll(state) ? state.known : (shares.get(state.replica)?.number ?? 0)
+    return number === 0 ? [] : [[state.replica, number]]
+  })
+  return CrdtCounter.of({ shares, seen: new Map(seen), ended: latestOfServers(ended) })
+}

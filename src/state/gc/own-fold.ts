@@ -1,0 +1,274 @@
+import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { CellKind, type ObjectValue } from '../model/cell.js'
+import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
+import { compareTimestamps } from '../model/hybrid-clock.js'
+import type { CellRow, EntryRow } from '../model/rows.js'
+import { isAmong } from '../partition/folds.js'
+import type { Partition } from '../partition/partition.js'
+import { provisionalToValue, readProvisional } from '../partition/provisional.js'
+import type { ReplicaState } from '../partition/replica-state.js'
+import { isExpired } from './expiry.js'
+import { formerReplicas, rowsOf } from './former-rights.js'
+
+/** What dies with the replica that wrote it: what it says of itself, its folds, and events, which everybody has by then. */
+const NOT_COPIED: ReadonlySet<number> = new Set([
+  CellKind.member,
+  CellKind.event,
+  CellKind.fold,
+  CellKind.freed,
+  CellKind.clock,
+  CellKind.held,
+  CellKind.swept,
+  // Its number says something in the order of that replica only.
+  CellKind.numberedFrom,
+])
+
+/**
+ * The folds of a server in one partition (see fold.ts): of its own former replicas, and of servers that are gone for good.
+ * The pure part, without a clock.
+ *
+ * `begin` writes the mark. Then `step` rewrites every cell that has something to take over, a bounded number a call. It
+ * also renames the receivers of own grants whose replicas others have folded. After `isDone`, a member that holds this
+ * replica's writes up to `doneAt` does not need the former replicas' cells. Once all members hold them, `release` lets
+ * every server drop those cells. All progress is read from the cells, so a restarted server continues where it was.
+ */
+export class OwnFold {
+  /** Number up to which this replica's writes hold all that was taken over; undefined while there is work left. */
+  doneAt: number | undefined
+  private pass: IterableIterator<CellRow> | undefined
+  private found = 0
+  private replica: ReplicaId | undefined
+  /** Of the latest fold: one that is over is forgotten, so that their number says nothing. */
+  private mark = 0
+
+  constructor(private readonly partition: Partition) {}
+
+  /** Former replicas of this server, as far as they are known here. */
+  formers(): ReplicaState[] {
+    return formerReplicas(this.partition)
+  }
+
+  /**
+   * Everything up to `last` is folded from here on. The caller knows that nobody holds more of it than is here. What these
+   * replicas had begun to take over of other servers goes on here. `isHeir`: the mesh has left it to this server.
+   */
+  begin(last: ReplicaId, isHeir = false): void {
+    const { folds, ownReplica, own, writtenElsewhere } = this.partition
+    // A fold takes all earlier ones with it (invariant I6).
+    for (const replica of writtenElsewhere) if (isUpTo(replica, last)) return
+    // Of its own server it would take those, too, that another one is taking over.
+    const server = serverOfReplica(last)
+    if (!isHeir && server === serverOfReplica(ownReplica.replica) && folds.isBeingTaken(server)) return
+    if (this.hasBegun(last)) return
+    const entry = this.entryToWrite(CellKind.fold, last)
+    own.setObjectAlone(entry, foldToValue(ownReplica.replica, last))
+    for (const state of this.partition.replicas()) {
+      if (state === ownReplica || !isUpTo(state.replica, last)) continue
+      for (const fold of state.folds)
+        if (!isOfServer(fold.last, last) && !folds.isRetired(fold.last)) this.begin(fold.last)
+    }
+  }
+
+  /** The mark is written, though perhaps not durable yet. */
+  hasBegun(last: ReplicaId): boolean {
+    return isAmong(last, this.partition.ownReplica.folds) || this.pending(CellKind.fold, last) !== undefined
+  }
+
+  /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not taken over. */
+  step(limit: number, nowMs: number): void {
+    const { folds, foldWork, ownReplica } = this.partition
+    if (folds.isEmpty) return
+    if (this.replica !== ownReplica.replica || this.mark !== markOf(ownReplica)) this.startOver()
+    for (const entry of foldWork) {
+      if (limit-- <= 0) return
+      foldWork.delete(entry)
+      if (this.touch(entry)) this.doneAt = undefined
+    }
+    if (this.doneAt !== undefined) return
+    this.pass ??= this.rows()
+    for (; limit > 0; limit--) {
+      const next = this.pass.next()
+      if (next.done) {
+        this.pass = undefined
+        if (this.found === 0) this.doneAt = ownReplica.known
+        this.found = 0
+        return
+      }
+      if (this.take(next.value, nowMs)) this.found += 1
+    }
+  }
+
+  /** The latest former replica of this server that is folded into the present one. */
+  get last(): ReplicaId | undefined {
+    const { folds, replica } = this.partition.ownReplica
+    return folds.findLast(({ last }) => isOfServer(last, replica))?.last
+  }
+
+  /** The last replicas of servers that are gone for good, and that this one takes over. */
+  others(): ReplicaId[] {
+    const { folds, ownReplica } = this.partition
+    const isOther = (last: ReplicaId) => !isOfServer(last, ownReplica.replica) || folds.gone.isFenced(last)
+    return ownReplica.folds.map(({ last }) => last).filter(isOther)
+  }
+
+  /** Every present member holds the fold. */
+  release(last: ReplicaId | undefined = this.last): void {
+    const { ownReplica, own } = this.partition
+    if (last === undefined || this.isReleased(last)) return
+    own.setObject(this.entryToWrite(CellKind.freed, last), foldToValue(ownReplica.replica, last))
+  }
+
+  isReleased(last: ReplicaId | undefined = this.last): boolean {
+    if (last === undefined) return false
+    if (this.pending(CellKind.freed, last) !== undefined) return true
+    const { folds, ownReplica } = this.partition
+    // Of another server a former replica may have said so. The present one says it again, and `releasedAt` shows when.
+    return isOfServer(last, ownReplica.replica)
+      ? folds.isReleased(last)
+      : folds.isRetired(last) || this.releasedAt(last) !== undefined
+  }
+
+  /** Number of the write that released the fold; undefined while there is none. */
+  releasedAt(last: ReplicaId): number | undefined {
+    const { ownReplica, table } = this.partition
+    for (const entry of table.findNamespace(CellKind.freed, '')?.entries.values() ?? []) {
+      const row = table.findCell(entry, ownReplica.index)
+      if (row >= 0 && table.objectValue(row)[2] === last) return table.numberOf(row)
+    }
+    return undefined
+  }
+
+  private startOver(): void {
+    const { ownReplica } = this.partition
+    this.replica = ownReplica.replica
+    this.mark = markOf(ownReplica)
+    this.doneAt = undefined
+    this.pass = undefined
+    this.found = 0
+  }
+
+  /** Rows in which there may be something to do. Cells that come meanwhile are in `foldWork`. */
+  private *rows(): IterableIterator<CellRow> {
+    const { table, ownReplica } = this.partition
+    const isTaken = ({ coveredBy }: ReplicaState) => coveredBy.some(({ by }) => by === ownReplica)
+    yield* rowsOf(this.partition, this.partition.replicas().filter(isTaken))
+    for (const row of table.counters.rowsWithGrants()) {
+      if (ownReplica.folds.length > 0 || table.replicaOf(row) === ownReplica.index) yield row
+    }
+  }
+
+  /** Returns whether something was left to do. */
+  private take(row: CellRow, nowMs: number): boolean {
+    const { table, ownReplica } = this.partition
+    const entry = table.entryOf(row)
+    if (entry < 0) return false
+    const { kind } = table.namespaceOf(entry)
+    if (kind === CellKind.counter) return this.touch(entry)
+    if (ownReplica.folds.length === 0 || NOT_COPIED.has(kind)) return false
+    if (
+      kind === CellKind.register ? isExpired(table.objectValue(row), nowMs) : this.partition.isForgotten(row)
+    )
+      return false
+    if (kind === CellKind.provisional) return this.takeProvisional(entry)
+    const value = this.valueToTake(entry, row, kind)
+    if (value === undefined) return false
+    this.partition.own.setObject(entry, value)
+    return true
+  }
+
+  private touch(entry: EntryRow): boolean {
+    if (!this.partition.folds.isUnfinished(entry)) return false
+    this.partition.own.touch(entry)
+    return true
+  }
+
+  /** What the own cell should say so that the former one is not missed; undefined when it says so. */
+  private valueToTake(entry: EntryRow, row: CellRow, kind: number): ObjectValue | undefined {
+    const { table, own, ownReplica } = this.partition
+    const ownRow = table.findCell(entry, ownReplica.index)
+    const present = own.pendingObject(entry) ?? (ownRow < 0 ? undefined : table.objectValue(ownRow))
+    const former = table.objectValue(row)
+    if (kind === CellKind.register)
+      return present === undefined || isLater(former, present) ? former : undefined
+    if (present !== undefined) return undefined
+    const [stampMs, ...rest] = former
+    const writer = this.partition.replicaAt(table.replicaOf(row))
+    return [stampMs === 0 ? 0 : this.partition.inOwnTime(stampMs, writer), ...rest]
+  }
+
+  /**
+   * The most final state in any cell. That of another server becomes an own one, together with its debt: so it waits until
+   * the own counter cell includes that server's.
+   */
+  private takeProvisional(entry: EntryRow): boolean {
+    const { folds, own, ownReplica, table } = this.partition
+    const found = readProvisional(this.partition, entry)
+    if (!found) return false
+    let { withdrawal } = found
+    const isOther = !isOfServer(withdrawal.replica, ownReplica.replica)
+    if (isOther) {
+      const counter = table.findNamespace(CellKind.counter, withdrawal.storage)?.entries.get(withdrawal.item)
+      const holder = counter === undefined ? undefined : folds.holderOf(counter, withdrawal.replica)
+      if (holder !== ownReplica.replica) return counter !== undefined && folds.isUnfinished(counter)
+      withdrawal = { ...withdrawal, replica: holder }
+    }
+    const value = provisionalToValue(withdrawal, found.expiresAtMs, ownReplica.replica)
+    const ownRow = table.findCell(entry, ownReplica.index)
+    const present = own.pendingObject(entry) ?? (ownRow < 0 ? undefined : table.objectValue(ownRow))
+    if (present !== undefined && present[1] === value[1]) return false
+    own.setObject(entry, value)
+    if (isOther) this.partition.onChange(entry)
+    return true
+  }
+
+  /** The own write of a fold, or of its release, that is not durable yet. */
+  private pending(kind: number, last: ReplicaId): ObjectValue | undefined {
+    const { own, table } = this.partition
+    for (const entry of table.findNamespace(kind, '')?.entries.values() ?? []) {
+      const value = own.pendingObject(entry)
+      if (value?.[2] === last) return value
+    }
+    return undefined
+  }
+
+  /**
+   * The key only distinguishes folds. One of a retired server is used again: names of servers that are gone would otherwise
+   * add up.
+   */
+  private entryToWrite(kind: number, last: ReplicaId): EntryRow {
+    const { folds, own, ownReplica, table } = this.partition
+    const namespace = table.namespace(kind, '')
+    if (isOfServer(last, ownReplica.replica)) return table.entry(namespace, last)
+    for (let place = 0; ; place++) {
+      const entry = table.entry(namespace, String(place))
+      const row = table.findCell(entry, ownReplica.index)
+      const before = own.pendingObject(entry) ?? (row < 0 ? undefined : table.objectValue(row))
+      if (before === undefined || folds.isRetired(String(before[2]))) return entry
+    }
+  }
+}
+
+function markOf({ folds }: ReplicaState): number {
+  return folds.at(-1)?.number ?? 0
+}
+
+/** Registers: [expires, wallMs, counter, bytes]. */
+function isLater(left: ObjectValue, right: ObjectValue): boolean {
+  const [, leftMs, leftCounter] = left
+  const [, rightMs, rightCounter] = right
+  if (typeof leftMs !== 'number' || typeof leftCounter !== 'number') return false
+  if (typeof rightMs !== 'number' || typeof rightCounter !== 'number') return true
+  return (
+    compareTimestamps({ wallMs: leftMs, counter: leftCounter }, { wallMs: rightMs, counter: rightCounter }) >
+    0
+  )
+}
+
+/** The latest of some replicas of one server. */
+export function latest(replicas: Iterable<ReplicaId>): ReplicaId | undefined {
+  let found: ReplicaId | undefined
+  for (const replica of replicas) {
+    if (found === undefined || incarnationOfReplica(replica) > incarnationOfReplica(found)) found = replica
+  }
+  return found
+}

@@ -1,0 +1,55 @@
+import type { CellRow, EntryRow } from '../model/rows.js'
+import type { ReplicaState } from './partition.js'
+
+/** Follows the cells of a partition, to go over all of them in slices while they change. Must not write. */
+export interface CellWatcher {
+  /** A replica is about to get its first cell of this entry. */
+  arriving?(entry: EntryRow, state: ReplicaState): void
+  /** The cell in this row is about to be overwritten or removed. */
+  leaving(row: CellRow): void
+  /** It has its new value. */
+  entered(row: CellRow): void
+  /** Everything up to `state.known` has been taken in. */
+  advanced(state: ReplicaState): void
+  /** Swept cells were removed. Their entries may go next, and the rows be given to other items. */
+  swept?(): void
+  /** A replica is gone with all its cells; its index may be given to another one. */
+  dropped(state: ReplicaState): void
+}
+
+/** Usually nobody: then each call costs a look at an empty array. */
+export class CellWatchers implements CellWatcher {
+  private watchers: readonly CellWatcher[] = []
+
+  add(watcher: CellWatcher): void {
+    this.watchers = [...this.watchers, watcher]
+  }
+
+  delete(watcher: CellWatcher): void {
+    this.watchers = this.watchers.filter((other) => other !== watcher)
+  }
+
+  arriving(entry: EntryRow, state: ReplicaState): void {
+    for (const watcher of this.watchers) watcher.arriving?.(entry, state)
+  }
+
+  leaving(row: CellRow): void {
+    for (const watcher of this.watchers) watcher.leaving(row)
+  }
+
+  entered(row: CellRow): void {
+    for (const watcher of this.watchers) watcher.entered(row)
+  }
+
+  advanced(state: ReplicaState): void {
+    for (const watcher of this.watchers) watcher.advanced(state)
+  }
+
+  swept(): void {
+    for (const watcher of this.watchers) watcher.swept?.()
+  }
+
+  dropped(state: ReplicaState): void {
+    for (const watcher of this.watchers) watcher.dropped(state)
+  }
+}

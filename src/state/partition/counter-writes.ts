@@ -1,0 +1,73 @@
+import type { CounterCell } from '../model/cell.js'
+import type { Fold } from '../model/fold.js'
+import type { CellRow, EntryRow } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import { hasPassed } from '../table/counter-cells.js'
+import type { Folds } from './folds.js'
+import type { OwnChange, OwnWrites } from './own-writes.js'
+import type { Recount } from './recount.js'
+import type { ReplicaState } from './replica-state.js'
+
+/** Writes counter cells into their rows, with all that depends on them. */
+export class CounterWrites {
+  /** Entries in which a fold may have work to do: of this server's own, or of one that it has granted rights to. */
+  readonly foldWork = new Set<EntryRow>()
+
+  constructor(
+    private readonly table: CellTable,
+    private readonly own: OwnWrites,
+    private readonly folds: Folds,
+    private readonly recount: Recount,
+    /** A merge reports the change itself. */
+    private readonly changedHere: (entry: EntryRow) => void,
+  ) {}
+
+  set(state: ReplicaState, row: CellRow, cell: CounterCell, own: OwnChange | undefined): void {
+    const { table } = this
+    const entry = table.entryOf(row)
+    const before = table.numberOf(row)
+    const takesOver = state.folds.length > 0 && state.folds.some(isBetween(before, cell.number))
+    const { self } = this.folds
+    const hasFolded = self !== undefined && self.folds.length > 0
+    if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
+      this.foldWork.add(entry)
+    const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
+    const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
+    if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
+    const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
+    if (before === cell.number) this.restore(entry, row, cell)
+    else if (mayChangeWhatCounts || isPassed || hasClaims || own?.changesLists)
+      this.countAgain(entry, row, cell, own)
+    else if (own) table.setCounter(row, cell.number, cell.value)
+    else this.merge(entry, row, cell)
+  }
+
+  private merge(entry: EntryRow, row: CellRow, cell: CounterCell): void {
+    const goesBack = this.table.counters.exceeds(row, cell.value)
+    this.table.mergeCounter(row, cell.number, cell.value)
+    // Totals grow, so memory may have altered the former value. The difference to it would stay in the quantity.
+    if (goesBack) this.restore(entry, row, cell)
+  }
+
+  // The next two are methods of their own because a closure in `set` would cost every write an allocation.
+
+  private restore(entry: EntryRow, row: CellRow, { number, value }: CounterCell): void {
+    const underWay = this.own.grantsUnderWay(entry)
+    this.recount.restore(entry, () => this.table.setCounter(row, number, value), underWay)
+  }
+
+  private countAgain(
+    entry: EntryRow,
+    row: CellRow,
+    { number, value }: CounterCell,
+    own: OwnChange | undefined,
+  ): void {
+    this.recount.around(entry, () => this.table.setCounter(row, number, value), own)
+    if (own) this.changedHere(entry)
+  }
+}
+
+/** Whether a fold came after one number of its replica, and before another one. */
+function isBetween(before: number, next: number): (fold: Fold) => boolean {
+  return ({ number }) => before <= number && number < next
+}

@@ -1,0 +1,359 @@
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { CellKind, type CounterValue, type ObjectValue, type PassName } from '../model/cell.js'
+import { type Fold, type FoldView, foldedBy, isOfServer, isUpTo } from '../model/fold.js'
+import { GoneServers } from '../model/gone-servers.js'
+import { isSamePass, withPassed } from '../model/passed-items.js'
+import { addQuantities } from '../model/quantity.js'
+import {
+  addGrants,
+  counterContribution,
+  type Quantity,
+  type ReplicaCounter,
+  rightsByReplica,
+} from '../model/rights.js'
+import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import { type Cover, isComplete, type ReplicaState } from './replica-state.js'
+
+/** The durable cells of one counter entry, as far as they count: their sum, and what of it this server may spend. */
+export interface EntryBooks {
+  readonly sum: Quantity
+  readonly own: Quantity
+}
+
+/** More successors of successors than a cell can have; the bound is for cells that a defect wrote. */
+const MAX_SUCCESSION = 1_000
+
+/**
+ * Which replicas of a partition have been folded into another one (see fold.ts). This decides which
+ * cells count and who holds which rights. It depends on the cells alone, not on the order in which they arrived.
+ */
+export class Folds implements FoldView {
+  /** The replica that this server writes as. */
+  self: ReplicaState | undefined
+  /** Server → who takes over some of its replicas. */
+  private readonly byServer = new Map<string, ReplicaState[]>()
+  gone = new GoneServers()
+  /** How often `forgetRetired` was called. */
+  retirementsEnded = 0
+  /** Released states that are still here. */
+  private readonly awaiting = new Set<ReplicaState>()
+  /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
+  private readonly released = new Map<string, { readonly last: ReplicaId; readonly by: ReplicaState }>()
+
+  constructor(
+    private readonly table: CellTable,
+    private readonly stateAt: (index: ReplicaIndex) => ReplicaState,
+    /** Dropped states whose cells are being removed. */
+    private readonly leaving: readonly ReplicaState[],
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.byServer.size === 0
+  }
+
+  /**
+   * Cells of a dropped replica are still here. Whether they count depends on the successor's cell, also after
+   * `forgetRetired` has forgotten the fold.
+   */
+  get hasLeaving(): boolean {
+    return this.leaving.length > 0
+  }
+
+  /** The partition has a new replica. */
+  created(state: ReplicaState): void {
+    state.coveredBy = [...this.covers(state.replica)]
+  }
+
+  /** Its cells are being removed. */
+  dropping(state: ReplicaState): void {
+    this.awaiting.delete(state)
+  }
+
+  /** All its cells are gone. */
+  dropped(state: ReplicaState, states: readonly (ReplicaState | undefined)[]): void {
+    for (const { last } of state.folds) this.removeSuccessor(serverOfReplica(last), state)
+    for (const other of states) {
+      if (other) other.coveredBy = other.coveredBy.filter(({ by }) => by !== state)
+    }
+  }
+
+  /**
+   * Reads a fold cell of `state`. Returns whether it says something new; what counts may then have changed in every
+   * entry where `state` has a cell above `number`.
+   */
+  fold(state: ReplicaState, value: ObjectValue, number: number, states: readonly ReplicaState[]): boolean {
+    const last = foldedBy(value, state.replica)
+    if (last === undefined || isAmong(last, state.folds) || this.isRetired(last)) return false
+    state.folds.push({ last, number })
+    const server = serverOfReplica(last)
+    this.byServer.set(server, [...new Set([...this.of(server), state])])
+    const cover = { by: state, above: number }
+    for (const other of states) if (isUpTo(other.replica, last)) other.coveredBy = [...other.coveredBy, cover]
+    return true
+  }
+
+  release(state: ReplicaState, value: ObjectValue, states: readonly ReplicaState[]): void {
+    const last = foldedBy(value, state.replica)
+    if (last === undefined) return
+    const server = serverOfReplica(last)
+    const before = this.released.get(server)
+    if (before && !isUpTo(before.last, last)) return
+    this.released.set(server, { last, by: state })
+    for (const other of states) if (isUpTo(other.replica, last)) this.awaiting.add(other)
+  }
+
+  /** Its cells were dropped, or may be at any moment: what still comes of it is refused. */
+  isReleased(replica: ReplicaId): boolean {
+    if (this.isRetired(replica)) return true
+    if (this.released.size === 0) return false
+    const released = this.released.get(serverOfReplica(replica))
+    return released !== undefined && isUpTo(replica, released.last)
+  }
+
+  /** Its server is gone for good, and others have taken over all that it had. */
+  isRetired(replica: ReplicaId): boolean {
+    return this.gone.isRetired(replica)
+  }
+
+  /** Another server takes it over, has done so, or is about to: a later replica of its own server must not. */
+  isTakenElsewhere(replica: ReplicaId): boolean {
+    if (this.gone.has(replica)) return true
+    for (const { by } of this.covers(replica)) if (!isOfServer(by.replica, replica)) return true
+    return false
+  }
+
+  /** Another server has not finished with what it takes over of this one. */
+  isBeingTaken(server: string): boolean {
+    return (
+      this.gone.fenced.has(server) ||
+      this.of(server).some(({ replica }) => serverOfReplica(replica) !== server)
+    )
+  }
+
+  /**
+   * Everybody has dropped these replicas of another server, and no cell names them. So the fold is forgotten. What is
+   * left of them here came from an older copy of a server's state.
+   */
+  forgetRetired(last: ReplicaId, states: readonly ReplicaState[]): void {
+    this.retirementsEnded += 1
+    const server = serverOfReplica(last)
+    for (const state of states) {
+      if (serverOfReplica(state.replica) === server) {
+        if (isUpTo(state.replica, last)) this.awaiting.add(state)
+        continue
+      }
+      if (!state.folds.some((fold) => isUpTo(fold.last, last))) continue
+      const left = state.folds.filter((fold) => !isUpTo(fold.last, last))
+      state.folds.splice(0, state.folds.length, ...left)
+      if (!left.some((fold) => serverOfReplica(fold.last) === server)) this.removeSuccessor(server, state)
+    }
+    const released = this.released.get(server)
+    if (released && isUpTo(released.last, last)) this.released.delete(server)
+  }
+
+  private removeSuccessor(server: string, state: ReplicaState): void {
+    const left = this.of(server).filter((other) => other !== state)
+    if (left.length > 0) this.byServer.set(server, left)
+    else this.byServer.delete(server)
+  }
+
+  /** For each server the latest replica whose cells are, in every entry, part of a later one's. */
+  ended(): ReplicaId[] {
+    const released = [...this.released.values()].filter(({ by }) => isComplete(by)).map(({ last }) => last)
+    return [...released, ...this.gone.retired.values()]
+  }
+
+  /**
+   * Released states that may be dropped: the cells that include theirs are all here. One whose successor's cells are
+   * still coming goes on counting until then.
+   */
+  droppable(): ReplicaState[] {
+    if (this.awaiting.size === 0) return []
+    return [...this.awaiting].filter((state) => {
+      if (state === this.self) return false
+      return (
+        this.isRetired(state.replica) || isComplete(this.released.get(serverOfReplica(state.replica))!.by)
+      )
+    })
+  }
+
+  /** Whether another replica has begun to take it over: nobody grants it anything any more. */
+  isFolded(replica: ReplicaId): boolean {
+    return !this.covers(replica).next().done
+  }
+
+  /** Whether the successor's cell under the entry includes those of the replicas that this is the cover of. */
+  private includes({ by, above }: Cover, entry: EntryRow): boolean {
+    const row = this.table.findCell(entry, by.index)
+    return row >= 0 && this.table.numberOf(row) > above
+  }
+
+  /** False once the cell in this row is included in that of a successor: it counts once (invariant F1). */
+  counts(row: CellRow): boolean {
+    const { coveredBy } = this.stateAt(this.table.replicaOf(row))
+    if (coveredBy.length === 0) return true
+    const entry = this.table.entryOf(row)
+    return !coveredBy.some((cover) => this.includes(cover, entry))
+  }
+
+  /** Who holds the rights of `replica` under the entry: the latest successor that includes its cell there (invariant F2). */
+  holderOf(entry: EntryRow, replica: ReplicaId): ReplicaId {
+    if (this.isEmpty) return replica
+    let holder = replica
+    for (let step = 0; step < MAX_SUCCESSION; step++) {
+      const next = this.successorOf(entry, holder)
+      if (next === undefined) break
+      holder = next
+    }
+    return holder
+  }
+
+  private successorOf(entry: EntryRow, replica: ReplicaId): ReplicaId | undefined {
+    for (const cover of this.covers(replica)) if (this.includes(cover, entry)) return cover.by.replica
+    return undefined
+  }
+
+  /** Whether `successor` takes over what `replica` has written. */
+  isSuccessor(successor: ReplicaId, replica: ReplicaId): boolean {
+    for (const { by } of this.covers(replica)) if (by.replica === successor) return true
+    return false
+  }
+
+  /** Rights by replica, from the durable cells that count. */
+  rights(entry: EntryRow): Map<ReplicaId, Quantity> {
+    return rightsByReplica(this.counting(entry), (replica) => this.holderOf(entry, replica))
+  }
+
+  books(entry: EntryRow): EntryBooks {
+    let sum: Quantity = 0
+    for (const { value } of this.counting(entry)) sum = addQuantities(sum, counterContribution(value))
+    const { self } = this
+    return { sum, own: self === undefined ? 0 : (this.rights(entry).get(self.replica) ?? 0) }
+  }
+
+  /** The value of an own counter cell with that number: with what it takes over, and receivers by their present names. */
+  valueToWrite(entry: EntryRow, number: number, value: CounterValue): CounterValue {
+    let { deposited, withdrawn, compensated } = value
+    const granted = [...value.granted]
+    const passed = [...(value.passed ?? [])]
+    const taken = [...(value.taken ?? [])]
+    for (const row of this.rowsToTakeOver(entry, number)) {
+      const former = this.table.counterValue(row)
+      deposited = addQuantities(deposited, former.deposited)
+      withdrawn = addQuantities(withdrawn, former.withdrawn)
+      compensated = addQuantities(compensated, former.compensated)
+      granted.push(...former.granted)
+      passed.push(...(former.passed ?? []))
+      taken.push(...(former.taken ?? []))
+    }
+    const renamed = passed.map((items) => ({ ...items, receiver: this.holderOf(entry, items.receiver) }))
+    return {
+      deposited,
+      withdrawn,
+      compensated,
+      granted: this.presentNames(entry, number, granted),
+      ...(renamed.length > 0 && { passed: renamed }),
+      ...(taken.length > 0 && { taken }),
+    }
+  }
+
+  /** What own cells with that number list as granted, by the replicas that hold it now. */
+  presentNames(entry: EntryRow, number: number, granted: CounterValue['granted']): CounterValue['granted'] {
+    if (granted.length === 0) return granted
+    const self = this.self!
+    const folds = foldsBefore(self, number)
+    const totals = new Map<ReplicaId, Quantity>()
+    for (const [receiver, amount] of granted) {
+      const holder = this.holderOf(entry, receiver)
+      // Rights are claimed of earlier replicas of the own server only. Who has taken one over keeps what it had.
+      if (amount < 0 && !isOfServer(holder, self.replica)) continue
+      // What one of them granted to another stays with the successor.
+      if (folds.length > 0 && (holder === self.replica || isAmong(holder, folds))) continue
+      totals.set(holder, addQuantities(totals.get(holder) ?? 0, amount))
+    }
+    return addGrants([], totals)
+  }
+
+  /** Cells that the own cell of the entry, written with that number, is to include and does not yet. */
+  *rowsToTakeOver(entry: EntryRow, number: number = Number.POSITIVE_INFINITY): IterableIterator<CellRow> {
+    const { self } = this
+    if (!self || self.folds.length === 0) return
+    for (const row of this.table.cellsOf(entry)) {
+      const { coveredBy } = this.stateAt(this.table.replicaOf(row))
+      if (coveredBy.some(({ by, above }) => by === self && above < number) && this.counts(row)) yield row
+    }
+  }
+
+  /** Whether a cell is of this replica or of one that it takes over. */
+  isOwnOrFormer(row: CellRow): boolean {
+    const state = this.stateAt(this.table.replicaOf(row))
+    return state === this.self || state.coveredBy.some(({ by }) => by === this.self)
+  }
+
+  /** Whether an own write of the entry, even an empty one, would move a fold on. */
+  isUnfinished(entry: EntryRow): boolean {
+    const { self, table } = this
+    if (!self || this.isEmpty || table.namespaceOf(entry).kind !== CellKind.counter) return false
+    if (!this.rowsToTakeOver(entry).next().done) return true
+    const { folds } = self
+    for (const row of table.cellsOf(entry)) {
+      const isOwn = table.replicaOf(row) === self.index
+      if (!isOwn && (folds.length === 0 || !this.counts(row))) continue
+      for (const receiver of table.counters.receivers(row)) {
+        const holder = this.holderOf(entry, receiver)
+        const isTaken = isAmong(holder, folds)
+        if (isOwn ? isTaken || holder !== receiver : isTaken && holder !== self.replica) return true
+      }
+    }
+    return false
+  }
+
+  private counting(entry: EntryRow): ReplicaCounter[] {
+    const counting: ReplicaCounter[] = []
+    for (const row of this.table.cellsOf(entry)) {
+      if (!this.counts(row)) continue
+      const { replica } = this.stateAt(this.table.replicaOf(row))
+      counting.push({ replica, value: this.valueInFull(row) })
+    }
+    return counting
+  }
+
+  /** What a cell says, with the items that it has passed and that nobody has taken. They count as granted. */
+  valueInFull(row: CellRow): CounterValue {
+    const value = this.table.counterValue(row)
+    if (value.passed === undefined) return value
+    const entry = this.table.entryOf(row)
+    return withPassed(value, (items) => this.takerOf(entry, items) === undefined)
+  }
+
+  /** The cell that includes these items by now, if there is one. */
+  takerOf(entry: EntryRow, items: PassName): CellRow | undefined {
+    for (const row of this.table.cellsOf(entry)) {
+      const { taken } = this.table.counters.passes(row)
+      if (taken?.some((name) => isSamePass(name, items)) && this.counts(row)) return row
+    }
+    return undefined
+  }
+
+  private *covers(replica: ReplicaId): IterableIterator<Cover> {
+    if (this.isEmpty) return
+    for (const by of this.of(serverOfReplica(replica))) {
+      for (const { last, number } of by.folds) if (isUpTo(replica, last)) yield { by, above: number }
+    }
+  }
+
+  private of(server: string): readonly ReplicaState[] {
+    return this.byServer.get(server) ?? []
+  }
+}
+
+/** What cells of `state` with that number include. */
+export function foldsBefore({ folds }: Pick<ReplicaState, 'folds'>, number: number): readonly Fold[] {
+  if (folds.length === 0) return folds
+  return folds.filter((fold) => fold.number < number)
+}
+
+export function isAmong(replica: ReplicaId, folds: readonly Fold[]): boolean {
+  return folds.some(({ last }) => isUpTo(replica, last))
+}

@@ -1,0 +1,88 @@
+import { type Cell, CellKind, type CounterCell, type CounterValue, type ObjectCell } from '../model/cell.js'
+import { type EntryRow, NO_CELL } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import { mostGrants, pageKey, splitGrants } from '../table/grant-pages.js'
+import type { Folds } from './folds.js'
+import { changeAsCell, changeAsValue } from './numbering.js'
+import type { OwnChange } from './own-writes.js'
+import type { Passing } from './passing.js'
+import { grantsToPresent, withoutRetired } from './retired-grants.js'
+
+/** An own change as the cell that it makes of the durable one, and of those that this one takes over. */
+export function numberedCell(
+  table: CellTable,
+  folds: Folds,
+  passing: Passing,
+  change: OwnChange,
+  number: number,
+): Cell | readonly Cell[] {
+  const { entry } = change
+  const { kind, name: namespace } = table.namespaceOf(entry)
+  if (kind !== CellKind.counter) return numberedObject(table, folds, change, number)
+  const found = table.findCell(entry, folds.self!.index)
+  // What has been swept is not there any more, even if its row is.
+  const row = found >= 0 && table.numberOf(found) > folds.self!.sweptTo ? found : NO_CELL
+  if (row < 0 && folds.isEmpty && change.granted === undefined && !change.isTouched)
+    return changeAsCell(table, change, number)
+  const key = table.keyOf(entry)
+  const value = row < 0 ? changeAsValue(change) : table.counters.plus(row, change)
+  const whole = folds.isEmpty ? value : folds.valueToWrite(entry, number, value)
+  const present = withoutRetired(folds, whole)
+  if (present !== whole) change.changesLists = true
+  const passed = passing.valueToWrite(entry, number, present, change.isTouched)
+  const cell: CounterCell = { kind: CellKind.counter, number, namespace, key, value: passed }
+  if (passed.granted.length <= mostGrants(passed) && !change.isTouched) return cell
+  return withPages(table, folds, change, cell)
+}
+
+/** The cell, and behind it the pages of grants that change with it. */
+function withPages(
+  table: CellTable,
+  folds: Folds,
+  { entry, isTouched }: OwnChange,
+  cell: CounterCell,
+): Cell | readonly Cell[] {
+  const pages = new Map<number, CounterValue['granted']>()
+  const touched = new Set<number>()
+  for (const row of table.cellsOf(entry)) {
+    const page = table.pages.of(row)
+    if (page === 0 || table.replicaOf(row) !== folds.self!.index) continue
+    const { granted } = table.counterValue(row)
+    pages.set(
+      page,
+      isTouched ? grantsToPresent(folds, folds.presentNames(entry, cell.number, granted)) : granted,
+    )
+    // An empty page says nothing, and may go.
+    if (isTouched && granted.length > 0) touched.add(page)
+  }
+  const { kept, changed } = splitGrants(cell.value.granted, mostGrants(cell.value), pages)
+  for (const page of touched) if (!changed.has(page)) changed.set(page, pages.get(page)!)
+  if (changed.size === 0) return cell
+  const cells: Cell[] = [{ ...cell, value: { ...cell.value, granted: kept } }]
+  for (const [page, granted] of changed) {
+    const value = { deposited: 0, withdrawn: 0, compensated: 0, granted }
+    cells.push({ ...cell, number: cell.number + cells.length, key: pageKey(page, cell.key), value })
+  }
+  return cells
+}
+
+function numberedObject(table: CellTable, folds: Folds, change: OwnChange, number: number): Cell {
+  const fresh = changeAsCell(table, change, number) as ObjectCell
+  // A server that misses this value would otherwise show the previous one for ever.
+  const expires = fresh.value[0]
+  const keep = expires === 0 ? 0 : keepAtLeast(table, folds, change.entry, fresh.kind)
+  return expires !== 0 && (keep === 0 || keep > expires) ? { ...fresh, keepUntilMs: keep } : fresh
+}
+
+/** How long the own value of an entry, and those that it takes over, have to be kept: 0 for ever, -1 for none. */
+function keepAtLeast(table: CellTable, folds: Folds, entry: EntryRow, kind: number): number {
+  let keep = -1
+  for (const row of table.cellsOf(entry)) {
+    // Former replicas count another running time; only registers count in wall time.
+    const isComparable = table.replicaOf(row) === folds.self!.index || kind === CellKind.register
+    if (!isComparable || !folds.isOwnOrFormer(row)) continue
+    const until = table.keepUntilMs(row)
+    if (keep !== 0) keep = until === 0 ? 0 : Math.max(keep, until)
+  }
+  return keep
+}

@@ -1,0 +1,400 @@
+import { assertInvariant } from '../../base/model/errors.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import { type Cell, CellKind, type Delta, isCounterCell, type ObjectCell } from '../model/cell.js'
+import type { Quantity } from '../model/rights.js'
+import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
+import { haveSameValue } from '../model/same-cell.js'
+import { CellTable } from '../table/cell-table.js'
+import { batchRests } from './batch-spans.js'
+import { CellWatchers } from './cell-watchers.js'
+import { CounterWrites } from './counter-writes.js'
+import { Definitions } from './definitions.js'
+import { deltaSince } from './delta-since.js'
+import type { EntryBooks } from './folds.js'
+import { numberedCell } from './numbered-cell.js'
+import { changeAsCell, numberGeneration, numberingOrder } from './numbering.js'
+import { type Generation, type OwnChange, OwnWrites } from './own-writes.js'
+import { Passing } from './passing.js'
+import { Recount } from './recount.js'
+import { type ReplicaState, sumUp } from './replica-state.js'
+import { Replicas } from './replicas.js'
+import { readMark, SWEPT_AT_ONCE, SweptCells } from './swept-cells.js'
+import { WriterClocks } from './writer-clocks.js'
+
+export type { ReplicaState } from './replica-state.js'
+
+/** Where a merge ended. 'gap': refused, something before `delta.from` is missing. 'known': nothing new. */
+export type MergeOutcome = 'applied' | 'known' | 'gap'
+
+/**
+ * Called for every entry whose visible value may have changed. `writer` is given when the cell of one replica changed
+ * it. The listener must not write to the partition.
+ */
+export type ChangeListener = (entry: EntryRow, writer?: ReplicaState) => void
+
+/** One flush on its way to the journal. */
+export interface PreparedFlush {
+  readonly generation: Generation
+  /** Consecutive intervals of the own replica, to be journalled together or not at all. */
+  readonly deltas: readonly Delta[]
+  /** In the order of the deltas' cells. */
+  readonly changes: readonly OwnChange[]
+}
+
+/**
+ * The replicated state of one partition (a world, or the shared one): pure, no IO, no time.
+ *
+ * `deltaSince` answers "what came after this vector?"; `merge` takes such answers. Merge is commutative,
+ * associative and idempotent over intervals that fit (Almeida et al. 2018, delta-interval anti-entropy; van
+ * Renesse et al. 2008 for the reconciliation order). Own writes enter the table only when they are durable.
+ */
+export class Partition {
+  readonly table = new CellTable()
+  readonly own = new OwnWrites(this.table)
+  readonly states = new Replicas(this.table)
+  readonly folds = this.states.folds
+  readonly clocks = new WriterClocks(this.table, (index) => this.replicaAt(index))
+  private readonly recount = new Recount(this.table, this.folds)
+  readonly passing = new Passing(this.table, this.folds, this.states)
+  readonly watchers = new CellWatchers()
+  readonly swept = new SweptCells(this.table, this.states, this.watchers, this.sweep.bind(this))
+  private readonly counterWrites = new CounterWrites(
+    this.table,
+    this.own,
+    this.folds,
+    this.recount,
+    (entry) => this.onChange(entry),
+  )
+  readonly foldWork = this.counterWrites.foldWork
+  private self: ReplicaState | undefined
+  writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // Own replicas that another process may still write.
+  private flying: Generation | undefined
+  takes: 'everything' | 'merges' | 'nothing' = 'everything' // Less when it is about to be dropped here.
+  divergences = 0 // Same dot, different value, seen in merges: always a defect somewhere.
+
+  constructor(
+    readonly name: string,
+    readonly onChange: ChangeListener = () => undefined,
+    /** Of the large items in its storages. Partitions of one server have them in common. */
+    readonly definitions = new Definitions(),
+  ) {
+    this.table.followers.set(CellKind.counter, definitions)
+  }
+
+  /** Names the replica that this server writes as, after replay or when it takes a new incarnation. */
+  writeAs(replica: ReplicaId): void {
+    assertInvariant(this.flying === undefined, 'J1', 'incarnation changed during a flush')
+    this.passing.countOwn(1)
+    this.self = this.states.of(replica)
+    this.folds.self = this.self
+    this.table.setSelf(this.self.index, replica)
+    this.passing.countOwn(-1)
+  }
+
+  get ownReplica(): ReplicaState {
+    assertInvariant(this.self !== undefined, 'J1', 'no own replica yet')
+    return this.self
+  }
+
+  replica(replica: ReplicaId): ReplicaState | undefined {
+    return this.states.get(replica)
+  }
+
+  replicas(): readonly ReplicaState[] {
+    return this.states.all
+  }
+
+  known(replica: ReplicaId): number {
+    return this.states.get(replica)?.known ?? 0
+  }
+
+  replicaAt(index: ReplicaIndex): ReplicaId {
+    return this.states.at(index).replica
+  }
+
+  readonly stateAt = (index: ReplicaIndex): ReplicaState => this.states.at(index)
+
+  /** See delta-since.ts. */
+  deltaSince(replica: ReplicaId, from: number, maxBytes: number, repair = false): Delta | undefined {
+    const state = this.states.get(replica)
+    return state && deltaSince(this.table, state, { partition: this.name, from, maxBytes, repair })
+  }
+
+  /**
+   * Takes a delta whole or refuses it whole (invariant D2). Never given the own replica's writes except during
+   * replay: the caller compares those numbers instead (invariant I1).
+   */
+  merge(delta: Delta): MergeOutcome {
+    if (this.folds.isReleased(delta.replica)) return 'known'
+    const state = this.states.of(delta.replica)
+    assertInvariant(state !== this.self, 'I1', `own writes ${delta.replica} came from outside`)
+    if (delta.from > state.known) return 'gap'
+    if (delta.to <= state.known && !delta.repair) return 'known'
+    const restAt = batchRests(delta.batches)
+    for (const cell of delta.cells) {
+      // Seen before; if it is not here any more it has expired, and must not come back.
+      if (cell.number <= state.known && (!delta.repair || this.hasForgotten(state, cell))) continue
+      const entry = this.table.entryFor(cell)
+      if (this.apply(state, entry, cell, restAt(cell.number))) this.onChange(entry, state)
+    }
+    this.advance(state, delta)
+    this.states.dropReleased()
+    if (state.removedTo < state.sweptTo) this.swept.remove(SWEPT_AT_ONCE)
+    return 'applied'
+  }
+
+  /** Whether an item may be shown: players would get nothing for a hash alone. */
+  readonly isShown = (entry: EntryRow): boolean =>
+    this.definitions.missing.size === 0 || this.definitions.isShown(this.table.keyOf(entry))
+
+  /** The definition of a large item has arrived after its cells: it is shown from now on. */
+  nowShown(key: string): void {
+    for (const { kind, entries } of this.table.namespaces.values()) {
+      const entry = kind === CellKind.counter ? entries.get(key) : undefined
+      if (entry !== undefined) this.onChange(entry)
+    }
+  }
+
+  /** What its writer has removed, or will not keep any longer, must not come back with a repair. */
+  private hasForgotten(state: ReplicaState, cell: Cell): boolean {
+    if (isCounterCell(cell)) return cell.number <= state.sweptTo
+    return this.clocks.hasForgotten(state.replica, cell)
+  }
+
+  /** Rights of every replica as the merged state has them; the own ones with own writes under way. */
+  rightsOf(entry: EntryRow): Map<ReplicaId, Quantity> {
+    const rights = this.folds.rights(entry)
+    if (this.self) rights.set(this.self.replica, this.own.rights(entry))
+    return this.own.withheld.addTo(rights, entry)
+  }
+
+  /** Own writes that are not in the table yet, but for those that were taken without a number. */
+  generationsUnderWay(): readonly Generation[] {
+    return this.flying ? [this.flying, ...this.own.generations()] : this.own.generations()
+  }
+
+  /**
+   * Numbers the oldest generation of own writes, or one that had been taken without a number, and hands it over for the
+   * journal. One flush at a time.
+   */
+  prepareFlush(maxBytes: number, unnumbered?: Generation): PreparedFlush | undefined {
+    assertInvariant(this.flying === undefined, 'J1', 'a second flush before the first one ended')
+    if (!unnumbered && this.own.isEmpty) return undefined
+    const generation = unnumbered ?? this.own.takeToNumber()
+    const { replica, known } = this.ownReplica
+    const { deltas, changes } = numberGeneration(generation, {
+      partition: this.name,
+      replica,
+      after: known,
+      maxBytes,
+      cellOf: (change, number) => numberedCell(this.table, this.folds, this.passing, change, number),
+    })
+    this.flying = generation
+    return { generation, deltas, changes }
+  }
+
+  /** The flush is durable: its writes become part of the state that others may see. */
+  completeFlush(flush: PreparedFlush): void {
+    assertInvariant(this.flying === flush.generation, 'J1', 'an unknown flush was completed')
+    const self = this.ownReplica
+    let position = 0
+    for (const delta of flush.deltas) {
+      const restAt = batchRests(delta.batches)
+      for (const cell of delta.cells) {
+        const change = flush.changes[position++]!
+        this.apply(self, change.entry, cell, restAt(cell.number), change)
+      }
+      assertInvariant(delta.to >= self.known, 'V1', `a flush ends at ${delta.to}, below ${self.known}`)
+      this.advance(self, delta)
+    }
+    this.own.merged(flush.generation)
+    this.flying = undefined
+    this.states.dropReleased()
+    if (self.removedTo < self.sweptTo) this.swept.remove(SWEPT_AT_ONCE)
+  }
+
+  /**
+   * Hands the oldest generation over without numbering it (`Committer`: a restart before first contact).
+   * Neighbouring cells that share a number other than 0 are of one batch.
+   */
+  takeUnnumbered(): { generation: Generation; cells: Cell[] } | undefined {
+    if (this.own.isEmpty) return undefined
+    const generation = this.own.take()
+    let batch = 0
+    const cells = numberingOrder(generation).map((change) => {
+      if (change.span?.members[0] === change) batch += 1
+      return changeAsCell(this.table, change, change.span ? batch : 0)
+    })
+    return { generation, cells }
+  }
+
+  /** Unnumbered writes of an earlier run turn out to have been numbered, and to have come back from peers. */
+  forgetUnnumbered(generation: Generation): void {
+    this.own.forget(generation)
+    for (const { entry } of generation) {
+      const { kind } = this.table.namespaceOf(entry)
+      if (kind === CellKind.counter || kind === CellKind.provisional) this.onChange(entry)
+    }
+  }
+
+  /** Takes back, at a restart, what an earlier run had journalled without a number. */
+  readoptUnnumbered(cells: readonly Cell[]): void {
+    for (let first = 0; first < cells.length; ) {
+      const { number } = cells[first]!
+      let end = first + 1
+      while (number !== 0 && end < cells.length && cells[end]!.number === number) end += 1
+      const run = cells.slice(first, end)
+      first = end
+      this.own.readopt(
+        run.map((cell) => this.table.entryFor(cell)),
+        run,
+      )
+    }
+    for (const cell of cells) this.onChange(this.table.entryFor(cell))
+  }
+
+  /**
+   * Whether an expiring cell has been forgotten by its writer, whose running time it counts in (see writer-clocks.ts). It
+   * may still be here for a while.
+   */
+  isForgotten(row: CellRow): boolean {
+    const stampMs = this.table.objectValue(row)[0]
+    const { replica } = this.stateAt(this.table.replicaOf(row))
+    return stampMs !== 0 && this.clocks.isPast(replica, this.table.numberOf(row), stampMs)
+  }
+
+  /** When a cell of `writer` expires, in the running time of this server; never too soon. */
+  inOwnTime(stampMs: number, writer: ReplicaId): number {
+    const { replica, known } = this.ownReplica
+    if (writer === replica) return stampMs
+    const leftMs = stampMs - this.clocks.timeOf(writer, this.known(writer))
+    return Math.max(1, leftMs) + Math.max(this.clocks.timeOf(replica, known), this.clocks.own?.nowMs() ?? 0)
+  }
+
+  /** Removes an object cell that has expired: see `ExpirySweep`. */
+  forget(row: CellRow): void {
+    const state = this.stateAt(this.table.replicaOf(row))
+    const number = this.table.numberOf(row)
+    sumUp(state, this.table, row, -1)
+    this.watchers.leaving(row)
+    state.cellCount -= 1
+    this.table.removeCell(row)
+    state.log.markStale(number)
+  }
+
+  /** The one place where an entry of the version vector changes: it only grows (V1), and so does its horizon. */
+  private advance(state: ReplicaState, delta: Delta): void {
+    state.known = Math.max(state.known, delta.to)
+    state.horizon = Math.max(state.horizon, delta.horizon, delta.to)
+    this.watchers.advanced(state)
+  }
+
+  /**
+   * Puts own cells back as another server holds them, after they were altered in memory. Only cells of the same
+   * number change: the journal already holds every write of this replica.
+   */
+  restoreOwn(delta: Delta): void {
+    const { table } = this
+    const state = this.ownReplica
+    for (const cell of delta.cells) {
+      const entry = table.entryFor(cell)
+      const row = table.findRowFor(entry, state.index, cell)
+      if (row < 0 || table.numberOf(row) !== cell.number) continue
+      if (this.apply(state, entry, cell, table.batchRestOf(row))) this.onChange(entry)
+    }
+  }
+
+  /** Brings in one cell under its entry. Returns false when what is here is newer. */
+  private apply(
+    state: ReplicaState,
+    entry: EntryRow,
+    cell: Cell,
+    batchRest: number,
+    own?: OwnChange,
+  ): boolean {
+    const { table } = this
+    let row = table.findRowFor(entry, state.index, cell)
+    let previous = 0
+    if (row < 0) {
+      this.watchers.arriving(entry, state)
+      row = table.addRowFor(entry, state.index, cell, own !== undefined)
+      state.cellCount += 1
+    } else {
+      previous = table.numberOf(row)
+      if (previous > cell.number) return false
+      if (previous === cell.number) {
+        // Same dot: equal, unless a defect or the memory altered it here. A repair comes from the copy that is right.
+        if (haveSameValue(cell, table.export(row))) return false
+        this.divergences += 1
+      }
+      sumUp(state, table, row, -1)
+      this.watchers.leaving(row)
+    }
+    if (isCounterCell(cell)) this.counterWrites.set(state, row, cell, own)
+    else {
+      table.setObject(row, cell.number, cell.value, cell.keepUntilMs)
+      if (cell.kind === CellKind.clock) this.clocks.read(entry)
+      else if (cell.kind === CellKind.fold) this.takeFold(state, cell)
+      else if (cell.kind === CellKind.freed) this.folds.release(state, cell.value, this.states.all)
+      else if (cell.kind === CellKind.held || cell.kind === CellKind.swept) readMark(state, cell)
+    }
+    table.setBatchRest(row, batchRest)
+    sumUp(state, table, row, 1)
+    state.agreedAt = 0
+    this.watchers.entered(row)
+    if (previous === cell.number) return true
+    if (previous > 0) state.log.markStale(previous)
+    if (cell.number > state.log.lastNumber) state.log.append(cell.number, row)
+    else state.log.insert(cell.number, row)
+    return true
+  }
+
+  private takeFold(state: ReplicaState, { number, value }: ObjectCell): void {
+    const { table } = this
+    // None, but in a repair: cells come in the order of their numbers.
+    const books = new Map<EntryRow, EntryBooks>()
+    state.log.forEachAfter(number, (_, row) => {
+      const entry = table.entryOf(row)
+      if (table.namespaceOf(entry).kind === CellKind.counter) books.set(entry, this.folds.books(entry))
+      return true
+    })
+    if (!this.folds.fold(state, value, number, this.states.all)) return
+    table.folds = this.folds
+    for (const [entry, before] of books) this.recount.since(entry, before)
+  }
+
+  /** Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. */
+  removeDropped(limit: number): ReplicaId[] {
+    const gone = this.states.removeDropped(limit, (state, row) => this.removeRow(state, row))
+    for (const state of gone) {
+      this.watchers.dropped(state)
+      this.clocks.dropped(state.replica)
+    }
+    return gone.map(({ replica }) => replica)
+  }
+
+  private sweep(state: ReplicaState, row: CellRow): void {
+    const { table } = this
+    const entry = table.entryOf(row)
+    const total = table.total(entry)
+    sumUp(state, table, row, -1)
+    state.cellCount -= 1
+    this.removeRow(state, row)
+    if (table.total(entry) !== total) this.onChange(entry, state)
+  }
+
+  private removeRow(state: ReplicaState, row: CellRow): void {
+    const { folds, table } = this
+    const entry = table.entryOf(row)
+    const { kind } = table.namespaceOf(entry)
+    const number = table.numberOf(row)
+    this.watchers.leaving(row)
+    // Of a cell that said nothing nobody else knows anything either, unless it was a successor's.
+    if (kind === CellKind.counter && folds.isEmpty && !folds.hasLeaving && table.counters.isEmpty(row))
+      table.removeCell(row, true)
+    else if (kind === CellKind.counter) this.recount.around(entry, () => table.removeCell(row, true))
+    else table.removeCell(row, this.own.pendingObject(entry) !== undefined)
+    state.log.markStale(number)
+    if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+  }
+}

@@ -1,0 +1,172 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { CellKind, type CounterValue, type PassedItems, type PassName } from '../model/cell.js'
+import { isOfServer } from '../model/fold.js'
+import { MAX_PASSES } from '../model/limits.js'
+import { isSamePass, minusItems, plusItems } from '../model/passed-items.js'
+import { counterContribution } from '../model/rights.js'
+import type { CellRow, EntryRow } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import { hasPassed } from '../table/counter-cells.js'
+import { type Folds, isAmong } from './folds.js'
+import type { ReplicaState } from './replica-state.js'
+import type { Replicas } from './replicas.js'
+
+/**
+ * Passes items between the cells of an entry, so that a kind of which nothing is left has nothing but empty cells
+ * (see passed-items.ts). Each step is a write of an own cell, made when every known server holds the one before.
+ */
+export class Passing {
+  constructor(
+    private readonly table: CellTable,
+    private readonly folds: Folds,
+    private readonly states: Replicas,
+  ) {}
+
+  /** Rights to items that others have passed to this replica: counts them as those of others (1), or as own ones. */
+  countOwn(sign: 1 | -1): void {
+    const { folds, table } = this
+    const self = folds.self?.replica
+    for (const row of self === undefined ? [] : table.counters.rowsWithGrants()) {
+      const entry = table.entryOf(row)
+      for (const items of folds.counts(row) ? (table.counters.passes(row).passed ?? []) : []) {
+        if (folds.holderOf(entry, items.receiver) !== self || folds.takerOf(entry, items) !== undefined)
+          continue
+        table.addRightsElsewhere(entry, sign === 1 ? items.amount : -items.amount)
+      }
+    }
+  }
+
+  /** Whether a write of the own cell, even an empty one, would take the entry further. */
+  isDue(entry: EntryRow): boolean {
+    const { self } = this.folds
+    if (!self || this.table.namespaceOf(entry).kind !== CellKind.counter) return false
+    const row = this.table.findCell(entry, self.index)
+    const before = row < 0 ? NOTHING : this.table.counterValue(row)
+    const kept = this.withoutDone(entry, before)
+    // Others wait until a pass that is done with is gone, but not until this server forgets what it has taken.
+    if (kept.passed?.length !== before.passed?.length) return true
+    return this.pass(entry, 0, this.take(entry, kept)) !== kept
+  }
+
+  /** Nothing is left to say in an own cell, and nobody waits for it. */
+  isDone(row: CellRow): boolean {
+    const entry = this.table.entryOf(row)
+    const value = this.table.counterValue(row)
+    if (counterContribution(value) !== 0 || value.granted.length > 0) return false
+    return isEmpty(this.withoutDone(entry, value)) && !this.isNamed(entry)
+  }
+
+  /** The value of an own cell with that number. `passes`: it may take items, and pass some. */
+  valueToWrite(entry: EntryRow, number: number, value: CounterValue, passes: boolean): CounterValue {
+    const kept = this.withoutDone(entry, value)
+    return passes ? this.pass(entry, number, this.take(entry, kept)) : kept
+  }
+
+  private pass(entry: EntryRow, number: number, value: CounterValue): CounterValue {
+    const { passed = [] } = value
+    if (value.granted.length === 0 || this.table.total(entry) !== 0) return value
+    if (passed.length + this.listedByFormers(entry, 'passed') >= MAX_PASSES) return value
+    const self = this.folds.self!.replica
+    const found = value.granted.find(
+      ([receiver, amount]) => amount > 0 && receiver !== self && !this.folds.isFolded(receiver),
+    )
+    if (!found) return value
+    const [receiver, amount] = found
+    return {
+      ...value,
+      ...minusItems(value, amount),
+      granted: value.granted.filter((grant) => grant !== found),
+      passed: [...passed, { giver: self, number, receiver, amount }],
+    }
+  }
+
+  private take(entry: EntryRow, value: CounterValue): CounterValue {
+    const { folds, states, table } = this
+    const self = folds.self!
+    let changed = value
+    for (const row of table.cellsOf(entry)) {
+      const { passed } = table.counters.passes(row)
+      const state = states.at(table.replicaOf(row))
+      if (passed === undefined || state === self || !isHeld(state, table.numberOf(row))) continue
+      if (!folds.counts(row)) continue
+      for (const items of passed) {
+        if (folds.holderOf(entry, items.receiver) !== self.replica) continue
+        if (folds.takerOf(entry, items) !== undefined) continue
+        const { taken = [] } = changed
+        if (taken.length + this.listedByFormers(entry, 'taken') >= MAX_PASSES) return changed
+        const { giver, number } = items
+        changed = { ...changed, ...plusItems(changed, items.amount), taken: [...taken, { giver, number }] }
+      }
+    }
+    return changed
+  }
+
+  /** Replicas that this one takes over may have left passes. The own cell includes them one day. */
+  private listedByFormers(entry: EntryRow, what: 'passed' | 'taken'): number {
+    const self = this.folds.self!
+    let count = 0
+    for (const row of this.table.cellsOf(entry)) {
+      const state = this.states.at(this.table.replicaOf(row))
+      if (state !== self && this.isFormer(state.replica))
+        count += this.table.counters.passes(row)[what]?.length ?? 0
+    }
+    return count
+  }
+
+  private withoutDone(entry: EntryRow, value: CounterValue): CounterValue {
+    if (!hasPassed(value)) return value
+    const passed = value.passed?.filter((items) => !this.isOver(entry, items))
+    const taken = value.taken?.filter((name) => !this.isForgotten(entry, name))
+    if (passed?.length === value.passed?.length && taken?.length === value.taken?.length) return value
+    const { passed: _passed, taken: _taken, ...totals } = value
+    return { ...totals, ...(passed?.length && { passed }), ...(taken?.length && { taken }) }
+  }
+
+  /** Every known server holds a cell that includes these items. */
+  private isOver(entry: EntryRow, items: PassedItems): boolean {
+    const row = this.folds.takerOf(entry, items)
+    return row !== undefined && isHeld(this.states.at(this.table.replicaOf(row)), this.table.numberOf(row))
+  }
+
+  /** No known server has a cell any more that passes these items. */
+  private isForgotten(entry: EntryRow, name: PassName): boolean {
+    const { folds, states, table } = this
+    for (const row of table.cellsOf(entry)) {
+      const { passed } = table.counters.passes(row)
+      if (passed?.some((items) => isSamePass(items, name)) && folds.counts(row)) return false
+    }
+    return states.all.every((state) => {
+      const mayPass = isOfServer(state.replica, name.giver) || isAmong(name.giver, state.folds)
+      if (!mayPass || folds.isFolded(state.replica)) return true
+      const row = table.findCell(entry, state.index)
+      return isHeld(state, row < 0 ? state.sweptAt : table.numberOf(row))
+    })
+  }
+
+  /** Of this server, or of one that it takes over. */
+  private isFormer(replica: ReplicaId): boolean {
+    const self = this.folds.self!
+    return replica !== self.replica && (isOfServer(replica, self.replica) || isAmong(replica, self.folds))
+  }
+
+  /** Another cell names a replica that this one takes over. The own cell says who holds what that one had. */
+  private isNamed(entry: EntryRow): boolean {
+    const self = this.folds.self!
+    const isFormer = (replica: ReplicaId) => this.isFormer(replica)
+    for (const row of this.table.cellsOf(entry)) {
+      if (this.table.replicaOf(row) === self.index) continue
+      if (this.table.counters.receivers(row).some(isFormer)) return true
+    }
+    return false
+  }
+}
+
+const NOTHING: CounterValue = { deposited: 0, withdrawn: 0, compensated: 0, granted: [] }
+
+function isEmpty(value: CounterValue): boolean {
+  return value.granted.length === 0 && !hasPassed(value) && counterContribution(value) === 0
+}
+
+function isHeld({ heldByAll }: ReplicaState, number: number): boolean {
+  return heldByAll >= number
+}

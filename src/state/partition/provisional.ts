@@ -1,0 +1,155 @@
+import { bigintToWire, expectBigint, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import type { WireValue } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
+import { isReplicaId, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import type { ObjectValue } from '../model/cell.js'
+import { MAX_KEY_LENGTH, MAX_REPLICA_LENGTH } from '../model/limits.js'
+import { narrowQuantity } from '../model/quantity.js'
+import type { Quantity } from '../model/rights.js'
+import type { EntryRow } from '../model/rows.js'
+import type { Partition } from './partition.js'
+
+/**
+ * 'open': its debt is not covered yet. 'parked': it lost a conflict that a person must decide. 'confirmed':
+ * covered. 'compensated': taken back, and the application has not acknowledged that. 'acknowledged': it has.
+ * 'kept': it lost, and a person kept it.
+ */
+export type ProvisionalState = 'open' | 'parked' | 'confirmed' | 'compensated' | 'acknowledged' | 'kept'
+
+/** A cell holds the position in this list. */
+const STATES: readonly ProvisionalState[] = [
+  'open',
+  'parked',
+  'confirmed',
+  'compensated',
+  'acknowledged',
+  'kept',
+]
+
+/**
+ * How a provisional withdrawal ended. 'confirmed': its debt was covered. 'compensated': it was taken back.
+ * 'kept': it lost a conflict, and a person kept it.
+ */
+export type ProvisionalOutcome = 'confirmed' | 'compensated' | 'kept'
+
+/**
+ * A withdrawal beyond its server's rights. Its cell is written by the replica that made it, and by later
+ * incarnations of the same server for what that one left open.
+ */
+export interface ProvisionalWithdrawal {
+  /** UUIDv7, so ids order by time. */
+  readonly id: string
+  /** The replica that made it, whose rights its debt is part of. */
+  readonly replica: ReplicaId
+  /** Id of the storage. */
+  readonly storage: string
+  /** Canonical item key. */
+  readonly item: string
+  /** How many items. */
+  readonly amount: Quantity
+  /** Wall time of its server, in milliseconds since the Unix epoch. */
+  readonly madeAtMs: number
+  /** What has become of it. */
+  readonly state: ProvisionalState
+}
+
+/**
+ * How long a cell lives after it was last written. Its server writes a cell that is still needed again after half of
+ * this time. So every server, however long cut off, can drop its copy at the same moment.
+ */
+export const PROVISIONAL_KEPT_MS = 30 * 24 * 60 * 60 * 1000
+
+/** Whether it still explains a debt: nothing final has been decided. */
+export function isUndecided(state: ProvisionalState): boolean {
+  return outcomeOf(state) === undefined
+}
+
+/** How it ended; undefined while that is open. That the application knows of a compensation does not change it. */
+export function outcomeOf(state: ProvisionalState): ProvisionalOutcome | undefined {
+  if (state === 'open' || state === 'parked') return undefined
+  return state === 'acknowledged' ? 'compensated' : state
+}
+
+/** Whether its own server has something left to do with it. */
+export function isUnfinished(state: ProvisionalState): boolean {
+  return isUndecided(state) || state === 'compensated'
+}
+
+/**
+ * [expiresAtMs, state, item, amount, madeAtMs] and, when `writer` did not make it itself, who did; storage and id
+ * are the cell's namespace and key.
+ */
+export function provisionalToValue(
+  withdrawal: ProvisionalWithdrawal,
+  expiresAtMs: number,
+  writer: ReplicaId,
+): ObjectValue {
+  const { state, item, amount, madeAtMs, replica } = withdrawal
+  const value = [expiresAtMs, STATES.indexOf(state), item, bigintToWire(BigInt(amount)), madeAtMs] as const
+  return replica === writer ? value : [...value, replica]
+}
+
+/**
+ * `place.replica` is the writer of the cell.
+ * @throws FrameError when another version or a defect wrote something else.
+ */
+export function provisionalFromValue(
+  value: ObjectValue,
+  place: Pick<ProvisionalWithdrawal, 'id' | 'replica' | 'storage'>,
+): ProvisionalWithdrawal {
+  const fields = expectTuple(value, 5, 'provisional')
+  return {
+    ...place,
+    replica: fields.length > 5 ? makerOf(fields[5], place.replica) : place.replica,
+    state: STATES[expectUint(fields[1], 'provisional.state', STATES.length - 1)]!,
+    item: expectString(fields[2], MAX_KEY_LENGTH, 'provisional.item'),
+    amount: narrowQuantity(expectBigint(fields[3], 'provisional.amount')),
+    madeAtMs: expectUint(fields[4], 'provisional.madeAt'),
+  }
+}
+
+/** A server may speak for its own former incarnations only. What it takes over of another server it lists as its own. */
+function makerOf(value: WireValue | undefined, writer: ReplicaId): ReplicaId {
+  const maker = expectString(value, MAX_REPLICA_LENGTH, 'provisional.made_by')
+  if (!isReplicaId(maker) || serverOfReplica(maker) !== serverOfReplica(writer))
+    throw new FrameError(`provisional.made_by: ${maker} is not of the server of ${writer}`)
+  return maker
+}
+
+/** How final a state is: of several cells for one withdrawal the most final one counts. */
+const FINALITY: Readonly<Record<ProvisionalState, number>> = {
+  open: 0,
+  parked: 1,
+  confirmed: 2,
+  kept: 3,
+  // A replica that closed it otherwise did not know of the compensation, which is in the counters.
+  compensated: 4,
+  acknowledged: 5,
+}
+
+/**
+ * The withdrawal under an entry as all its cells and the own write under way say; undefined when there is none.
+ * `expiresAtMs` is in the running time of this server.
+ */
+export function readProvisional(
+  partition: Partition,
+  entry: EntryRow,
+): { withdrawal: ProvisionalWithdrawal; expiresAtMs: number } | undefined {
+  const { table, own } = partition
+  const place = { id: table.keyOf(entry), storage: table.namespaceOf(entry).name }
+  let found: ProvisionalWithdrawal | undefined
+  let expiresAtMs = 0
+  const take = (value: ObjectValue, replica: ReplicaId) => {
+    const read = provisionalFromValue(value, { ...place, replica })
+    expiresAtMs = Math.max(expiresAtMs, partition.inOwnTime(value[0], replica))
+    const isOther = found !== undefined && serverOfReplica(found.replica) !== serverOfReplica(replica)
+    // Who takes a server over has all that this one ever wrote of the withdrawal.
+    if (isOther && !partition.folds.isSuccessor(replica, found!.replica)) return
+    if (!found || isOther || FINALITY[read.state] > FINALITY[found.state]) found = read
+  }
+  for (const cell of table.cellsOf(entry))
+    take(table.objectValue(cell), partition.replicaAt(table.replicaOf(cell)))
+  const pending = own.pendingObject(entry)
+  if (pending) take(pending, partition.ownReplica.replica)
+  return found && { withdrawal: found, expiresAtMs }
+}

@@ -1,0 +1,105 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { CellRow, ReplicaIndex } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import { ReplicaLog } from '../table/replica-log.js'
+import { Folds } from './folds.js'
+import type { ReplicaState } from './replica-state.js'
+
+/** The replicas that a partition has cells of. One that has been folded is dropped: then its place is used again. */
+export class Replicas {
+  /** By index, as the table names them. */
+  private readonly places: (ReplicaState | undefined)[] = []
+  private readonly freePlaces: ReplicaIndex[] = []
+  private readonly byReplica = new Map<ReplicaId, ReplicaState>()
+  /** Dropped replicas whose cells are being removed. */
+  private readonly leaving: ReplicaState[] = []
+  private present: ReplicaState[] = []
+  readonly folds: Folds
+
+  constructor(private readonly table: CellTable) {
+    this.folds = new Folds(table, (index) => this.at(index), this.leaving)
+  }
+
+  /**
+   * In the order in which this server learned of them. The list may grow while it is read. Dropping a replica creates a
+   * new list.
+   */
+  get all(): readonly ReplicaState[] {
+    return this.present
+  }
+
+  get(replica: ReplicaId): ReplicaState | undefined {
+    return this.byReplica.get(replica)
+  }
+
+  at(index: ReplicaIndex): ReplicaState {
+    return this.places[index]!
+  }
+
+  /** Made when there is none. */
+  of(replica: ReplicaId): ReplicaState {
+    const known = this.byReplica.get(replica)
+    if (known) return known
+    const index = this.freePlaces.pop() ?? (this.places.length as ReplicaIndex)
+    const isLive = (row: CellRow, number: number) =>
+      this.table.numberOf(row) === number && this.table.replicaOf(row) === index
+    const state: ReplicaState = {
+      replica,
+      index,
+      log: new ReplicaLog(isLive),
+      folds: [],
+      coveredBy: [],
+      known: 0,
+      horizon: 0,
+      agreedAt: 0,
+      checksum: 0,
+      provisionals: 0,
+      cellCount: 0,
+      heldByAll: 0,
+      awaitedAt: 0,
+      sweptTo: 0,
+      sweptAt: 0,
+      removedTo: 0,
+    }
+    this.places[index] = state
+    this.present.push(state)
+    this.byReplica.set(replica, state)
+    this.folds.created(state)
+    return state
+  }
+
+  /** Replicas that were released, and whose successor's cells are all here, are gone from now on. */
+  dropReleased(): void {
+    for (const state of this.folds.droppable()) {
+      this.folds.dropping(state)
+      this.byReplica.delete(state.replica)
+      this.present = this.present.filter((other) => other !== state)
+      this.leaving.push(state)
+    }
+  }
+
+  /** A server is gone for good: what is here of it is dropped (see `Folds.forgetRetired`). */
+  forgetRetired(last: ReplicaId): void {
+    this.folds.forgetRetired(last, this.present)
+    this.dropReleased()
+  }
+
+  /** Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. */
+  removeDropped(limit: number, removeRow: (state: ReplicaState, row: CellRow) => void): ReplicaState[] {
+    const gone: ReplicaState[] = []
+    let left = limit
+    for (let state = this.leaving[0]; state && left > 0; state = this.leaving[0]) {
+      const rows: CellRow[] = []
+      state.log.forEachAfter(0, (_, row) => rows.push(row) < left)
+      left -= rows.length
+      for (const row of rows) removeRow(state, row)
+      if (left <= 0) break
+      this.leaving.shift()
+      this.places[state.index] = undefined
+      this.freePlaces.push(state.index)
+      this.folds.dropped(state, this.places)
+      gone.push(state)
+    }
+    return gone
+  }
+}

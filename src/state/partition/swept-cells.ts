@@ -1,0 +1,108 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { CellKind, type ObjectCell, type ObjectValue } from '../model/cell.js'
+import type { CellRow, EntryRow } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
+import type { CellWatchers } from './cell-watchers.js'
+import type { Generation } from './own-writes.js'
+import { hasAll, type ReplicaState } from './replica-state.js'
+import type { Replicas } from './replicas.js'
+
+/** Swept cells that are removed together with the write that says so: a millisecond or two. Others go later. */
+export const SWEPT_AT_ONCE = 2_000
+
+/**
+ * What a replica says of its writes up to a number. It names itself: a write that waits for a number may get it from a
+ * later replica, whose numbers are others.
+ */
+export function markToValue(writer: ReplicaId, upTo: number): ObjectValue {
+  return [0, writer, upTo]
+}
+
+/** Reads a cell in which a replica says that all hold its writes up to a number, or that its counter cells are gone. */
+export function readMark(state: ReplicaState, { kind, number, value }: ObjectCell): void {
+  const [, writer, upTo] = value
+  if (writer !== state.replica || typeof upTo !== 'number' || upTo >= number) return
+  if (kind === CellKind.held) state.heldByAll = Math.max(state.heldByAll, upTo)
+  else if (upTo > state.sweptTo) {
+    state.sweptTo = upTo
+    state.sweptAt = number
+    state.awaitedAt = number
+  }
+}
+
+/** Removes the counter cells of which their replicas say that they are gone, a bounded number at a time. */
+export class SweptCells {
+  /** Whether somebody still refers to an entry that has no cell. */
+  isInUse: (entry: EntryRow) => boolean = () => false
+  /** Entries that have lost their last cell since the last pass, and before it. */
+  private emptied = new Set<EntryRow>()
+  private leaving = new Set<EntryRow>()
+
+  constructor(
+    private readonly table: CellTable,
+    private readonly states: Replicas,
+    private readonly watchers: CellWatchers,
+    private readonly removeRow: (state: ReplicaState, row: CellRow) => void,
+  ) {}
+
+  /** Removes up to `limit` cells. */
+  remove(limit: number): void {
+    let left = limit
+    for (const state of this.states.all) {
+      if (state.removedTo >= state.sweptTo) continue
+      // As long as cells of dropped replicas are here, those of their successors say that they do not count.
+      if (left <= 0 || this.states.folds.hasLeaving || !hasAll(state)) continue
+      left = this.removeOf(state, left)
+      this.watchers.swept()
+    }
+  }
+
+  /** A new pass: entries that had no cell during the whole last one may go. */
+  pass(): void {
+    for (const entry of this.leaving) this.emptied.add(entry)
+    this.leaving = this.emptied
+    this.emptied = new Set()
+  }
+
+  /** Removes up to `limit` entries without cells, but for those in own writes that are under way. */
+  removeEntries(limit: number, underWay: readonly Generation[]): void {
+    this.table.shrink()
+    if (this.leaving.size === 0) return
+    const written = new Set(underWay.flatMap((generation) => generation.map(({ entry }) => entry)))
+    let left = limit
+    for (const entry of this.leaving) {
+      if (left-- <= 0) return
+      this.leaving.delete(entry)
+      const { table } = this
+      const isEmpty = table.isUnused(entry) && table.total(entry) === 0 && table.ownRights(entry) === 0
+      if (!isEmpty) continue
+      if (written.has(entry) || this.isInUse(entry)) this.emptied.add(entry)
+      else {
+        // It may have come and gone once more since.
+        this.emptied.delete(entry)
+        table.removeEntry(entry)
+      }
+    }
+  }
+
+  private removeOf(state: ReplicaState, limit: number): number {
+    const { table } = this
+    const rows: CellRow[] = []
+    let left = limit
+    let removedTo = state.sweptTo
+    state.log.forEachAfter(state.removedTo, (number, row) => {
+      if (number > state.sweptTo) return false
+      if (table.namespaceOf(table.entryOf(row)).kind === CellKind.counter) rows.push(row)
+      left -= 1
+      if (left <= 0) removedTo = number
+      return left > 0
+    })
+    for (const row of rows) {
+      const entry = table.entryOf(row)
+      this.removeRow(state, row)
+      if (table.isUnused(entry)) this.emptied.add(entry)
+    }
+    state.removedTo = removedTo
+    return left
+  }
+}

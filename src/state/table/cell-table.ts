@@ -1,0 +1,406 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { hashString } from '../../base/util/text-hash.js'
+import { type Cell, CellKind, type CounterValue, type ObjectValue } from '../model/cell.js'
+import type { FoldView } from '../model/fold.js'
+import { addQuantities, subtractQuantities } from '../model/quantity.js'
+import { counterContribution, grantedTo, type Quantity } from '../model/rights.js'
+import {
+  type CellRow,
+  type EntryRow,
+  NO_CELL,
+  NO_ENTRY,
+  NO_REPLICA,
+  type ReplicaIndex,
+} from '../model/rows.js'
+import { Float64Column, Int32Column, Quantities } from './column.js'
+import { CounterCells } from './counter-cells.js'
+import { grantedToSelf, ownDurableRights } from './durable-rights.js'
+import { EntryIndex, type EntryRows, type KeyFollower } from './entry-index.js'
+import { FreeRows } from './free-rows.js'
+import { itemKeyOf, markedAsPage, PageRows, pageKey, pageOf, withoutMark } from './grant-pages.js'
+import { hashObject } from './hash.js'
+import type { Namespace } from './namespace.js'
+import { RecentBudget } from './recent-keys.js'
+import { GoneRows, RowBlock } from './row-block.js'
+import { TextColumn } from './text-column.js'
+import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
+
+const NONE = -1
+/** No cell and no slot; no entry. The offsets are those of the fields below. */
+const GONE_ENTRIES = new GoneRows(32, [20, 28])
+const GONE_CELLS = new GoneRows(24, [16])
+
+/**
+ * All cells of one partition in columns: about 100 bytes a counter in addition to its key. An *entry* is a key with a
+ * linked list of the cells that replicas have for it. A *cell* is one replica's part.
+ *
+ * `total` of a counter entry is the visible quantity: the sum over all cells plus own writes that are not in the
+ * journal yet. `addToTotal` adds those early. `elsewhere` is the part of `total` to which other replicas hold rights.
+ * The own rights are the difference, so they cost the hot path nothing: an own deposit or withdrawal does not change
+ * `elsewhere`.
+ */
+export class CellTable implements EntryRows {
+  readonly namespaces = new Map<string, Namespace>()
+  private lastNamespace: Namespace | undefined
+  private readonly namespaceList: Namespace[] = []
+  private readonly recentKeys = new RecentBudget()
+  readonly followers = new Map<number, KeyFollower>() // By kind. Set before the first entry.
+  /** What a write asks of an entry: two entries a cache line. */
+  private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)
+  private readonly entryKey = new TextColumn(this.entries.float64(0))
+  private readonly entryTotal = new Quantities(this.entries.float64(8))
+  private readonly entryHash = this.entries.int32(16)
+  private readonly entryHead = this.entries.int32<CellRow>(20)
+  private readonly entryNamespace = this.entries.int32(24)
+  /** Slot in the open generation of own writes, or -1. Owned by `OwnWrites`. */
+  readonly openSlot = this.entries.int32(28)
+  readonly entryPosition = new Int32Column<EntryRow>()
+  private readonly elsewhereColumn = new Float64Column<EntryRow>()
+  private readonly entryElsewhere = new Quantities(this.elsewhereColumn)
+
+  /** What a flush asks of a cell. */
+  private readonly cells = new RowBlock<CellRow>(24, GONE_CELLS)
+  private readonly cellNumber = this.cells.float64(0)
+  readonly counters = new CounterCells(this.cells.float64(8))
+  /** Cell row → entry; negative in rows that are free. */
+  readonly cellEntry = this.cells.int32<EntryRow>(16)
+  private readonly cellNext = this.cells.int32<CellRow>(20)
+  private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
+  private readonly objects = new Map<CellRow, ObjectValue>()
+  /** Only where it is not the value's own expiry. */
+  private readonly keepUntil = new Map<CellRow, number>()
+  /** How many numbers after the cell's own still belong to its batch; absent for none. */
+  private readonly batchRest = new Map<CellRow, number>()
+  readonly pages = new PageRows()
+  private self = NO_REPLICA
+  /** The replica that this server writes as. */
+  selfReplica: ReplicaId | undefined
+  folds: FoldView | undefined // Absent while nothing has been folded: most tables never ask.
+  private readonly freeCells = new FreeRows<CellRow>()
+  private readonly freeEntries = new FreeRows<EntryRow>()
+  private readonly wide = new WideEntries()
+
+  namespace(kind: number, name: string): Namespace {
+    const last = this.lastNamespace
+    if (last && last.kind === kind && last.name === name) return last
+    const identifier = `${kind}:${name}`
+    let namespace = this.namespaces.get(identifier)
+    if (!namespace) {
+      const entries = new EntryIndex(this, hashString(kind, name), this.recentKeys, this.followers.get(kind))
+      namespace = { kind, name, index: this.namespaceList.length, entries }
+      this.namespaceList.push(namespace)
+      this.namespaces.set(identifier, namespace)
+    }
+    this.lastNamespace = namespace
+    return namespace
+  }
+
+  findNamespace(kind: number, name: string): Namespace | undefined {
+    return this.namespaces.get(`${kind}:${name}`)
+  }
+
+  /** The entry for a key, made when absent. */
+  entry(namespace: Namespace, key: string): EntryRow {
+    const hash = namespace.entries.hashOf(key)
+    const known = namespace.entries.find(key, hash)
+    if (known !== undefined) return known
+    const entry = this.freeEntries.take() ?? this.pushEntry()
+    this.entryKey.set(entry, key)
+    this.entryNamespace.set(entry, namespace.index)
+    this.entryHash.set(entry, hash)
+    namespace.entries.add(entry, hash, key)
+    return entry
+  }
+
+  /** The entry that a cell belongs to, made when absent. */
+  entryFor(cell: Cell): EntryRow {
+    return this.entry(this.namespace(cell.kind, cell.namespace), itemKeyOf(cell))
+  }
+
+  private pushEntry(): EntryRow {
+    const entry = this.entries.push()
+    this.entryHead.set(entry, NO_CELL)
+    this.openSlot.set(entry, NONE)
+    this.entryPosition.push(NONE)
+    this.elsewhereColumn.push(0)
+    return entry
+  }
+
+  namespaceOf(entry: EntryRow): Namespace {
+    return this.namespaceList[this.entryNamespace.get(entry)]!
+  }
+
+  keyOf(entry: EntryRow): string {
+    return this.entryKey.get(entry)
+  }
+
+  entryHasKey(entry: EntryRow, key: string): boolean {
+    return this.entryKey.equals(entry, key)
+  }
+
+  entryHashOf(entry: EntryRow): number {
+    return this.entryHash.get(entry)
+  }
+
+  /** A counter entry's visible quantity: a number when safe, else a bigint; may be negative. */
+  total(entry: EntryRow): number | bigint {
+    return this.entryTotal.get(entry)
+  }
+
+  addToTotal(entry: EntryRow, amount: number | bigint): void {
+    this.entryTotal.add(entry, amount)
+  }
+
+  ownRights(entry: EntryRow): Quantity {
+    return subtractQuantities(this.entryTotal.get(entry), this.entryElsewhere.get(entry))
+  }
+
+  /** Own rights go to someone else, or come from there when negative. */
+  addRightsElsewhere(entry: EntryRow, amount: Quantity): void {
+    this.entryElsewhere.add(entry, amount)
+  }
+
+  /** Changes whose rights are the own ones, here as index and as name. Costs one pass over the cells. */
+  setSelf(index: ReplicaIndex, replica: ReplicaId): void {
+    this.addDurableRights(1)
+    this.self = index
+    this.selfReplica = replica
+    this.addDurableRights(-1)
+  }
+
+  /** Counts what the table holds for the own replica as held elsewhere (sign 1), or takes that back (-1). */
+  private addDurableRights(sign: 1 | -1): void {
+    const { self } = this
+    if (this.selfReplica === undefined) return
+    for (let cell = 0 as CellRow; cell < this.cells.length; cell++) {
+      const entry = this.cellEntry.get(cell)
+      const isOwn = this.replicaOf(cell) === self
+      if (entry === NO_ENTRY || !(isOwn || this.counters.hasExtras(cell))) continue
+      if (this.namespaceOf(entry).kind !== CellKind.counter || this.folds?.counts(cell) === false) continue
+      const granted = this.counters.grants(cell)
+      const amount = isOwn ? ownDurableRights(this, cell) : grantedToSelf(this, entry, granted)
+      this.entryElsewhere.add(entry, sign === 1 ? amount : -amount)
+    }
+  }
+
+  /** The own cell of an entry, and those that it takes over when it is written next. */
+  ownRows(entry: EntryRow): CellRow[] {
+    const cell = this.findCell(entry, this.self)
+    return [...(cell < 0 ? [] : [cell]), ...(this.folds?.rowsToTakeOver(entry) ?? [])]
+  }
+
+  ownGrantTo(entry: EntryRow, receiver: ReplicaId): Quantity {
+    return this.grantTo(entry, this.self, receiver)
+  }
+
+  /** What the cells that a replica has under an entry have granted to another one. */
+  grantTo(entry: EntryRow, granter: ReplicaIndex, receiver: ReplicaId): Quantity {
+    let sum: Quantity = 0
+    for (const cell of this.counters.areSimple ? [] : this.cellsOf(entry)) {
+      if (this.replicaOf(cell) === granter)
+        sum = addQuantities(sum, grantedTo(this.counters.grants(cell), receiver))
+    }
+    return sum
+  }
+
+  /** The cell of a replica (by its index) under an entry, or -1. */
+  findCell(entry: EntryRow, replica: ReplicaIndex): CellRow {
+    const known = this.wide.find(entry, replica)
+    if (known !== undefined) return known
+    let cell = this.entryHead.get(entry)
+    let walked = 0
+    for (; cell !== NO_CELL && this.cellReplica.get(cell) !== replica; cell = this.cellNext.get(cell))
+      walked++
+    if (walked > MAX_CELLS_WALKED)
+      this.wide.add(entry, this.cellsOf(entry), (each) => this.cellReplica.get(each))
+    return cell
+  }
+
+  /** The row for a cell of a replica, a page or the main one; -1 when there is none yet. */
+  findRowFor(entry: EntryRow, replica: ReplicaIndex, cell: Cell): CellRow {
+    const page = pageOf(cell)
+    if (page === 0) return this.findCell(entry, replica)
+    return this.pages.find(page, this.cellsOf(entry), (row) => this.replicaOf(row) === replica)
+  }
+
+  addRowFor(entry: EntryRow, replica: ReplicaIndex, cell: Cell, first: boolean): CellRow {
+    const page = pageOf(cell)
+    const row = this.addCell(entry, page === 0 ? replica : markedAsPage(replica), first && page === 0)
+    if (page > 0) this.pages.set(row, page)
+    return row
+  }
+
+  cellsOf(entry: EntryRow): CellRow[] {
+    const all: CellRow[] = []
+    for (let row = this.entryHead.get(entry); row !== NO_CELL; row = this.cellNext.get(row)) all.push(row)
+    return all
+  }
+
+  numberOf(cell: CellRow): number {
+    return this.cellNumber.get(cell)
+  }
+
+  replicaOf(cell: CellRow): ReplicaIndex {
+    return withoutMark(this.cellReplica.get(cell))
+  }
+
+  entryOf(cell: CellRow): EntryRow {
+    return this.cellEntry.get(cell)
+  }
+
+  /** Adds an empty cell numbered 0; `first` puts it at the head, where a replica's own cells are found at once. */
+  addCell(entry: EntryRow, replica: ReplicaIndex, first: boolean): CellRow {
+    const cell = this.freeCells.take() ?? this.pushCell()
+    this.cellNumber.set(cell, 0)
+    this.cellReplica.set(cell, replica)
+    this.cellEntry.set(cell, entry)
+    const head = this.entryHead.get(entry)
+    const before = first ? NO_CELL : head
+    const next = before === NO_CELL ? head : this.cellNext.get(head)
+    this.cellNext.set(cell, next)
+    if (before === NO_CELL) this.entryHead.set(entry, cell)
+    else this.cellNext.set(before, cell)
+    if (!this.wide.isEmpty) this.wide.linked(entry, replica, cell, [before, next])
+    return cell
+  }
+
+  private pushCell(): CellRow {
+    this.cellReplica.push(NO_REPLICA)
+    this.counters.push()
+    return this.cells.push()
+  }
+
+  /** Unlinks a cell, and its entry with the last one; the rows are used again. What it counted for is the caller's affair. */
+  removeCell(cell: CellRow, keepEntry = false): void {
+    const entry = this.cellEntry.get(cell)
+    const next = this.cellNext.get(cell)
+    const head = this.entryHead.get(entry)
+    let before = head === cell ? NO_CELL : (this.wide.before(entry, cell) ?? head)
+    if (before === NO_CELL) this.entryHead.set(entry, next)
+    else {
+      while (this.cellNext.get(before) !== cell) before = this.cellNext.get(before)
+      this.cellNext.set(before, next)
+    }
+    if (!this.wide.isEmpty) this.wide.unlinked(entry, this.cellReplica.get(cell), cell, [before, next])
+    if (!this.objects.delete(cell)) this.counters.clear(cell)
+    this.keepUntil.delete(cell)
+    this.batchRest.delete(cell)
+    this.pages.delete(cell)
+    this.cellEntry.set(cell, NO_ENTRY)
+    this.cellNumber.set(cell, 0)
+    this.freeCells.add(cell)
+    if (!keepEntry && this.isUnused(entry)) this.removeEntry(entry)
+  }
+
+  /** It has no cell, and the newest own writes do not concern it. */
+  isUnused(entry: EntryRow): boolean {
+    return this.entryHead.get(entry) === NO_CELL && this.openSlot.get(entry) === NONE
+  }
+
+  removeEntry(entry: EntryRow): void {
+    this.namespaceOf(entry).entries.remove(entry)
+    this.freeEntries.add(entry)
+  }
+
+  /** Gives back the memory of the last rows when all are free: `CHUNK_ROWS` of each kind in one call. */
+  shrink(): void {
+    const cells = this.freeCells.dropLast(this.cells.length)
+    if (cells !== undefined)
+      for (const column of [this.cells, this.cellReplica, this.counters]) column.truncate(cells)
+    const entries = this.freeEntries.dropLast(this.entries.length)
+    if (entries !== undefined) {
+      for (let entry = entries; entry < this.entries.length; entry++) this.entryKey.drop(entry)
+      for (const column of [this.entries, this.entryPosition, this.elsewhereColumn]) column.truncate(entries)
+    }
+    // The keys of those that are left lie scattered among the others. So few are moved within a millisecond or two.
+    const few = this.entryKey.isScattered ? this.freeEntries.fewUsed(this.entries.length) : undefined
+    if (few) this.entryKey.repack(few, this.entries.length)
+  }
+
+  counterValue(cell: CellRow): CounterValue {
+    return this.counters.get(cell)
+  }
+
+  objectValue(cell: CellRow): ObjectValue {
+    return this.objects.get(cell)!
+  }
+
+  /** When the cell may be forgotten, wall ms; 0 for never. */
+  keepUntilMs(cell: CellRow): number {
+    return this.keepUntil.get(cell) ?? this.objects.get(cell)![0]
+  }
+
+  batchRestOf(cell: CellRow): number {
+    return this.batchRest.size === 0 ? 0 : (this.batchRest.get(cell) ?? 0)
+  }
+
+  setBatchRest(cell: CellRow, rest: number): void {
+    if (rest > 0) this.batchRest.set(cell, rest)
+    else if (this.batchRest.size > 0) this.batchRest.delete(cell)
+  }
+
+  /** Overwrites a counter cell of another replica; the entry's total and rights follow. */
+  mergeCounter(cell: CellRow, number: number, value: CounterValue): void {
+    const { counters } = this
+    const entry = this.cellEntry.get(cell)
+    let gain = counterContribution(value)
+    if (this.cellNumber.get(cell) > 0) gain = subtractQuantities(gain, counters.contribution(cell))
+    this.entryTotal.add(entry, gain)
+    if (this.selfReplica !== undefined && (value.granted.length > 0 || counters.hasExtras(cell))) {
+      const before = grantedToSelf(this, entry, counters.grants(cell))
+      gain = subtractQuantities(gain, subtractQuantities(grantedToSelf(this, entry, value.granted), before))
+    }
+    this.entryElsewhere.add(entry, gain)
+    this.setCounter(cell, number, value)
+  }
+
+  /** Overwrites a counter cell whose change is already in the entry's total: an own one. */
+  setCounter(cell: CellRow, number: number, value: CounterValue): void {
+    this.cellNumber.set(cell, number)
+    this.counters.set(cell, value)
+  }
+
+  setObject(cell: CellRow, number: number, value: ObjectValue, keepUntilMs: number | undefined): void {
+    this.cellNumber.set(cell, number)
+    this.objects.set(cell, value)
+    if (keepUntilMs === undefined) this.keepUntil.delete(cell)
+    else this.keepUntil.set(cell, keepUntilMs)
+  }
+
+  /** The cell as it travels. */
+  export(cell: CellRow): Cell {
+    const entry = this.cellEntry.get(cell)
+    const { kind, name } = this.namespaceOf(entry)
+    const number = this.cellNumber.get(cell)
+    const key = pageKey(this.pages.of(cell), this.entryKey.get(entry))
+    if (kind === 0) return { kind, number, namespace: name, key, value: this.counterValue(cell) }
+    const object = { kind, number, namespace: name, key, value: this.objects.get(cell)! }
+    const keepUntilMs = this.keepUntil.get(cell)
+    return keepUntilMs === undefined ? object : { ...object, keepUntilMs }
+  }
+
+  /** 0 for cells that expire: servers forget those at slightly different moments, so hashes do not cover them. */
+  hashOf(cell: CellRow): number {
+    const entry = this.cellEntry.get(cell)
+    const seed = this.entryHash.get(entry) + this.pages.of(cell)
+    const number = this.cellNumber.get(cell)
+    if (this.namespaceOf(entry).kind !== CellKind.counter) {
+      const value = this.objects.get(cell)!
+      return this.keepUntilMs(cell) === 0 ? hashObject(seed, number, value) : 0
+    }
+    return this.counters.hash(cell, seed, number)
+  }
+
+  get entryCount(): number {
+    return this.entries.length - this.freeEntries.size
+  }
+
+  get cellCount(): number {
+    return this.cells.length - this.freeCells.size
+  }
+
+  /** Object cells only, for expiry. */
+  objectCells(): IterableIterator<[CellRow, ObjectValue]> {
+    return this.objects.entries()
+  }
+}

@@ -1,0 +1,186 @@
+import { assertInvariant } from '../../base/model/errors.js'
+import type { CellRow } from '../model/rows.js'
+
+/** Rows per segment: the unit in which space of overwritten rows is reclaimed. */
+const SEGMENT_ROWS = 512
+/** The first segment begins small and grows: most replicas have written little in most partitions. */
+const FIRST_SEGMENT_ROWS = 16
+
+/** Whether `row` still is the latest write of its cell, i.e. still carries `number`. */
+export type LivenessCheck = (row: CellRow, number: number) => boolean
+
+interface Segment {
+  numbers: Float64Array
+  rows: Int32Array
+  length: number
+  live: number
+}
+
+/**
+ * The cells of one replica in the order of their numbers, so that a delta is read off without scanning the
+ * state. An overwritten cell's old position goes stale in place; segments that have become sparse are
+ * merged with a neighbour, which bounds both the space (about twice the live rows) and the work per write.
+ */
+export class ReplicaLog {
+  private readonly segments: Segment[] = []
+
+  constructor(private readonly isLive: LivenessCheck) {}
+
+  get lastNumber(): number {
+    const last = this.segments.at(-1)
+    return last ? last.numbers[last.length - 1]! : 0
+  }
+
+  /** Appends a write whose number is above all others. */
+  append(number: number, row: CellRow): void {
+    // No numbers in the message: it would be built for every cell.
+    assertInvariant(number > this.lastNumber, 'D1', 'a write was appended below the last number')
+    let tail = this.segments.at(-1)
+    if (!tail || tail.length === SEGMENT_ROWS) {
+      const before = this.segments.length - 1
+      const isSparse = tail !== undefined && tail.live <= SEGMENT_ROWS / 2
+      tail = emptySegment(tail === undefined ? FIRST_SEGMENT_ROWS : SEGMENT_ROWS)
+      this.segments.push(tail)
+      // Its rows may all be stale already, and then nothing would ever come by here again.
+      if (isSparse) this.compact(before)
+    } else if (tail.length === tail.rows.length) enlarge(tail)
+    tail.numbers[tail.length] = number
+    tail.rows[tail.length] = row
+    tail.length += 1
+    tail.live += 1
+  }
+
+  /** Notes that the cell which stood at `number` has been overwritten or removed. */
+  markStale(number: number): void {
+    const position = this.segmentOf(number)
+    const segment = this.segments[position]
+    if (!segment) return
+    segment.live -= 1
+    if (segment.live <= SEGMENT_ROWS / 2) this.compact(position)
+  }
+
+  private compact(position: number): void {
+    const isTail = position === this.segments.length - 1
+    if (this.segments[position]!.live === 0 && !isTail) this.segments.splice(position, 1)
+    else this.mergeWithNeighbour(position)
+  }
+
+  /** Inserts a write below the last number, which only a repair does. Costs one segment, not the log. */
+  insert(number: number, row: CellRow): void {
+    const position = this.segmentOf(number)
+    const segment = this.segments[position]
+    assertInvariant(segment !== undefined, 'D1', `write ${number} inserted after ${this.lastNumber}`)
+    const numbers: number[] = []
+    const rows: CellRow[] = []
+    const add = (liveNumber: number, liveRow: CellRow) => {
+      numbers.push(liveNumber)
+      rows.push(liveRow)
+    }
+    let inserted = false
+    for (let slot = 0; slot < segment.length; slot++) {
+      const slotNumber = segment.numbers[slot]!
+      const slotRow = segment.rows[slot]! as CellRow
+      if (!inserted && slotNumber >= number) {
+        add(number, row)
+        inserted = true
+      }
+      if (this.isLive(slotRow, slotNumber) && slotNumber !== number) add(slotNumber, slotRow)
+    }
+    if (!inserted) add(number, row)
+    const half = numbers.length > SEGMENT_ROWS ? numbers.length >>> 1 : numbers.length
+    const parts = [this.segmentFrom(numbers, rows, 0, half)]
+    if (half < numbers.length) parts.push(this.segmentFrom(numbers, rows, half, numbers.length))
+    this.segments.splice(position, 1, ...parts)
+  }
+
+  private segmentFrom(
+    numbers: readonly number[],
+    rows: readonly CellRow[],
+    from: number,
+    to: number,
+  ): Segment {
+    const segment = emptySegment()
+    for (let slot = from; slot < to; slot++) {
+      segment.numbers[segment.length] = numbers[slot]!
+      segment.rows[segment.length] = rows[slot]!
+      segment.length += 1
+      if (this.isLive(rows[slot]!, numbers[slot]!)) segment.live += 1
+    }
+    return segment
+  }
+
+  /** Visits live writes above `number` in ascending order until `visit` returns false. */
+  forEachAfter(number: number, visit: (number: number, row: CellRow) => boolean): void {
+    for (let position = this.segmentOf(number + 1); position < this.segments.length; position++) {
+      const segment = this.segments[position]!
+      for (let slot = slotAtOrAfter(segment, number + 1); slot < segment.length; slot++) {
+        const slotNumber = segment.numbers[slot]!
+        const row = segment.rows[slot]! as CellRow
+        if (this.isLive(row, slotNumber) && !visit(slotNumber, row)) return
+      }
+    }
+  }
+
+  /** Index of the first segment whose last number is at or above `number`. */
+  private segmentOf(number: number): number {
+    let low = 0
+    let high = this.segments.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const segment = this.segments[middle]!
+      if (segment.numbers[segment.length - 1]! < number) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  private mergeWithNeighbour(position: number): void {
+    const tail = this.segments.length - 1
+    for (let first = Math.max(position - 1, 0); first <= position; first++) {
+      const left = this.segments[first]
+      const right = this.segments[first + 1]
+      if (!left || !right || first + 1 === tail || left.live + right.live > SEGMENT_ROWS) continue
+      const merged = emptySegment()
+      this.copyLive(left, merged)
+      this.copyLive(right, merged)
+      if (merged.length === 0) this.segments.splice(first, 2)
+      else this.segments.splice(first, 2, merged)
+      return
+    }
+  }
+
+  private copyLive(from: Segment, to: Segment): void {
+    for (let slot = 0; slot < from.length; slot++) {
+      const number = from.numbers[slot]!
+      const row = from.rows[slot]! as CellRow
+      if (!this.isLive(row, number)) continue
+      to.numbers[to.length] = number
+      to.rows[to.length] = row
+      to.length += 1
+    }
+    to.live = to.length
+  }
+}
+
+function emptySegment(rows = SEGMENT_ROWS): Segment {
+  return { numbers: new Float64Array(rows), rows: new Int32Array(rows), length: 0, live: 0 }
+}
+
+function enlarge(segment: Segment): void {
+  const { numbers, rows } = segment
+  segment.numbers = new Float64Array(2 * rows.length)
+  segment.numbers.set(numbers)
+  segment.rows = new Int32Array(2 * rows.length)
+  segment.rows.set(rows)
+}
+
+function slotAtOrAfter(segment: Segment, number: number): number {
+  let low = 0
+  let high = segment.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (segment.numbers[middle]! < number) low = middle + 1
+    else high = middle
+  }
+  return low
+}

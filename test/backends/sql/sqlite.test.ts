@@ -1,0 +1,118 @@
+import { fork, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { openDatabase } from '../../../src/backends/sql/sqlite/sqlite-driver.js'
+import { SqliteBackend } from '../../../src/sqlite.js'
+import { backendConformance } from '../../../src/testing.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'silo-sqlite-'))
+t.teardown(() => rmSync(folder, { recursive: true, force: true }))
+const who = { clusterId: 'test', serverId: 'a', onNews: () => undefined }
+const hasDriver = await openDatabase(':memory:').then(
+  (database) => {
+    database.close()
+    return true
+  },
+  () => false,
+)
+
+if (hasDriver) defineTests()
+else {
+  const newer = ['--yes', '--package=node@24', '--', 'node']
+  const skip =
+    spawnSync('npx', [...newer, '--version']).status === 0
+      ? false
+      : 'service missing: this Node has no SQLite, and npx has no newer one'
+  t.test('all of it on a newer Node, since this one has no SQLite', { skip }, async (t) => {
+    const file = fileURLToPath(import.meta.url)
+    const child = spawn('npx', [...newer, file], { stdio: ['ignore', 'pipe', 'inherit'] })
+    let output = ''
+    child.stdout.on('data', (text) => {
+      output += text
+      // The runner ends a file that is silent for long.
+      t.comment(`${output.length} characters of output`)
+    })
+    const [code] = await once(child, 'close')
+    t.equal(code, 0, output)
+    t.match(output, /# \{ total: \d\d, pass: \d\d/)
+  })
+}
+
+function defineTests(): void {
+  let count = 0
+  const newFile = () => join(folder, `${count++}.sqlite`)
+  backendConformance(
+    (name, body) => t.test(name, body),
+    () => {
+      const file = newFile()
+      return { open: () => new SqliteBackend({ file }), close: async () => undefined }
+    },
+  )
+
+  t.test('processes that write to one file at the same time lose nothing', async (t) => {
+    const file = newFile()
+    const writer = fileURLToPath(new URL('./sqlite-writer.js', import.meta.url))
+    const codes = await Promise.all(
+      ['a', 'b', 'c'].map(async (name) => (await once(fork(writer, [file, name]), 'exit'))[0]),
+    )
+    t.same(codes, [0, 0, 0])
+    const session = await new SqliteBackend({ file }).connect(who)
+    const positions = await session.cells.positions('')
+    t.same(positions.map(({ replica, to }) => `${replica} ${to}`).sort(), [
+      'a@1 50',
+      'b@1 50',
+      'c@1 50',
+      'shared@1 50',
+    ])
+    t.equal((await session.keys.read({ from: 1, maxBytes: 1 })).last, 150)
+    await session.close()
+  })
+
+  t.test('a position that was deleted by hand comes back with the next offer', async (t) => {
+    const file = newFile()
+    const session = await new SqliteBackend({ file }).connect(who)
+    const piece = { partition: '', replica: 'a@1', from: 0, to: 2, bytes: Uint8Array.of(1) }
+    await session.cells.offer([piece])
+    const database = await openDatabase(file)
+    database.prepare('delete from silo_positions').run([])
+    database.close()
+    t.ok(await session.cells.offer([piece]))
+    t.same(await session.cells.positions(''), [{ replica: 'a@1', to: 2, pieces: 1 }])
+    await session.close()
+  })
+
+  t.test('what is wrong with a file has an error that says what to do', async (t) => {
+    const text = join(folder, 'text.sqlite')
+    writeFileSync(text, 'no database at all, but text that somebody needs'.repeat(100))
+    const open = (file: string, prefix = 'silo') => new SqliteBackend({ file, prefix }).connect(who)
+    await t.rejects(open(text), { code: 'BACKEND_SCHEMA', message: /another program/ })
+    await t.rejects(open(join(folder, 'nowhere', 'a.sqlite')), { code: 'BACKEND_PERMISSION' })
+    const file = newFile()
+    const session = await open(file)
+    const database = await openDatabase(file)
+    const run = (statement: string) => database.prepare(statement).run([])
+    run('create table other_version (a int)')
+    await t.rejects(open(file, 'other'), { code: 'BACKEND_SCHEMA' })
+    run('update silo_version set version = 1000')
+    await t.rejects(open(file), { code: 'BACKEND_SCHEMA', message: /newer/ })
+    database.close()
+    t.throws(() => new SqliteBackend({ file: '' }), { code: 'CONFIG_INVALID' })
+    t.throws(() => new SqliteBackend({ file, prefix: 'a b' }), { code: 'CONFIG_INVALID' })
+
+    copyFileSync(file, `${file}.copy`)
+    renameSync(`${file}.copy`, file)
+    const isOver = () =>
+      session.cells.positions('').then(
+        () => false,
+        () => true,
+      )
+    while (!(await isOver())) await delay(10)
+    t.pass('a file that was replaced ends the session')
+    await session.close()
+  })
+}

@@ -1,0 +1,133 @@
+import t from 'tap'
+import { FormerRights } from '../../../src/state/gc/former-rights.js'
+import { Freeing } from '../../../src/state/gc/freeing.js'
+import { OwnFold } from '../../../src/state/gc/own-fold.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import type { EntryRow } from '../../../src/state/model/rows.js'
+import { Partition } from '../../../src/state/partition/partition.js'
+
+/** One replica's view of one item. */
+class Replica {
+  readonly partition = new Partition('')
+  readonly entry: EntryRow
+  readonly rights = new FormerRights(this.partition)
+
+  constructor(readonly replica: string) {
+    this.partition.writeAs(replica)
+    this.entry = this.partition.table.entry(this.partition.table.namespace(CellKind.counter, 's'), 'x')
+  }
+
+  write(change: (own: Partition['own'], entry: EntryRow) => void): this {
+    change(this.partition.own, this.entry)
+    this.partition.completeFlush(this.partition.prepareFlush(10_000)!)
+    return this
+  }
+
+  hear(...others: Replica[]): this {
+    for (const { partition, replica } of others) {
+      const delta = partition.deltaSince(replica, this.partition.known(replica), 10_000)
+      if (delta) this.partition.merge(delta)
+    }
+    return this
+  }
+
+  claim(): this {
+    this.rights.step(100)
+    return this.flush()
+  }
+
+  /** Takes over a replica, without a claim before. */
+  fold(last: string): this {
+    const fold = new OwnFold(this.partition)
+    fold.begin(last)
+    while (fold.doneAt === undefined) {
+      this.flush()
+      fold.step(100, 0)
+    }
+    return this
+  }
+
+  flush(): this {
+    while (!this.partition.own.isEmpty) this.partition.completeFlush(this.partition.prepareFlush(10_000)!)
+    return this
+  }
+
+  held(replica: string): number | bigint {
+    return this.partition.rightsOf(this.entry).get(replica) ?? 0
+  }
+}
+
+t.test('the present replica claims what former ones have left, once', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+  const donor = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
+  donor.write((own, entry) => own.grant(entry, 'a@1', 5))
+  const present = new Replica('a@2').hear(former, donor).claim().claim()
+  t.equal(present.held('a@2'), 15)
+  t.equal(present.held('a@1'), 0)
+  t.equal(present.partition.own.rights(present.entry), 15)
+  t.equal(donor.hear(former, present).held('a@2'), 15, 'others see it too')
+  const next = new Replica('a@3').hear(former, present, donor).claim()
+  t.equal(next.held('a@3'), 15, 'and so does the next one')
+})
+
+t.test('what still comes of a former replica counts in full', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+  const present = new Replica('a@2').hear(former).claim()
+  former.write((own, entry) => own.deposit(entry, 7))
+  present.hear(former).claim()
+  t.equal(present.partition.table.total(present.entry), 17)
+  t.equal(present.held('a@2'), 17)
+})
+
+t.test('what a former replica had spent is given back, as a debt if need be', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+  const present = new Replica('a@2').hear(former).claim()
+  former.write((own, entry) => own.withdraw(entry, 4))
+  present.write((own, entry) => own.withdraw(entry, 8))
+  present.hear(former).claim()
+  t.equal(present.partition.table.total(present.entry), -2)
+  t.equal(present.held('a@1'), 0)
+  t.equal(present.held('a@2'), -2, 'its own debt, which it borrows for')
+})
+
+t.test('rights beyond the integers that a claim can name wait for the fold', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 2n ** 60n))
+  const present = new Replica('a@2').hear(former).claim().claim()
+  t.equal(present.held('a@2'), Number.MAX_SAFE_INTEGER)
+  t.equal(present.held('a@1'), 2n ** 60n - BigInt(Number.MAX_SAFE_INTEGER))
+})
+
+t.test('a former replica that received rights and left no write', async (t) => {
+  const donor = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
+  donor.write((own, entry) => own.grant(entry, 'a@1', 3))
+  const present = new Replica('a@2').hear(donor).claim().claim().claim()
+  t.equal(present.held('a@1'), 0)
+  t.equal(present.held('a@2'), 3)
+})
+
+/** It has lent four items and spent them too. Nothing was left, so freeing has passed them. Then it has paid its debt. */
+function giverOfAPass(): Replica {
+  const giver = new Replica('b@1').write((own, entry) => own.deposit(entry, 4))
+  giver.write((own, entry) => own.grant(entry, 'a@1', 4)).write((own, entry) => own.withdraw(entry, 4))
+  const freeing = new Freeing(giver.partition)
+  for (let pass = 0; pass < 3; pass++) {
+    freeing.begin()
+    freeing.step(100)
+    giver.flush()
+  }
+  return giver.write((own, entry) => own.deposit(entry, 4))
+}
+
+t.test('items that were passed to a replica without a cell go to its successor', async (t) => {
+  const giver = giverOfAPass()
+  const { ownReplica, table } = giver.partition
+  t.match(table.counterValue(table.findCell(giver.entry, ownReplica.index)), {
+    passed: [{ receiver: 'a@1', amount: 4 }],
+  })
+  t.equal(new Replica('a@2').hear(giver).claim().claim().held('a@2'), 4, 'by a claim')
+  t.equal(new Replica('a@2').hear(giver).fold('a@1').held('a@2'), 4, 'by the fold')
+  t.equal(new Replica('c@1').hear(giver).fold('a@1').held('c@1'), 4, 'by the fold of a retired server')
+  const late = new Replica('a@2').fold('a@1').hear(giver)
+  new OwnFold(late.partition).step(100, 0)
+  t.equal(late.flush().held('a@2'), 4, 'also when the pass comes after the fold')
+})
