@@ -18,39 +18,42 @@ export type {
 } from './audit/mesh-audit.js'
 export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
 export { MemoryBackend } from './backends/memory/memory-backend.js'
-export {
-  BackendLoginError,
-  BackendPermissionError,
-  BackendReadOnlyError,
-  BackendRefusedError,
-  BackendTlsError,
-  ForeignStoreError,
-  HomeMovingError,
-  StoreWentBackError,
-} from './base/model/backend-errors.js'
-export {
-  CheckpointForeignError,
-  CheckpointTooOldError,
-  CheckpointUnknownError,
-} from './base/model/checkpoint-errors.js'
 export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
 export { formatDecimal, parseDecimal } from './base/model/decimal.js'
 export {
   AbortedError,
   AddressInUseError,
+  BackendLoginError,
+  BackendPermissionError,
+  BackendReadOnlyError,
+  BackendRefusedError,
+  BackendSchemaError,
+  BackendTlsError,
+  CertificateError,
+  CheckpointForeignError,
+  CheckpointTooOldError,
+  CheckpointUnknownError,
   ConfigError,
   ConflictError,
+  DamagedStateError,
   DefinitionMissingError,
+  DepartureRefusedError,
+  DhtAddressError,
   DialError,
   DirectoryInUseError,
   DiskError,
   DiskFullError,
   FileNotFoundError,
+  ForeignStateError,
+  ForeignStoreError,
   FrameError,
+  HomeMovingError,
   InsufficientQuantityError,
   InsufficientRightsError,
   InvalidArgumentError,
   InvariantViolation,
+  type JoinRefusal,
+  JoinRefusedError,
   JournalDamagedError,
   JournalFailedError,
   JournalFormatError,
@@ -60,14 +63,24 @@ export {
   LockReentryError,
   LockTimeoutError,
   NoQuorumError,
+  NotConnectedError,
   NotFoundError,
   NotRunningError,
+  ObserverError,
   OutcomeUnknownError,
+  OutdatedStateError,
   OverloadedError,
   ReadLevelNotReachedError,
   type RefusalReason,
+  RetirementRefusedError,
   RevisionCompactedError,
+  ServerRetiredError,
   SiloMeshError,
+  StoreWentBackError,
+  SwarmError,
+  TrustChangeRefusedError,
+  UnknownBackendError,
+  WorldNotHostedError,
 } from './base/model/errors.js'
 export {
   type ClockOrder,
@@ -95,14 +108,6 @@ export {
 export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
 export type { Lock, LockOptions } from './base/model/lock.js'
 export type { Logger } from './base/model/logger.js'
-export {
-  DepartureRefusedError,
-  RetirementRefusedError,
-  ServerRetiredError,
-} from './base/model/membership-errors.js'
-export { CertificateError, DhtAddressError, SwarmError } from './base/model/network-errors.js'
-export { BackendSchemaError, NotConnectedError, UnknownBackendError } from './base/model/provider-errors.js'
-export { DamagedStateError, ForeignStateError, OutdatedStateError } from './base/model/saved-state-errors.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
 export type {
   EventDraft,
@@ -110,13 +115,6 @@ export type {
   SetStateOptions,
   SyncProvider,
 } from './base/model/sync-provider.js'
-export {
-  type JoinRefusal,
-  JoinRefusedError,
-  ObserverError,
-  TrustChangeRefusedError,
-} from './base/model/trust-errors.js'
-export { WorldNotHostedError } from './base/model/world-errors.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'
 export type {
   Backend,
@@ -154,10 +152,11 @@ export type {
   ReadFile,
   Scheduler,
   Signer,
+  Swarm,
+  SwarmOptions,
   Timer,
 } from './base/ports/environment.js'
 export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
-export type { Swarm, SwarmOptions } from './base/ports/swarm.js'
 export type { CheckpointScope } from './durable/checkpoints/scope.js'
 export type { LedgerEntry, LedgerGap, LedgerLine } from './durable/ledger/entry.js'
 export type { LedgerOptions } from './durable/ledger/query.js'

@@ -1,5 +1,4 @@
-import { ConfigError } from '../base/model/errors.js'
-import { JoinRefusedError } from '../base/model/trust-errors.js'
+import { ConfigError, JoinRefusedError } from '../base/model/errors.js'
 import { pause } from '../base/util/deadline.js'
 import { SECRET_NAME } from '../mesh/trust/key-files.js'
 import { type RedeemedOptions, type RedeemOptions, redeemInvite } from '../node/api/redeem-invite.js'

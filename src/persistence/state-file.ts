@@ -1,6 +1,11 @@
-import { DiskError, FileNotFoundError, InvalidArgumentError } from '../base/model/errors.js'
+import {
+  DamagedStateError,
+  DiskError,
+  FileNotFoundError,
+  ForeignStateError,
+  InvalidArgumentError,
+} from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import { DamagedStateError, ForeignStateError } from '../base/model/saved-state-errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { contentHash } from '../base/util/content-hash.js'
 import { createRealDisk } from '../platform/real-disk.js'

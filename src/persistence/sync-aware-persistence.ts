@@ -1,7 +1,6 @@
-import { InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
+import { InvalidArgumentError, OutdatedStateError, OverloadedError } from '../base/model/errors.js'
 import { compareClocks } from '../base/model/event.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import { OutdatedStateError } from '../base/model/saved-state-errors.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import { ClusterCopies, type ClusterCopy } from './cluster-copies.js'
 import {

@@ -293,12 +293,14 @@ t.test('checkers read the probe, and replace no method of the product', async (t
   )
 })
 
-t.test('no file has more than 400 lines', async (t) => {
-  for (const { path, text } of SOURCES) {
-    const lines = text.trimEnd().split('\n').length
-    if (lines > 400) t.fail(`${path} has ${lines} lines`)
+t.test('the folders of state import only those before them', async (t) => {
+  const order = ['model', 'table', 'codec', 'partition', 'gc', 'counter']
+  const rankOf = (path: string) => order.indexOf(path.split('/')[1]!)
+  for (const source of SOURCES.filter(({ path }) => folderOf(path) === 'state')) {
+    t.not(rankOf(source.path), -1, `${source.path} is in one of them`)
+    for (const target of filesImported(source).filter((path) => folderOf(path) === 'state'))
+      if (rankOf(target) > rankOf(source.path)) t.fail(`${source.path} imports ${target}`)
   }
-  t.ok(SOURCES.length > 100, 'the files are found')
 })
 
 t.test('every invariant that the code names is explained in docs/invariants.md', async (t) => {

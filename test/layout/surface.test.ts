@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
 import * as adminErrors from '../../src/admin/errors.js'
-import * as backendErrors from '../../src/base/model/backend-errors.js'
-import * as checkpointErrors from '../../src/base/model/checkpoint-errors.js'
+import * as backendErrors from '../../src/base/model/errors.js'
+import * as checkpointErrors from '../../src/base/model/errors.js'
 import * as baseErrors from '../../src/base/model/errors.js'
-import * as membershipErrors from '../../src/base/model/membership-errors.js'
-import * as networkErrors from '../../src/base/model/network-errors.js'
-import * as providerErrors from '../../src/base/model/provider-errors.js'
+import * as membershipErrors from '../../src/base/model/errors.js'
+import * as networkErrors from '../../src/base/model/errors.js'
+import * as providerErrors from '../../src/base/model/errors.js'
 import * as chaos from '../../src/chaos.js'
 import * as cliErrors from '../../src/cli/errors.js'
 import * as surface from '../../src/index.js'
@@ -49,11 +49,11 @@ const errors = {
 }
 const LIBRARY_SOURCES = [
   'base/model/errors.ts',
-  'base/model/backend-errors.ts',
-  'base/model/checkpoint-errors.ts',
-  'base/model/membership-errors.ts',
-  'base/model/provider-errors.ts',
-  'base/model/network-errors.ts',
+  'base/model/errors.ts',
+  'base/model/errors.ts',
+  'base/model/errors.ts',
+  'base/model/errors.ts',
+  'base/model/errors.ts',
 ]
 
 /** Errors of the program `silo-mesh` alone; an application cannot meet them. */

@@ -1,7 +1,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { WorldNotHostedError } from '../../src/base/model/world-errors.js'
+import { WorldNotHostedError } from '../../src/base/model/errors.js'
 import {
   ConfigError,
   DirectoryInUseError,

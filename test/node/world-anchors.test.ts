@@ -1,5 +1,5 @@
 import t from 'tap'
-import { WorldNotHostedError } from '../../src/base/model/world-errors.js'
+import { WorldNotHostedError } from '../../src/base/model/errors.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const position = (x: number) => ({ x, y: 64, z: 0 })

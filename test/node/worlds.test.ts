@@ -1,6 +1,5 @@
 import t from 'tap'
-import { ConflictError, InvalidArgumentError } from '../../src/base/model/errors.js'
-import { WorldNotHostedError } from '../../src/base/model/world-errors.js'
+import { ConflictError, InvalidArgumentError, WorldNotHostedError } from '../../src/base/model/errors.js'
 import { partitionOfWorld } from '../../src/durable/commit/partitions.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { DamagedStateError, ForeignStateError } from '../../src/base/model/saved-state-errors.js'
+import { DamagedStateError, ForeignStateError } from '../../src/base/model/errors.js'
 import { type StateFileOptions, stateFile } from '../../src/persistence/state-file.js'
 
 const codec = {

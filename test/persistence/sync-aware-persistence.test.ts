@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
-import { OutdatedStateError } from '../../src/base/model/saved-state-errors.js'
+import { OutdatedStateError } from '../../src/base/model/errors.js'
 import type { SyncProvider } from '../../src/base/model/sync-provider.js'
 import {
   MAX_VERSION_ENTRIES,

@@ -1,4 +1,4 @@
-import { BackendRefusedError, ForeignStoreError } from '../../base/model/backend-errors.js'
+import { BackendRefusedError, ForeignStoreError } from '../../base/model/errors.js'
 import type { BackendSession } from '../../base/ports/backend.js'
 
 /** Marks lie among the cells, under a name that no partition has. */

@@ -1,8 +1,4 @@
-import {
-  BackendLoginError,
-  BackendPermissionError,
-  BackendRefusedError,
-} from '../../base/model/backend-errors.js'
+import { BackendLoginError, BackendPermissionError, BackendRefusedError } from '../../base/model/errors.js'
 
 /**
  * What an error of the client means for the operator; undefined when NATS is only away. The names are those of the classes of

@@ -1,6 +1,6 @@
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream'
 import type { NatsConnection } from '@nats-io/transport-node'
-import { BackendRefusedError } from '../../base/model/backend-errors.js'
+import { BackendRefusedError } from '../../base/model/errors.js'
 import {
   type BackendConnectOptions,
   type BackendSession,

@@ -1,6 +1,5 @@
 import type { Cluster, ClusterOptions, Redis, RedisOptions } from 'ioredis'
-import { BackendReadOnlyError, BackendRefusedError } from '../../base/model/backend-errors.js'
-import { ConfigError } from '../../base/model/errors.js'
+import { BackendReadOnlyError, BackendRefusedError, ConfigError } from '../../base/model/errors.js'
 import type { CrashLoss } from '../../base/ports/backend.js'
 import { explainRedis } from './redis-errors.js'
 

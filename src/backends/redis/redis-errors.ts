@@ -3,7 +3,7 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendTlsError,
-} from '../../base/model/backend-errors.js'
+} from '../../base/model/errors.js'
 
 type Meaning = readonly [
   says: RegExp,

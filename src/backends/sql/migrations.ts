@@ -1,5 +1,5 @@
 import type { ColumnDataType, Kysely, RawBuilder } from 'kysely'
-import { BackendSchemaError } from '../../base/model/provider-errors.js'
+import { BackendSchemaError } from '../../base/model/errors.js'
 import type { SqlEngine } from './sql-engine.js'
 import { type SqlTables, TABLE_NAMES } from './sql-tables.js'
 

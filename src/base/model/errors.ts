@@ -395,3 +395,234 @@ export class InvariantViolation extends SiloMeshError {
 export function assertInvariant(condition: boolean, invariant: string, detail: string): asserts condition {
   if (!condition) throw new InvariantViolation(invariant, detail)
 }
+
+/** No node of the DHT answers, so servers cannot be found over the swarm. Links that exist live on. */
+export class SwarmError extends SiloMeshError {
+  readonly code = 'SWARM_UNREACHABLE'
+  readonly retryable = true
+}
+
+/** Something answers at that address, but it is no node of a DHT. */
+export class DhtAddressError extends SiloMeshError {
+  readonly code = 'DHT_ADDRESS_WRONG'
+  readonly retryable = false
+  constructor(address: string) {
+    super(
+      `${address}: what answers there is no DHT node. Give the address that \`silo-mesh dht\` prints; the protocol is UDP`,
+    )
+  }
+}
+
+/** A `wss://` address shows a certificate that Node.js does not trust. NODE_EXTRA_CA_CERTS names a file with further ones. */
+export class CertificateError extends DialError {
+  override readonly code = 'CERTIFICATE_REFUSED'
+  override readonly retryable = false
+}
+
+/** The backend answers, and cannot be used as it is. Nothing was lost; its message says what to change. */
+export class BackendRefusedError extends SiloMeshError {
+  readonly code: string = 'BACKEND_REFUSED'
+  readonly retryable: boolean = false
+}
+
+/** The backend does not accept the user name or the password. Nothing was lost. */
+export class BackendLoginError extends BackendRefusedError {
+  override readonly code = 'BACKEND_LOGIN'
+}
+
+/** The user may log in to the backend, and may not do there what a server has to do. Nothing was lost. */
+export class BackendPermissionError extends BackendRefusedError {
+  override readonly code = 'BACKEND_PERMISSION'
+}
+
+/** No TLS connection to the backend came about: a certificate that is not trusted, or a port without TLS. Nothing was lost. */
+export class BackendTlsError extends BackendRefusedError {
+  override readonly code = 'BACKEND_TLS'
+}
+
+/** The backend takes no writes, as a replica or during a failover. The node goes on, and tries again. */
+export class BackendReadOnlyError extends BackendRefusedError {
+  override readonly code = 'BACKEND_READ_ONLY'
+  override readonly retryable = true
+}
+
+/**
+ * The backend has fewer strong keys than it had, or is another one. Strong operations wait until servers have put back what they
+ * know. The call has changed nothing.
+ */
+export class StoreWentBackError extends NoQuorumError {
+  override readonly code = 'STORE_WENT_BACK'
+  override readonly retryable = true
+}
+
+/** The backend holds the data of another mesh: its servers have another secret. Nothing was read or written there. */
+export class ForeignStoreError extends SiloMeshError {
+  readonly code = 'STORE_FOREIGN'
+  readonly retryable = false
+}
+
+/** The strong keys are moving to another home, or this server cannot reach the new one. The call has changed nothing. */
+export class HomeMovingError extends NoQuorumError {
+  override readonly code = 'HOME_MOVING'
+  override readonly retryable = true
+}
+
+/** A `SyncProvider` was used before `connect` or after `disconnect`. Nothing has changed. */
+export class NotConnectedError extends SiloMeshError {
+  readonly code = 'NOT_CONNECTED'
+  readonly retryable = true
+}
+
+/** This version has no backend of that name. Nothing was started. */
+export class UnknownBackendError extends SiloMeshError {
+  readonly code = 'UNKNOWN_BACKEND'
+  readonly retryable = false
+}
+
+/** The tables in the database are those of a newer silo-mesh, or of another program. Nothing has changed there. */
+export class BackendSchemaError extends BackendRefusedError {
+  override readonly code = 'BACKEND_SCHEMA'
+}
+
+/** A server is not retired: it runs, is not known, or is the one that was asked. Nothing has changed. */
+export class RetirementRefusedError extends SiloMeshError {
+  readonly code = 'RETIREMENT_REFUSED'
+  readonly retryable = false
+
+  constructor(
+    /** The server that was to be retired. */
+    readonly serverId: string,
+    /** Why not. */
+    readonly reason: 'alive' | 'self' | 'unknown',
+    advice: string,
+  ) {
+    super(`${serverId} is not retired: ${advice}`)
+  }
+}
+
+/**
+ * This server was retired: other servers have taken over what they knew of it. Start it again. It begins as a new server, and
+ * what it had not sent is listed in a file of its data directory.
+ */
+export class ServerRetiredError extends SiloMeshError {
+  readonly code = 'SERVER_RETIRED'
+  readonly retryable = false
+}
+
+/** This server cannot leave the mesh now, and goes on. Nothing has changed. */
+export class DepartureRefusedError extends SiloMeshError {
+  readonly code = 'DEPARTURE_REFUSED'
+  readonly retryable = true
+
+  constructor(
+    /** Who or what is missing. */
+    readonly reason: 'no-peer' | 'no-quorum' | 'last-voter' | 'last-host' | 'retiring',
+    advice: string,
+  ) {
+    super(`this server does not leave: ${advice}`)
+  }
+}
+
+/** Why a token did not let a server join. */
+export type JoinRefusal =
+  | 'unknown'
+  | 'used-up'
+  | 'expired'
+  | 'revoked'
+  | 'name-in-use'
+  | 'no-quorum'
+  | 'busy'
+  | 'unreachable'
+  | 'other-mesh'
+
+const ASK_AGAIN = 'Get a new one with `silo-mesh invite`'
+
+export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
+  unknown: `the mesh does not know this token: it was altered, or a server was removed since. ${ASK_AGAIN}`,
+  'used-up': `this token is used up. ${ASK_AGAIN}`,
+  expired: `this token has expired. ${ASK_AGAIN}`,
+  revoked: `this token was revoked. ${ASK_AGAIN}`,
+  'name-in-use':
+    'the name belongs to a server with another key. Take another name. If this server has lost its disk, run `silo-mesh release` with its name on another server, and repeat',
+  'no-quorum': 'no majority of the strong group answers. Repeat later with the same token and directory',
+  busy: 'the mesh is busy with other tokens, or with a rotation. Repeat with the same token and directory',
+  unreachable: 'no server that the token names answers. Check the network, and repeat',
+  'other-mesh': `the server that answers has no key that the token names, so it may belong to another mesh. ${ASK_AGAIN}`,
+}
+
+/** A token did not let this server join, and the server has got no secret. */
+export class JoinRefusedError extends SiloMeshError {
+  readonly code = 'JOIN_REFUSED'
+  readonly retryable: boolean
+
+  constructor(
+    /** Why not. */
+    readonly reason: JoinRefusal,
+    options?: ErrorOptions,
+  ) {
+    super(JOIN_REFUSALS[reason], options)
+    this.retryable = reason === 'no-quorum' || reason === 'busy' || reason === 'unreachable'
+  }
+}
+
+/** This mesh cannot make that invite, rotation or removal as it is. The message says what to do. Nothing has changed. */
+export class TrustChangeRefusedError extends SiloMeshError {
+  readonly code = 'TRUST_CHANGE_REFUSED'
+  readonly retryable = false
+}
+
+/** This server is an observer, so it writes nothing. */
+export class ObserverError extends SiloMeshError {
+  readonly code = 'OBSERVER'
+  readonly retryable = false
+
+  constructor() {
+    super('this server is an observer, and only reads: write on another server')
+  }
+}
+
+/** This server does not host the world, or is about to drop it. Nothing has changed. */
+export class WorldNotHostedError extends SiloMeshError {
+  readonly code = 'WORLD_NOT_HOSTED'
+  readonly retryable = false
+
+  constructor(world: string) {
+    super(`this server does not host the world ${world}: see node.worlds.add`)
+  }
+}
+
+/** The checkpoint is that of another server or of another scope. Nothing has changed: that server has to reconcile it. */
+export class CheckpointForeignError extends SiloMeshError {
+  readonly code = 'CHECKPOINT_FOREIGN'
+  readonly retryable = false
+}
+
+/** This server does not know the checkpoint: its journal is older than that save, or is another one. Nothing has changed. */
+export class CheckpointUnknownError extends SiloMeshError {
+  readonly code = 'CHECKPOINT_UNKNOWN'
+  readonly retryable = false
+}
+
+/** The operations since the checkpoint are not all kept any more, so they cannot be undone. Nothing has changed. */
+export class CheckpointTooOldError extends SiloMeshError {
+  readonly code = 'CHECKPOINT_TOO_OLD'
+  readonly retryable = false
+}
+
+/** A saved file is cut off, or its checksum does not fit. The copy in the cluster replaces it, if there is one. */
+export class DamagedStateError extends SiloMeshError {
+  readonly code = 'SAVED_STATE_DAMAGED'
+  readonly retryable = false
+}
+
+/** A saved file belongs to another state or another cluster. It was not read. */
+export class ForeignStateError extends SiloMeshError {
+  readonly code = 'SAVED_STATE_FOREIGN'
+  readonly retryable = false
+}
+
+/** A saved file is older than the copy in the cluster, which replaces it. */
+export class OutdatedStateError extends SiloMeshError {
+  readonly code = 'SAVED_STATE_OUTDATED'
+  readonly retryable = false
+}

@@ -1,6 +1,6 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { CheckpointTooOldError, CheckpointUnknownError } from '../../base/model/checkpoint-errors.js'
+import { CheckpointTooOldError, CheckpointUnknownError } from '../../base/model/errors.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { MarkFacts } from './mark.js'

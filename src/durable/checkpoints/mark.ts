@@ -1,5 +1,4 @@
-import { CheckpointForeignError } from '../../base/model/checkpoint-errors.js'
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { CheckpointForeignError, InvalidArgumentError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import { MAX_SCOPE_LENGTH, scopeKey, scopeOfKey } from './scope.js'
 

@@ -2,7 +2,7 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import { expectArray, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
-import { readQuantity, wireQuantity } from '../../state/codec/quantity-codec.js'
+import { readQuantity, wireQuantity } from '../../state/codec/delta-codec.js'
 import {
   MAX_BATCH_CHANGES,
   MAX_KEY_LENGTH,

@@ -8,10 +8,16 @@ import {
   OverloadedError,
   type SiloMeshError,
 } from '../../base/model/errors.js'
-import type { ReplicaId } from '../../base/model/identity.js'
+import {
+  incarnationOfReplica,
+  type ReplicaId,
+  replicaId,
+  serverOfReplica,
+} from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { DirectoryPlace, Environment } from '../../base/ports/environment.js'
-import { uuidV7 } from '../../base/util/uuid.js'
+import type { Probe } from '../../base/ports/probe.js'
+import { uuidV7, uuidV7Ms } from '../../base/util/uuid.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { RaftDisk } from '../../structure/group/raft-disk.js'
@@ -30,12 +36,10 @@ import { SubscriberLog } from '../subscribers/subscriber-log.js'
 import { Committer, type EncodedDelta } from './committer.js'
 import { findMove, MOVED_FILE, type Move } from './copied-directory.js'
 import { EarlierWriters } from './earlier-writers.js'
-import { freshReplica } from './fresh-replica.js'
 import { hostConfigured } from './hosting.js'
 import { type Incarnation, incarnationToTuple, MAX_ELSEWHERE } from './journal-records.js'
 import { Partitions } from './partitions.js'
 import { Replay } from './replay.js'
-import { reportCommitted } from './report-committed.js'
 import { RunningTime, ranBefore } from './running-time.js'
 import { SNAPSHOT_MIN_BYTES, writeSnapshot } from './snapshotter.js'
 import type { WriteGroup } from './write-group.js'
@@ -397,4 +401,34 @@ export class DurableState {
       this.config.logger.warn({ error }, 'snapshot failed')
     }
   }
+}
+
+/** For observers: own writes are durable, and have their numbers. */
+export function reportCommitted(
+  probe: Probe | undefined,
+  partition: string,
+  deltas: readonly EncodedDelta[],
+): void {
+  if (!probe?.writesCommitted) return
+  for (const { bytes, delta } of deltas) {
+    const { from, replica, to } = delta
+    probe.writesCommitted({ partition, replica, from, to, delta: bytes })
+  }
+}
+
+/** Later than `after`, and than every incarnation of this server in the partitions, whatever the clock says. */
+export function freshReplica(
+  serverId: string,
+  environment: Pick<Environment, 'clock' | 'random'>,
+  partitions: Iterable<Partition>,
+  after: ReplicaId | undefined,
+): ReplicaId {
+  let afterMs = after === undefined ? 0 : uuidV7Ms(incarnationOfReplica(after)) + 1
+  for (const partition of partitions) {
+    for (const { replica } of partition.replicas()) {
+      if (serverOfReplica(replica) === serverId)
+        afterMs = Math.max(afterMs, uuidV7Ms(incarnationOfReplica(replica)) + 1)
+    }
+  }
+  return replicaId(serverId, uuidV7(environment, afterMs).replaceAll('-', ''))
 }

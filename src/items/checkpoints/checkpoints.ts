@@ -1,5 +1,4 @@
-import { CheckpointForeignError } from '../../base/model/checkpoint-errors.js'
-import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { CheckpointForeignError, ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { pause } from '../../base/util/deadline.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'

@@ -1,5 +1,5 @@
 import { checkAmount } from '../../base/model/checks.js'
-import { ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
+import { ConflictError, InsufficientQuantityError, OutcomeUnknownError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CrdtCounter } from '../../state/counter/crdt-counter.js'
@@ -30,7 +30,6 @@ import type { Operation, OperationRecorder, Who } from './operation-recorder.js'
 import { Receipt } from './receipt.js'
 import type { ItemQuantity, QuantityChange, StorageHost } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
-import { whenDurable } from './when-durable.js'
 
 /** A named collection of items. All servers that host its partition share it. */
 export class Storage {
@@ -391,5 +390,15 @@ export class Storage {
 
   #operation(type: Operation['type'], item: string, amount: number | bigint): Operation {
     return { type, storage: this.id, world: this.world, item, amount }
+  }
+}
+
+/** For durability 'sync'. @throws OutcomeUnknownError */
+export async function whenDurable(withdrawal: Withdrawal): Promise<void> {
+  try {
+    await withdrawal.durable
+  } catch (error) {
+    const detail = `taken, but not on disk yet (${(error as Error).message}); repeat it only with its operationId`
+    throw new OutcomeUnknownError(detail, { cause: error })
   }
 }

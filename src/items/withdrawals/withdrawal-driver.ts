@@ -2,17 +2,18 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { AbortedError, ConflictError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import type { Timer } from '../../base/ports/environment.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
 import {
   isUndecided,
   outcomeOf,
   type ProvisionalOutcome,
   type ProvisionalWithdrawal,
 } from '../../state/partition/provisional.js'
-import { BackedWaiters } from './backed-waiters.js'
 import {
   answersFromTuple,
   answersToTuple,
@@ -22,11 +23,12 @@ import {
 } from './borrow-messages.js'
 import { type Effect, type ItemPlace, URGENT_EFFECTS } from './core/effects.js'
 import type { ItemEntries } from './core/item-entries.js'
+import type { ConflictResolver } from './core/resolver.js'
 import { Settlement, type WithdrawRequest } from './core/settlement.js'
+import type { SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { foresee, notBacked, tooFew } from './foresight.js'
 import { reportSettlement } from './report-settlement.js'
-import type { BackedOptions, WithdrawalDriverOptions } from './withdrawal-driver-options.js'
 
 /** How a provisional withdrawal ended. */
 export type Settled = ProvisionalOutcome
@@ -391,4 +393,56 @@ function reached(settled: Settled): Milestone<Settled> {
   const milestone = new Milestone<Settled>()
   milestone.reach(settled)
   return milestone
+}
+
+export interface WithdrawalDriverOptions {
+  readonly partition: Partition
+  /** Of the partition: which of its entries are one item. */
+  readonly entries: ItemEntries
+  readonly environment: Environment
+  readonly runningTime: RunningTime
+  readonly resolver: ConflictResolver
+  readonly conditions: SettlementConditions
+  readonly groupOf: (partition: Partition) => WriteGroup
+  /** Sends a message to the server of a replica, if it is linked; it may get lost. */
+  readonly send: (replica: ReplicaId, message: Uint8Array) => void
+  /** A withdrawal of this server has been taken back. */
+  readonly onCompensated: (withdrawal: ProvisionalWithdrawal) => void
+  readonly onParked: (withdrawal: ProvisionalWithdrawal) => void
+  readonly onSettled: (withdrawal: ProvisionalWithdrawal) => void
+}
+
+export interface BackedOptions {
+  readonly timeoutMs: number
+  readonly signal: AbortSignal | undefined
+  readonly alsoWrite: AlsoWrite | undefined
+}
+
+interface Waiter {
+  readonly resolve: (made: MadeWithdrawal) => void
+  readonly reject: (error: Error) => void
+  readonly place: ItemPlace
+  readonly amount: Quantity
+}
+
+/** The callers of backed withdrawals that wait for rights, by the id of the withdrawal. */
+export class BackedWaiters {
+  private readonly waiters = new Map<string, Waiter>()
+
+  add(id: string, waiter: Waiter): void {
+    this.waiters.set(id, waiter)
+  }
+
+  /** Ends the wait, if there is one. */
+  settle(id: string, settle: (waiter: Waiter) => void): void {
+    const waiter = this.waiters.get(id)
+    if (!waiter) return
+    this.waiters.delete(id)
+    settle(waiter)
+  }
+
+  rejectAll(error: Error): void {
+    for (const { reject } of this.waiters.values()) reject(error)
+    this.waiters.clear()
+  }
 }

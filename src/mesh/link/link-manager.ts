@@ -1,6 +1,5 @@
-import { ConfigError, type RefusalReason } from '../../base/model/errors.js'
+import { CertificateError, ConfigError, type RefusalReason } from '../../base/model/errors.js'
 import { type ReplicaId, replicaId } from '../../base/model/identity.js'
-import { CertificateError } from '../../base/model/network-errors.js'
 import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
 import type { Channel, ChannelHandler, Listener } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'

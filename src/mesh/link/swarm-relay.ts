@@ -1,7 +1,13 @@
 import type { Logger } from '../../base/model/logger.js'
 import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
-import type { Environment, KeyPair, ListenOptions, Network, Timer } from '../../base/ports/environment.js'
-import type { Swarm } from '../../base/ports/swarm.js'
+import type {
+  Environment,
+  KeyPair,
+  ListenOptions,
+  Network,
+  Swarm,
+  Timer,
+} from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Relay, RelayStatus } from './link-manager-options.js'
 

@@ -1,4 +1,4 @@
-import { RetirementRefusedError } from '../../base/model/membership-errors.js'
+import { RetirementRefusedError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../structure/group/strong-store.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'

@@ -1,5 +1,4 @@
-import { AbortedError, SiloMeshError } from '../../base/model/errors.js'
-import { JoinRefusedError } from '../../base/model/trust-errors.js'
+import { AbortedError, JoinRefusedError, SiloMeshError } from '../../base/model/errors.js'
 import type { Channel, KeyPair, Network, Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'

@@ -1,5 +1,4 @@
-import { SiloMeshError } from '../../base/model/errors.js'
-import { JoinRefusedError } from '../../base/model/trust-errors.js'
+import { JoinRefusedError, SiloMeshError } from '../../base/model/errors.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import { BINDING_PREFIX, INVITE_PREFIX } from '../../structure/kv/group-keys.js'
 import { change, type Plan } from '../../structure/registry/attempts.js'

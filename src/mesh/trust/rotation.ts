@@ -1,5 +1,5 @@
+import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../structure/group/strong-store.js'

@@ -1,6 +1,5 @@
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { InvalidArgumentError, TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
 import { type InviteEntry, SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
 import { type InviteState, stateOfInvite } from '../../mesh/trust/core/rules.js'
 import { createInvite, inviteIdOf, revokeInvite } from '../../mesh/trust/invites.js'

@@ -1,5 +1,5 @@
+import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { TrustChangeRefusedError } from '../../base/model/trust-errors.js'
 import { TRUST_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { isSecretOf } from '../../mesh/trust/key-ring.js'
 import { rotate } from '../../mesh/trust/rotation.js'

@@ -1,7 +1,6 @@
 import { ConfigError } from '../../base/model/errors.js'
 import { swarmAddress } from '../../base/model/swarm-address.js'
-import type { Environment, KeyPair } from '../../base/ports/environment.js'
-import type { Swarm } from '../../base/ports/swarm.js'
+import type { Environment, KeyPair, Swarm } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { SwarmRelay } from '../../mesh/link/swarm-relay.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'

@@ -1,5 +1,4 @@
-import type { Environment, KeyPair } from '../../base/ports/environment.js'
-import type { Swarm } from '../../base/ports/swarm.js'
+import type { Environment, KeyPair, Swarm } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { loadServerKey, readSecrets, SERVER_KEY_NAME } from '../../mesh/trust/key-files.js'
 import { KeyRing } from '../../mesh/trust/key-ring.js'

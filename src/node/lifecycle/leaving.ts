@@ -1,6 +1,5 @@
-import { NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
+import { DepartureRefusedError, NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
-import { DepartureRefusedError } from '../../base/model/membership-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'

@@ -1,5 +1,5 @@
+import { ServerRetiredError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import { ServerRetiredError } from '../../base/model/membership-errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
 import { DurableState } from '../../durable/commit/durable-state.js'

@@ -1,10 +1,14 @@
 import { checkKey } from '../../base/model/checks.js'
 import type { ConsistencyLevel } from '../../base/model/consistency.js'
-import { ConfigError, InvalidArgumentError, NotRunningError } from '../../base/model/errors.js'
+import {
+  ConfigError,
+  InvalidArgumentError,
+  NotConnectedError,
+  NotRunningError,
+} from '../../base/model/errors.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import type { Lock, LockOptions } from '../../base/model/lock.js'
-import { NotConnectedError } from '../../base/model/provider-errors.js'
 import type { EventStreamOptions, SyncSubscriber } from '../../base/model/subscriber.js'
 import type {
   EventDraft,

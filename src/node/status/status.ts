@@ -8,6 +8,7 @@ import { isComplete } from '../../state/partition/replica-state.js'
 import type { GroupGuard } from '../../structure/group/group-guard.js'
 import type { StrongStatus } from '../../structure/group/strong-status.js'
 import type { NodeConfig } from '../config/config.js'
+import type { NodeCore } from '../node-core.js'
 import { type Fullness, nearlyFull } from './nearly-full.js'
 
 /** One partition of the replicated state, as this server holds it. */
@@ -218,4 +219,24 @@ export function describePartition(partition: Partition, unnumbered: number): Par
     unnumbered,
     checksum: states.reduce((sum, { checksum }) => (sum + checksum) | 0, 0),
   }
+}
+
+export function statusOf(core: NodeCore): NodeStatus {
+  const { config, durables, groups, links, transfers } = core
+  return describeNode({
+    config,
+    durables,
+    groups,
+    strongProblem: core.home.problem ?? groups.problem,
+    nameRefused: core.readiness.nameRefused,
+    address: links.listenAddress,
+    links: links.links.size,
+    ...links.relayStatus,
+    members: core.view.holders().length,
+    partitions: [...core.partitions()],
+    ...core.upkeep.status(),
+    retiring: core.retirements.status(),
+    transfers: { owned: transfers.count, moved: transfers.moved },
+    uptimeMs: core.environment.clock.monotonicMs() - core.startedMs,
+  })
 }

@@ -1,5 +1,4 @@
-import { ConflictError, OverloadedError } from '../../base/model/errors.js'
-import { WorldNotHostedError } from '../../base/model/world-errors.js'
+import { ConflictError, OverloadedError, WorldNotHostedError } from '../../base/model/errors.js'
 import { dropPartition, hostPartition } from '../../durable/commit/hosting.js'
 import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { ReadOptions } from '../../items/levels/fresh-reads.js'

@@ -1,4 +1,4 @@
-import { WorldNotHostedError } from '../../base/model/world-errors.js'
+import { WorldNotHostedError } from '../../base/model/errors.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import type { Partition } from '../../state/partition/partition.js'
 

@@ -1,7 +1,6 @@
 import type HyperDHT from 'hyperdht'
 import type { DhtServer, DhtStream } from 'hyperdht'
-import { AddressInUseError, DialError } from '../../base/model/errors.js'
-import { SwarmError } from '../../base/model/network-errors.js'
+import { AddressInUseError, DialError, SwarmError } from '../../base/model/errors.js'
 import { keyAtSwarm, swarmAddress } from '../../base/model/swarm-address.js'
 import type {
   Channel,
@@ -10,8 +9,9 @@ import type {
   Listener,
   ListenOptions,
   Network,
+  Swarm,
+  SwarmOptions,
 } from '../../base/ports/environment.js'
-import type { Swarm, SwarmOptions } from '../../base/ports/swarm.js'
 import { onAbort } from '../../base/util/abort.js'
 import { keyPairFromSeed } from '../key-pair.js'
 import { ConnectionRateLimit } from '../websocket/connection-limits.js'

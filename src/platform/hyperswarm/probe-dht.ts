@@ -1,5 +1,5 @@
 import { createSocket } from 'node:dgram'
-import { DhtAddressError } from '../../base/model/network-errors.js'
+import { DhtAddressError } from '../../base/model/errors.js'
 
 /** First bytes of requests and answers in dht-rpc, the protocol under hyperdht. */
 const REQUEST = 0x03

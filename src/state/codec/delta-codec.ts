@@ -1,5 +1,7 @@
 import {
+  bigintToWire,
   expectArray,
+  expectBigint,
   expectBoolean,
   expectInteger,
   expectNumber,
@@ -16,10 +18,13 @@ import {
   type Cell,
   CellKind,
   type CounterCell,
+  type CounterValue,
   type Delta,
   isCounterCell,
   MAX_CELL_KIND,
   type ObjectValue,
+  type PassedItems,
+  type PassName,
 } from '../model/cell.js'
 import { isUpTo } from '../model/fold.js'
 import {
@@ -31,8 +36,7 @@ import {
   MAX_REPLICA_LENGTH,
   MAX_SPAN_CELLS,
 } from '../model/limits.js'
-import { passedFromWire, passedToWire } from './passed-codec.js'
-import { readQuantity, wireQuantity } from './quantity-codec.js'
+import { narrowQuantity } from '../model/quantity.js'
 
 const NO_GRANTS: CounterCell['value']['granted'] = []
 
@@ -181,4 +185,46 @@ function readGrants(value: WireValue | undefined): CounterCell['value']['granted
 function readGrant(value: WireValue | undefined): number | bigint {
   const field = 'cell.granted.amount'
   return typeof value === 'number' ? expectInteger(value, field) : readQuantity(value, field)
+}
+
+type Passed = Pick<CounterValue, 'passed' | 'taken'>
+
+/** Two flat lists: giver, number, receiver, amount; then giver, number. */
+export function passedToWire({ passed = [], taken = [] }: Passed): WireValue[] {
+  const given = passed.flatMap(({ amount, giver, number, receiver }) => {
+    return [giver, number, receiver, wireQuantity(amount)]
+  })
+  return [given, taken.flatMap(({ giver, number }) => [giver, number])]
+}
+
+/** @throws FrameError */
+export function passedFromWire(given: WireValue | undefined, names: WireValue | undefined): Passed {
+  const passed: PassedItems[] = rowsOf(given, 4, 'cell.passed').map(([giver, number, receiver, amount]) => ({
+    ...nameOf(giver, number, 'cell.passed'),
+    receiver: expectString(receiver, MAX_REPLICA_LENGTH, 'cell.passed.receiver'),
+    amount: readQuantity(amount, 'cell.passed.amount'),
+  }))
+  const taken = rowsOf(names, 2, 'cell.taken').map(([giver, number]) => nameOf(giver, number, 'cell.taken'))
+  return { ...(passed.length > 0 && { passed }), ...(taken.length > 0 && { taken }) }
+}
+
+function rowsOf(value: WireValue | undefined, width: number, field: string): (readonly WireValue[])[] {
+  const flat = expectArray(value, width * MAX_GRANTS, field)
+  if (flat.length % width !== 0) throw new FrameError(`${field}: groups of ${width} expected`)
+  return Array.from({ length: flat.length / width }, (_, row) => flat.slice(width * row, width * (row + 1)))
+}
+
+function nameOf(giver: WireValue | undefined, number: WireValue | undefined, field: string): PassName {
+  return {
+    giver: expectString(giver, MAX_REPLICA_LENGTH, `${field}.giver`),
+    number: expectUint(number, `${field}.number`),
+  }
+}
+
+export function wireQuantity(value: number | bigint): WireValue {
+  return typeof value === 'number' ? value : bigintToWire(value)
+}
+
+export function readQuantity(value: WireValue | undefined, field: string): number | bigint {
+  return typeof value === 'number' ? expectUint(value, field) : narrowQuantity(expectBigint(value, field))
 }

@@ -1,11 +1,17 @@
 import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import { type Cell, CellKind, type Delta, isCounterCell, type ObjectCell } from '../model/cell.js'
+import {
+  type BatchSpan,
+  type Cell,
+  CellKind,
+  type Delta,
+  isCounterCell,
+  type ObjectCell,
+} from '../model/cell.js'
 import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { haveSameValue } from '../model/same-cell.js'
 import { CellTable } from '../table/cell-table.js'
-import { batchRests } from './batch-spans.js'
 import { CellWatchers } from './cell-watchers.js'
 import { CounterWrites } from './counter-writes.js'
 import { Definitions } from './definitions.js'
@@ -396,5 +402,16 @@ export class Partition {
     else table.removeCell(row, this.own.pendingObject(entry) !== undefined)
     state.log.markStale(number)
     if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+  }
+}
+
+/** For ascending numbers: how many of the following ones belong to the same batch. */
+export function batchRests(batches: readonly BatchSpan[] | undefined): (number: number) => number {
+  if (batches === undefined) return () => 0
+  let position = 0
+  return (number) => {
+    while (position < batches.length && batches[position]![1] < number) position += 1
+    const batch = batches[position]
+    return batch && batch[0] <= number ? batch[1] - number : 0
   }
 }

@@ -1,6 +1,10 @@
-import { HomeMovingError } from '../../base/model/backend-errors.js'
-import { NoQuorumError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
-import { ObserverError } from '../../base/model/trust-errors.js'
+import {
+  HomeMovingError,
+  NoQuorumError,
+  NotRunningError,
+  ObserverError,
+  OverloadedError,
+} from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { Deadline, pause } from '../../base/util/deadline.js'
 import { type LoggedStore, listKeys } from '../group/logged-store.js'

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { SwarmError } from '../../../src/base/model/network-errors.js'
+import { SwarmError } from '../../../src/base/model/errors.js'
 import { SWARM_SCHEME, swarmAddress } from '../../../src/base/model/swarm-address.js'
-import type { Swarm } from '../../../src/base/ports/swarm.js'
+import type { Swarm } from '../../../src/base/ports/environment.js'
 import { MAX_SWARM_ADDRESSES, SwarmRelay, swarmTopic } from '../../../src/mesh/link/swarm-relay.js'
 import { FakeWorld, fakeKeyPair } from './fake-environment.js'
 

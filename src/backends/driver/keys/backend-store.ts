@@ -1,5 +1,4 @@
-import { StoreWentBackError } from '../../../base/model/backend-errors.js'
-import { FrameError } from '../../../base/model/errors.js'
+import { FrameError, StoreWentBackError } from '../../../base/model/errors.js'
 import type { Logger } from '../../../base/model/logger.js'
 import { type LogPage, MAX_COMMANDS_APPENDED } from '../../../base/ports/backend.js'
 import type { Environment, Timer } from '../../../base/ports/environment.js'

@@ -1,5 +1,5 @@
 import { type Kysely, type RawBuilder, sql, type Transaction } from 'kysely'
-import { BackendReadOnlyError, BackendRefusedError } from '../../../base/model/backend-errors.js'
+import { BackendReadOnlyError, BackendRefusedError } from '../../../base/model/errors.js'
 import type { BackendConnectOptions } from '../../../base/ports/backend.js'
 import { contentHash } from '../../../base/util/content-hash.js'
 import type { ColumnTypes } from '../migrations.js'

@@ -3,10 +3,10 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendRefusedError,
+  BackendSchemaError,
   BackendTlsError,
-} from '../../../base/model/backend-errors.js'
-import { SiloMeshError } from '../../../base/model/errors.js'
-import { BackendSchemaError } from '../../../base/model/provider-errors.js'
+  SiloMeshError,
+} from '../../../base/model/errors.js'
 
 /** Lock wait timeout, deadlock; duplicate entry: two servers have created the same row. */
 const CONFLICTS = [1205, 1213, 1062]

@@ -3,10 +3,10 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendRefusedError,
+  BackendSchemaError,
   BackendTlsError,
-} from '../../../base/model/backend-errors.js'
-import { SiloMeshError } from '../../../base/model/errors.js'
-import { BackendSchemaError } from '../../../base/model/provider-errors.js'
+  SiloMeshError,
+} from '../../../base/model/errors.js'
 
 interface DriverError {
   readonly code?: unknown

@@ -2,9 +2,10 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendRefusedError,
-} from '../../../base/model/backend-errors.js'
-import { ConfigError, SiloMeshError } from '../../../base/model/errors.js'
-import { BackendSchemaError } from '../../../base/model/provider-errors.js'
+  BackendSchemaError,
+  ConfigError,
+  SiloMeshError,
+} from '../../../base/model/errors.js'
 
 /** By the number and by the name of the result, since one driver gives the number and the other one the name. */
 const MEANINGS: readonly (readonly [number, string, new (message: string) => Error, advice: string])[] = [

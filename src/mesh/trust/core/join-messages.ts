@@ -3,8 +3,7 @@ import { expectBytes, expectBytesOf, expectString } from '../../../base/codec/ex
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { checkServerId } from '../../../base/model/checks.js'
-import { FrameError } from '../../../base/model/errors.js'
-import { JOIN_REFUSALS, type JoinRefusal } from '../../../base/model/trust-errors.js'
+import { FrameError, JOIN_REFUSALS, type JoinRefusal } from '../../../base/model/errors.js'
 import { KEY_BYTES, roleFromWire, SERVER_ROLES, type ServerRole } from './entries.js'
 import { generationsFromWire, generationsToWire, type MeshSecrets } from './secrets.js'
 
