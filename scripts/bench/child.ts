@@ -93,6 +93,6 @@ export function serveParent(handlers: ChildHandlers, close: () => Promise<void>)
   })
 }
 
-export function tellParent(news: unknown): void {
+export function reportToParent(news: unknown): void {
   process.send?.({ news })
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CELL_FREEING } from '../../src/mesh/gc/cell-freeing.js'
+import { CELL_FREEING } from '../../src/mesh/gc/cell-gc-driver.js'
 import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { Redis } from 'ioredis'
 import { type BackendSession, MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { RedisBackend } from '../../src/redis.js'
-import { serveParent, tellParent } from './child.js'
+import { reportToParent, serveParent } from './child.js'
 import { RedisClient } from './redis-client.js'
 import { monotonicMs } from './statistics.js'
 
@@ -29,7 +29,7 @@ async function watchMesh(options: Omit<MeshNodeOptions, 'serverId'>): Promise<vo
   const changes = started.storage(STORAGE).changes()
   const watch = async () => {
     for await (const { quantity } of changes) {
-      tellParent({ system: 'mesh', quantity: Number(quantity), atMs: monotonicMs() } satisfies Sighting)
+      reportToParent({ system: 'mesh', quantity: Number(quantity), atMs: monotonicMs() } satisfies Sighting)
     }
   }
   watch().catch((error: unknown) => {
@@ -41,7 +41,7 @@ async function watchMesh(options: Omit<MeshNodeOptions, 'serverId'>): Promise<vo
 async function watchRedis(port: number): Promise<void> {
   client = await RedisClient.connect(port)
   client.onMessage = (_, message) => {
-    tellParent({ system: 'redis', quantity: Number(message), atMs: monotonicMs() } satisfies Sighting)
+    reportToParent({ system: 'redis', quantity: Number(message), atMs: monotonicMs() } satisfies Sighting)
   }
   await client.subscribe(CHANNEL)
 }
@@ -50,7 +50,7 @@ async function watchRedis(port: number): Promise<void> {
 async function watchByIoredis(port: number): Promise<void> {
   subscriber = new Redis(port, '127.0.0.1')
   subscriber.on('message', (_, message) => {
-    tellParent({ system: 'redis', quantity: Number(message), atMs: monotonicMs() } satisfies Sighting)
+    reportToParent({ system: 'redis', quantity: Number(message), atMs: monotonicMs() } satisfies Sighting)
   })
   await subscriber.subscribe(CHANNEL)
 }
@@ -62,7 +62,7 @@ async function watchSession({ clusterId, url }: { clusterId: string; url: string
     serverId: 'observer',
     onNews: (what) => {
       if (typeof what !== 'object') return
-      tellParent({ system: 'session', quantity: what[0]!.to, atMs: monotonicMs() } satisfies Sighting)
+      reportToParent({ system: 'session', quantity: what[0]!.to, atMs: monotonicMs() } satisfies Sighting)
     },
   })
   await session.cells.positions('')

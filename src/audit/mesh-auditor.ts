@@ -41,7 +41,7 @@ export interface AuditProgress {
 export interface MeshAuditorOptions {
   readonly environment: Environment
   readonly serverId: string
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly settlements: WithdrawalDrivers
   readonly view: MeshView
   readonly gossip: GossipDriver
@@ -87,11 +87,11 @@ export class MeshAuditor {
   private readonly sources: AuditSources
 
   constructor(private readonly options: MeshAuditorOptions) {
-    const { durables, settlements } = options
+    const { durableState, settlements } = options
     this.sources = {
-      partitions: durables.partitions.byName,
+      partitions: durableState.partitions.byName,
       forgeries: () => options.gossip.signedSums.findings(),
-      unnumbered: (partition) => durables.committer.unnumberedGenerations(partition),
+      unnumbered: (partition) => durableState.committer.unnumberedGenerations(partition),
       undecided: (partition, entry) => settlements.of(partition).undecided(entry),
     }
     this.sessions = new AuditSessions(this.sources)

@@ -61,15 +61,15 @@ export function inspect(node: MeshNode): NodeInspection {
 }
 
 function inspectionOf(core: NodeCore): NodeInspection {
-  const { durables, environment, gossip, home, links, view } = core
+  const { durableState, environment, gossip, home, links, view } = core
   const backendKeys = () => {
     const store = home.store.attached
     return store instanceof BackendStore ? store : undefined
   }
-  const { committer, partitions, raftDisk } = durables
+  const { committer, partitions, raftDisk } = durableState
   return {
     get replica() {
-      return durables.incarnation.replica
+      return durableState.incarnation.replica
     },
     partitions: partitions.byName,
     get strongState() {
@@ -77,7 +77,7 @@ function inspectionOf(core: NodeCore): NodeInspection {
     },
     get strongGroup() {
       // During a move the state is the last one of the former home, and the journal names the next.
-      if (!home.store.attached) return `before ${home.home} on ${durables.incarnation.replica}`
+      if (!home.store.attached) return `before ${home.home} on ${durableState.incarnation.replica}`
       const { epoch, groupId } = raftDisk.group
       return `${groupId}/${backendKeys()?.end.term ?? epoch}`
     },

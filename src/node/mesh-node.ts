@@ -216,7 +216,7 @@ export class MeshNode implements AsyncDisposable {
         awaitsDisk: this.#config.durability === 'sync',
         recorder: this.#core.recorder,
         settings: this.#settings,
-        checkpoints: this.#core.durables.checkpoints,
+        checkpoints: this.#core.durableState.checkpoints,
         onWatched: (isWatched) => this.#storages.setPinned(key, isWatched),
       })
       this.#storages.set(key, storage)
@@ -232,7 +232,7 @@ export class MeshNode implements AsyncDisposable {
    * is in no storage here
    */
   item(item: string | ItemKey): PreparedItem {
-    const { definitions } = this.#core.durables.partitions
+    const { definitions } = this.#core.durableState.partitions
     return prepareItem(item, this.#config.itemNamespace, definitions.textOf)
   }
 
@@ -255,7 +255,7 @@ export class MeshNode implements AsyncDisposable {
   on<Name extends keyof NodeEvents>(name: Name, listener: (...args: NodeEvents[Name]) => void): this {
     this.#core.on(name, listener)
     if (name === 'compensated')
-      this.#core.settlements.tellAgain(listener as (...args: NodeEvents['compensated']) => void)
+      this.#core.settlements.reportAgain(listener as (...args: NodeEvents['compensated']) => void)
     return this
   }
 

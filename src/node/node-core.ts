@@ -17,8 +17,8 @@ import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
 import { SharedState } from '../items/shared/shared-state.js'
-import { OperationLog } from '../items/storage/operation-log.js'
-import { OperationRecorder } from '../items/storage/operation-recorder.js'
+import { IdempotencyStore } from '../items/storage/idempotency-store.js'
+import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
@@ -36,15 +36,15 @@ import type { EntryRow } from '../state/model/rows.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
 import type { GroupGuard } from '../structure/group/group-guard.js'
 import type { StrongGroup } from '../structure/group/strong-group.js'
-import { HOME_CELL, type HomeKeeper } from '../structure/home/home-keeper.js'
+import { HOME_CELL, type StoreMigrator } from '../structure/home/store-migrator.js'
 import type { Registry } from '../structure/registry/registry.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
+import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
 import { createGossip } from './assembly/create-gossip.js'
-import { createLinks, createRivals } from './assembly/create-links.js'
+import { createDuplicateServerCheck, createLinks } from './assembly/create-links.js'
 import { createStructure } from './assembly/create-structure.js'
 import { NodeSwarm } from './assembly/create-swarm.js'
-import { createUpkeep, type Upkeep } from './assembly/create-upkeep.js'
 import { createWithdrawalDrivers } from './assembly/create-withdrawal-drivers.js'
 import { NodeTrust } from './assembly/node-trust.js'
 import { type OpenParts, openParts } from './assembly/open-parts.js'
@@ -60,7 +60,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
   readonly state: SharedState
   readonly events: EventParts
-  readonly home: HomeKeeper
+  readonly home: StoreMigrator
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
@@ -70,7 +70,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly settlements: WithdrawalDrivers
   readonly auditor: MeshAuditor
   /** Undefined: no ledger is kept. */
-  readonly recorder: OperationRecorder | undefined
+  readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
   readonly directory: MemberDirectory
@@ -79,7 +79,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly presence: Presence
   readonly consistency: Consistency
   readonly startupCheck: StartupCheck
-  readonly upkeep: Upkeep
+  readonly garbageCollector: GarbageCollector
   readonly links: LinkManager
   readonly trust: NodeTrust
   private readonly swarm: NodeSwarm
@@ -95,21 +95,21 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private constructor(
     readonly config: NodeConfig,
     readonly environment: Environment,
-    readonly durables: DurableState,
+    readonly durableState: DurableState,
     opened: OpenParts,
   ) {
     const { scheduler } = environment
-    const { shared } = durables.partitions
+    const { shared } = durableState.partitions
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
     this.readiness = new Readiness(this.emitter)
     this.directory = new MemberDirectory(shared, config.logger)
     const names = new RenamedIds()
-    this.events = createEvents({ config, environment, durables, emitter: this.emitter, names }, this)
+    this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
     this.gossip = createGossip({
       config,
       environment,
-      durables,
+      durableState,
       keyPair: opened.keyPair,
       keyOf: (server) => this.view.nameOwner(server),
       serverEvents: this.events.server,
@@ -134,7 +134,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       this.directory,
       this.gossip.membership,
       (server) => this.state.get(releasedNameKey(server)),
-      durables.partitions.gone,
+      durableState.partitions.gone,
       () => this.groups.knowsRetirements,
       (server) => this.trust.parts.entries.binding(server),
     )
@@ -150,22 +150,22 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       readiness: this.readiness,
     })
     this.writerIdentity = new WriterIdentity({
-      durables,
+      durableState,
       formerWrites: this.view.formerWrites,
       logger: config.logger,
       scheduler,
       patienceMs: 2 * config.rejoinGraceMs,
-      rivals: createRivals({ config, durables, view: this.view }, () => this.links),
+      rivals: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
       onMayVote: () => this.startStrong(),
       onIncarnation: (incarnation, before) => this.incarnationChanged(incarnation, before),
     })
     this.startupCheck = new StartupCheck({
-      partitions: durables.partitions.byName,
+      partitions: durableState.partitions.byName,
       scheduler,
       probe: environment.probe,
       graceMs: config.rejoinGraceMs,
       formerWrites: this.view.formerWrites,
-      isNew: durables.incarnation.starts === 1,
+      isNew: durableState.incarnation.starts === 1,
       isClockSet: this.gossip.time.isSet(),
       hasDisk: config.dataDir !== undefined,
       others: () => this.view.others([...firstPeers(config), ...this.swarm.firstPeers()]),
@@ -183,7 +183,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.reachable = new Coalesced(scheduler, () =>
       this.settlements.setReachable(this.view.replicasOf(this.links.links.keys())),
     )
-    const base = { config, environment, durables, emitter: this.emitter, gossip: this.gossip }
+    const base = { config, environment, durableState, emitter: this.emitter, gossip: this.gossip }
     this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
     const backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
@@ -199,13 +199,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.presence = new Presence({
       ...config,
       environment,
-      durables,
+      durableState,
       directory: this.directory,
       publicKey: opened.keyPair.publicKey,
       address: () => this.links.listenAddress,
       decidesAlone: () => this.strong.decidesAlone,
     })
-    this.recorder = durables.ledger && new OperationRecorder(durables.ledger, environment)
+    this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
     const parts = {
       ...base,
       view: this.view,
@@ -219,7 +219,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       },
     }
     this.settlements = createWithdrawalDrivers(parts)
-    this.upkeep = createUpkeep(parts)
+    this.garbageCollector = createGarbageCollector(parts)
     this.state = new SharedState(shared, this.gossip.time, this)
     ;({
       home: this.home,
@@ -245,17 +245,25 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onTaken: (entry) => this.returned.taken(entry),
     }))
     const { gossip, groups, settlements } = this
-    this.auditor = new MeshAuditor({ ...config, environment, durables, gossip, groups, settlements, view })
-    durables.serve(this)
+    this.auditor = new MeshAuditor({
+      ...config,
+      environment,
+      durableState,
+      gossip,
+      groups,
+      settlements,
+      view,
+    })
+    durableState.serve(this)
   }
 
   /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
   static async open(config: NodeConfig, environment: Environment): Promise<NodeCore> {
     const parts = await openParts(config, environment)
     try {
-      return new NodeCore(config, environment, parts.durables, parts)
+      return new NodeCore(config, environment, parts.durableState, parts)
     } catch (error) {
-      await Promise.all([parts.swarm?.close(), parts.durables.close()])
+      await Promise.all([parts.swarm?.close(), parts.durableState.close()])
       throw error
     }
   }
@@ -272,7 +280,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.presence.announce()
     await nextTurn(scheduler)
     this.targets.now()
-    for (const part of [this.gossip, this.settlements, this.upkeep, this.trust.upkeep, this.leave])
+    for (const part of [this.gossip, this.settlements, this.garbageCollector, this.trust.upkeep, this.leave])
       part?.start()
   }
 
@@ -289,15 +297,15 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   partition(name: string): Partition | undefined {
-    return this.durables.partitions.byName.get(name)
+    return this.durableState.partitions.byName.get(name)
   }
 
   partitions(): IterableIterator<Partition> {
-    return this.durables.partitions.byName.values()
+    return this.durableState.partitions.byName.values()
   }
 
   get isWritable(): boolean {
-    return !this.stopping && !this.returned.error && !this.config.observer && this.durables.takesWrites
+    return !this.stopping && !this.returned.error && !this.config.observer && this.durableState.takesWrites
   }
 
   requireWritable(): void {
@@ -305,11 +313,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     if (this.returned.error) throw this.returned.error
     if (this.leave?.error) throw this.leave.error
     if (this.config.observer) throw new ObserverError()
-    this.durables.requireWritable()
+    this.durableState.requireWritable()
   }
 
   groupOf(partition: Partition): WriteGroup {
-    return this.durables.groupOf(partition)
+    return this.durableState.groupOf(partition)
   }
 
   reached(group: WriteGroup, level: ConsistencyLevel, options: ReachOptions): Promise<void> {
@@ -322,8 +330,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   async flush(level: ConsistencyLevel, options: ReachOptions): Promise<void> {
     this.requireWritable()
-    await Promise.all(this.durables.openGroups().map((group) => this.reached(group, level, options)))
-    await this.durables.committer.whenIdle()
+    await Promise.all(this.durableState.openGroups().map((group) => this.reached(group, level, options)))
+    await this.durableState.committer.whenIdle()
   }
 
   stop(depart = false): Promise<void> {
@@ -392,7 +400,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return uuidV7(this.environment)
   }
 
-  operations(partition: Partition): OperationLog {
-    return new OperationLog(partition, this.durables.runningTime, this.config.operationRetentionMs)
+  operations(partition: Partition): IdempotencyStore {
+    return new IdempotencyStore(partition, this.durableState.runningTime, this.config.operationRetentionMs)
   }
 }

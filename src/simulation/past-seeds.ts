@@ -18,7 +18,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [44764205709405, 'withdrawals', 'a backup of the moment after an operation'],
   [24734351234284, 'grant-hunt', 'a crash between an operation and its line, then a retry'],
   [56925327840785, 'grant-hunt', 'the end comes while a ledger is read'],
-  // test/mesh/gossip/core/former-sums.test.ts and test/state/gc/former-rights.test.ts have small versions of these.
+  // test/mesh/gossip/core/former-sums.test.ts and test/state/gc/rights-reclaimer.test.ts have small versions of these.
   [19185120364774, 'withdrawals', 'the last holder of the end of a replica dies during a catch-up'],
   [50110994430720, 'withdrawals', 'rights of a former replica that left no write'],
   [57581906792087, 'moves', 'a server misses two moves, and finds the latest home in its own backend'],

@@ -49,11 +49,6 @@ const errors = {
 }
 const LIBRARY_SOURCES = [
   'base/model/errors.ts',
-  'base/model/errors.ts',
-  'base/model/errors.ts',
-  'base/model/errors.ts',
-  'base/model/errors.ts',
-  'base/model/errors.ts',
 ]
 
 /** Errors of the program `silo-mesh` alone; an application cannot meet them. */

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import { CELL_FREEING } from '../../src/mesh/gc/cell-freeing.js'
+import { CELL_FREEING } from '../../src/mesh/gc/cell-gc-driver.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind } from '../../src/state/model/cell.js'

@@ -13,7 +13,7 @@ import {
   type LedgerOptions,
   type MeshNode,
 } from '../../src/index.js'
-import { MAX_LINES_UNDER_WAY, OperationRecorder } from '../../src/items/storage/operation-recorder.js'
+import { LedgerRecorder, MAX_LINES_UNDER_WAY } from '../../src/items/storage/ledger-recorder.js'
 import { FakeWorld } from '../mesh/link/fake-environment.js'
 import { RAFT, TestMesh, until } from './mesh.js'
 
@@ -168,7 +168,7 @@ t.test(
       record: ({ item }: LedgerLine) => recorded.push(item),
       miss: (reason: string, lines: number) => recorded.push(`${reason} ${lines}`),
     }
-    const recorder = new OperationRecorder(ledger as unknown as Ledger, new FakeWorld().environment())
+    const recorder = new LedgerRecorder(ledger as unknown as Ledger, new FakeWorld().environment())
     const turn = () => new Promise((resolve) => setImmediate(resolve))
     const operation = (item: string) =>
       ({ type: 'deposit', storage: 'vault', world: undefined, item, amount: 1 }) as const

@@ -76,7 +76,7 @@ t.test('unnumbered writes of a former incarnation wait for the servers outside o
   }
   const committer = { held: { formerPartitions: () => new Set([shared]) } }
   const core = {
-    durables: { committer, incarnation: {}, partitions: {} },
+    durableState: { committer, incarnation: {}, partitions: {} },
     links: {},
     view: { knownServers: () => ['s0', 's1', 's2'] },
   }

@@ -11,8 +11,8 @@ function nodeIn(groupId: string, voters?: readonly string[]): MeshNode {
   const configuration = { voters, learners: [] }
   const raft = { role: 'leader', term: 1, committedInTerm: true, configurationApplied: true, configuration }
   const strong = { status: () => voters && { group: { groupId }, raft } }
-  const durables = { raftDisk: { belongsTo: groupId }, partitions: {} }
-  registerCore(node, { durables, links: {}, strong } as unknown as NodeCore)
+  const durableState = { raftDisk: { belongsTo: groupId }, partitions: {} }
+  registerCore(node, { durableState, links: {}, strong } as unknown as NodeCore)
   return node
 }
 

@@ -6,8 +6,8 @@ import { NotRunningError } from '../../src/base/model/errors.js'
 import { Committer } from '../../src/durable/commit/committer.js'
 import type { Journal } from '../../src/durable/journal/journal.js'
 import { Membership } from '../../src/mesh/gossip/core/membership.js'
-import { FormerWrites } from '../../src/mesh/membership/former-writes.js'
-import type { MemberCard, MemberDirectory } from '../../src/mesh/membership/members.js'
+import { FormerWritesBarrier } from '../../src/mesh/membership/former-writes-barrier.js'
+import type { MemberDirectory, MemberRecord } from '../../src/mesh/membership/members.js'
 import { MeshView } from '../../src/mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../src/mesh/membership/startup-check.js'
 import { registerCore } from '../../src/node/internals.js'
@@ -155,7 +155,7 @@ t.test('seed 30469899428181: a memory-only server is back, and its new card does
   const patience = { intervalMs: 500, suspectPhi: 5, deadPhi: 10, acceptablePauseMs: 3_000 }
   const membership = new Membership('s0@0000000000000000000000000000000a', 1, patience, () => undefined)
   const publicKey = new Uint8Array(32).fill(3)
-  const card: MemberCard = {
+  const card: MemberRecord = {
     replica: before,
     address: 'ws://s3:7000',
     worlds: [],
@@ -194,7 +194,7 @@ t.test(
         partitions: new Map(),
         scheduler,
         graceMs: 2_000,
-        formerWrites: new FormerWrites('s1', () => others),
+        formerWrites: new FormerWritesBarrier('s1', () => others),
         isNew: false,
         isClockSet: true,
         hasDisk: true,
@@ -229,7 +229,7 @@ t.test(
   async (t) => {
     // The few servers in its backup had answered at once. Servers that knew more of its lost writes came a moment
     // later.
-    const formerWrites = new FormerWrites('s1', () => ['s1'])
+    const formerWrites = new FormerWritesBarrier('s1', () => ['s1'])
     const partition = new Partition('')
     partition.writeAs('s1@0002')
     t.equal(formerWrites.areKnown(partition), false)
@@ -262,8 +262,8 @@ t.test('seeds 38335434560773, 78060319911082: a reserve moves while the run ends
   partition.own.grant(entry, 's1@00000000000000000000000000000001', 3)
   const node = {} as MeshNode
   const committer = { unnumberedGenerations: () => [] }
-  const durables = { committer, incarnation: {}, partitions: { byName: new Map([['', partition]]) } }
-  registerCore(node, { durables, links: {} } as unknown as NodeCore)
+  const durableState = { committer, incarnation: {}, partitions: { byName: new Map([['', partition]]) } }
+  registerCore(node, { durableState, links: {} } as unknown as NodeCore)
   const counted = () => [...sumsOf(node)].map(({ quantity, rightsSum }) => [quantity, rightsSum])
   t.same(counted(), [[60n, 60n]], 'neither here nor there')
   const flush = partition.prepareFlush(1000)!

@@ -10,7 +10,7 @@ export function removeExpired(partition: Partition, wallMs = 0): number {
 }
 
 /** The partition's own writer says how far its running time has come; its next flush has it. */
-export function tellTime(partition: Partition, timeMs: number): void {
+export function reportTime(partition: Partition, timeMs: number): void {
   const { replica } = partition.ownReplica
   const { table, own } = partition
   own.setObject(table.entry(table.namespace(CellKind.clock, ''), replica), [0, timeMs])

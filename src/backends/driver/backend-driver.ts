@@ -7,7 +7,7 @@ import type { Relay, RelayStatus } from '../../mesh/link/link-manager-options.js
 import type { Partition } from '../../state/partition/partition.js'
 import type { GroupRecord } from '../../structure/group/raft-records.js'
 import type { Home } from '../../structure/home/core/home.js'
-import type { Site } from '../../structure/home/site.js'
+import type { StoreHost } from '../../structure/home/store-host.js'
 import { CellExchange } from './cell-exchange.js'
 import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
 import { backendGroup, type LogEnd } from './keys/log-copy.js'
@@ -49,7 +49,7 @@ export interface BackendDriverOptions {
 class HomeLeft extends Error {}
 
 /** Between a node and a backend: cells to and from the replicator, messages to and from the links. The same for every backend. */
-export class BackendDriver implements Relay, Site {
+export class BackendDriver implements Relay, StoreHost {
   readonly scheme: string
   readonly network: MessageNetwork
   /** The strong keys of the cluster, if the backend holds them. */

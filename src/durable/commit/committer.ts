@@ -8,9 +8,9 @@ import { DELTA_BYTES } from '../../state/model/limits.js'
 import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition, PreparedFlush } from '../../state/partition/partition.js'
 import { type Journal, MAX_PENDING_BYTES } from '../journal/journal.js'
-import { HeldQueue, type NextId } from './held-queue.js'
 import { JoinedGenerations } from './joined-generations.js'
 import { encodeUnnumbered, type UnnumberedWrites } from './journal-records.js'
+import { type NextId, UnnumberedQueue } from './unnumbered-queue.js'
 import { type Milestone, WriteGroup, type WritePosition } from './write-group.js'
 
 export interface EncodedDelta {
@@ -85,7 +85,7 @@ export class Committer {
   private ended = false
   /** As whom writes without a number are journalled, when that is not whom the partitions write as. */
   journalsAs: ReplicaId | undefined
-  readonly held: HeldQueue
+  readonly held: UnnumberedQueue
   /** Own writes of several partitions that are durable together. */
   readonly joined = new JoinedGenerations()
   private readonly idleWaiters: (() => void)[] = []
@@ -93,7 +93,7 @@ export class Committer {
 
   constructor(private readonly ports: CommitterPorts) {
     this.maxSealed = ports.maxSealedGenerations ?? MAX_SEALED_GENERATIONS
-    this.held = new HeldQueue(ports.nextId)
+    this.held = new UnnumberedQueue(ports.nextId)
   }
 
   /**

@@ -10,11 +10,11 @@ import { partitionOfWorld } from './partitions.js'
 type Durables = Pick<DurableState, 'append' | 'committer' | 'incarnation' | 'partitions'>
 
 /** The shared partition, and the worlds in the options of this server. One that it only visited when it stopped stays now. */
-export function hostConfigured(durables: Durables, worlds: readonly string[]): void {
-  void durables.partitions.shared
+export function hostConfigured(durableState: Durables, worlds: readonly string[]): void {
+  void durableState.partitions.shared
   for (const name of worlds.map(partitionOfWorld)) {
-    durables.partitions.host(name)
-    if (durables.partitions.visited.has(name)) hostPartition(durables, name)
+    durableState.partitions.host(name)
+    if (durableState.partitions.visited.has(name)) hostPartition(durableState, name)
   }
 }
 
@@ -22,15 +22,15 @@ export function hostConfigured(durables: Durables, worlds: readonly string[]): v
  * From now on this server hosts the partition, also when it only visited it before. Returns where the journal says so.
  * @throws OverloadedError, JournalFailedError: nothing has changed
  */
-export function hostPartition(durables: Durables, name: string, isVisit = false): JournalPosition {
-  const { byName, visited } = durables.partitions
+export function hostPartition(durableState: Durables, name: string, isVisit = false): JournalPosition {
+  const { byName, visited } = durableState.partitions
   const record = hostingToTuple({ partition: name, keeps: undefined, isVisit })
-  const position = durables.append([encodeMessage(record)])
+  const position = durableState.append([encodeMessage(record)])
   if (isVisit) visited.add(name)
   else visited.delete(name)
   if (byName.has(name)) return position
-  const partition = durables.partitions.host(name)
-  const { elsewhere, replica } = durables.incarnation
+  const partition = durableState.partitions.host(name)
+  const { elsewhere, replica } = durableState.incarnation
   partition.writtenElsewhere = new Set(elsewhere)
   partition.writeAs(replica)
   return position
@@ -41,23 +41,24 @@ export function hostPartition(durables: Durables, name: string, isVisit = false)
  * journal says so, or undefined when it stays. A crash before that is durable leaves the partition as it was.
  */
 export async function dropPartition(
-  durables: Durables,
+  durableState: Durables,
   partition: Partition,
   scheduler: Scheduler,
   mayGo: () => boolean,
 ): Promise<JournalPosition | undefined> {
-  const { replica } = durables.incarnation
-  const copying = durables.partitions.copyOf(partition, replica)
+  const { replica } = durableState.incarnation
+  const copying = durableState.partitions.copyOf(partition, replica)
   let step = copying.next()
   for (; !step.done; step = copying.next()) await nextTurn(scheduler)
   await nextTurn(scheduler)
   const copy = step.value
   const isWhole =
-    copy.known(replica) === partition.known(replica) && durables.committer.unnumberedEntries(partition) === 0
-  if (!isWhole || durables.incarnation.replica !== replica || !mayGo()) return undefined
-  const position = durables.append([
+    copy.known(replica) === partition.known(replica) &&
+    durableState.committer.unnumberedEntries(partition) === 0
+  if (!isWhole || durableState.incarnation.replica !== replica || !mayGo()) return undefined
+  const position = durableState.append([
     encodeMessage(hostingToTuple({ partition: partition.name, keeps: replica, isVisit: false })),
   ])
-  durables.partitions.drop(partition, copy)
+  durableState.partitions.drop(partition, copy)
   return position
 }

@@ -178,7 +178,7 @@ export class Ledger {
       this.syncLater()
       this.waiting.splice(0, block.length)
       this.waitingBytes -= bytes
-      if (isLast) for (const { reason, missing } of gaps) this.told(reason as Reason, missing!)
+      if (isLast) for (const { reason, missing } of gaps) this.reported(reason as Reason, missing!)
       left -= block.length
       this.appends += 1
       this.wake()
@@ -219,7 +219,7 @@ export class Ledger {
     return { block, bytes }
   }
 
-  private told(reason: Reason, lines: number): void {
+  private reported(reason: Reason, lines: number): void {
     const left = (this.missed.get(reason) ?? 0) - lines
     if (left > 0) this.missed.set(reason, left)
     else this.missed.delete(reason)

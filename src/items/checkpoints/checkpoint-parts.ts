@@ -5,8 +5,8 @@ import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ItemSettings } from '../storage/amounts.js'
-import type { OperationLog } from '../storage/operation-log.js'
-import type { OperationRecorder } from '../storage/operation-recorder.js'
+import type { IdempotencyStore } from '../storage/idempotency-store.js'
+import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 
@@ -16,9 +16,9 @@ export interface UndoParts {
   readonly host: StorageHost
   readonly settings: ItemSettings
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
-  readonly operations: (partition: Partition) => OperationLog
+  readonly operations: (partition: Partition) => IdempotencyStore
   /** Undefined: no ledger is kept. */
-  readonly recorder: OperationRecorder | undefined
+  readonly recorder: LedgerRecorder | undefined
 }
 
 /** What checkpoints need of a node. */

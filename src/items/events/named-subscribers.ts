@@ -31,7 +31,7 @@ const NAME = /^[^\p{Cc}\p{Surrogate}]+$/u
 
 export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 'scheduler'> {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
-  readonly durables: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
+  readonly durableState: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
   /** How long published events are kept. */
   readonly retentionMs: number
 }
@@ -59,8 +59,8 @@ export class NamedSubscribers {
 
   /** Those of the journal, with the events that they have missed. */
   revive(): NamedSubscriber[] {
-    for (const record of this.options.durables.subscribers.all()) {
-      if (this.isExpired(record)) this.journal(this.options.durables.subscribers.delete(record.name))
+    for (const record of this.options.durableState.subscribers.all()) {
+      if (this.isExpired(record)) this.journal(this.options.durableState.subscribers.delete(record.name))
       else this.reviveOne(record)
     }
     return [...this.byName.values()]
@@ -92,7 +92,7 @@ export class NamedSubscribers {
     if (known?.delivery.isAttached)
       throw new ConflictError(`somebody listens as ${JSON.stringify(name)} already`)
     const outdated = known ? [] : this.outdated()
-    const { partitions, runningTime } = this.options.durables
+    const { partitions, runningTime } = this.options.durableState
     const subscriber =
       known ?? this.create(name, filter, HandledUpTo.now(partitions.byName), runningTime.nowMs())
     if (JSON.stringify(subscriber.filter) !== JSON.stringify(filter)) {
@@ -106,7 +106,7 @@ export class NamedSubscribers {
 
   /** It listens, or has just stopped. */
   used(subscriber: NamedSubscriber): void {
-    subscriber.usedMs = this.options.durables.runningTime.nowMs()
+    subscriber.usedMs = this.options.durableState.runningTime.nowMs()
     this.hasMoved(subscriber)
   }
 
@@ -124,7 +124,7 @@ export class NamedSubscribers {
     subscriber.delivery.end()
     this.byName.delete(subscriber.name)
     this.moved.delete(subscriber)
-    this.journal(this.options.durables.subscribers.delete(subscriber.name))
+    this.journal(this.options.durableState.subscribers.delete(subscriber.name))
   }
 
   /** The node stops, and nothing arrives any more. Subscribers have a moment for what waits. */
@@ -138,11 +138,11 @@ export class NamedSubscribers {
   }
 
   private get partitions() {
-    return this.options.durables.partitions.byName
+    return this.options.durableState.partitions.byName
   }
 
   private isExpired({ usedMs }: Pick<SubscriberRecord, 'usedMs'>): boolean {
-    return this.options.durables.runningTime.nowMs() - usedMs > SUBSCRIBER_KEPT_MS
+    return this.options.durableState.runningTime.nowMs() - usedMs > SUBSCRIBER_KEPT_MS
   }
 
   private create(name: string, filter: EventFilter, handled: HandledUpTo, usedMs: number): NamedSubscriber {
@@ -176,17 +176,17 @@ export class NamedSubscribers {
   }
 
   private write({ delivery, filter, handled, name, usedMs }: NamedSubscriber, isComplete: boolean): void {
-    const { durables, environment } = this.options
+    const { durableState, environment } = this.options
     // As if it had been away for ever, until it has learned that events are missing.
     const wallMs = delivery.isMissing ? 0 : Math.max(0, Math.floor(environment.clock.wallMs()))
     const record = { name, filter, usedMs, wallMs, isComplete, handled: handled.rows() }
-    this.journal(durables.subscribers.put(record))
+    this.journal(durableState.subscribers.put(record))
   }
 
   /** What a full disk does not take is written with the next move; until then events may come again. */
   private journal(records: readonly Uint8Array[]): void {
     try {
-      this.options.durables.append(records)
+      this.options.durableState.append(records)
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       this.options.logger.warn({ error }, 'the position of a subscriber was not journalled')

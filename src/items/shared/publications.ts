@@ -34,7 +34,7 @@ export interface PublicationsOptions {
   readonly environment: Environment
   readonly logger: Logger
   readonly serverId: string
-  readonly durables: Pick<DurableState, 'partitions' | 'runningTime'>
+  readonly durableState: Pick<DurableState, 'partitions' | 'runningTime'>
   readonly retentionMs: number
   readonly host: StorageHost
   readonly deliver: (event: SyncEvent) => void
@@ -71,7 +71,7 @@ export class Publications {
   }
 
   private write(given: EventDraft, partition: Partition): Publication {
-    const { durables, environment, host, serverId, retentionMs } = this.options
+    const { durableState, environment, host, serverId, retentionMs } = this.options
     const timestampMs = Math.floor(environment.clock.wallMs())
     const event: SyncEvent = {
       eventId: uuidV7(environment),
@@ -85,7 +85,7 @@ export class Publications {
       world: worldOfPartition(partition.name),
     }
     const entry = partition.table.entry(partition.table.namespace(CellKind.event, ''), event.eventId)
-    partition.own.setObject(entry, eventToValue(event, durables.runningTime.nowMs() + retentionMs))
+    partition.own.setObject(entry, eventToValue(event, durableState.runningTime.nowMs() + retentionMs))
     const receipt = new Receipt(host, host.groupOf(partition), 0)
     this.options.deliver(event)
     return { event, receipt }
@@ -123,7 +123,7 @@ export class Publications {
   private partitionOf(given: string | undefined): Partition {
     const world = given === undefined ? undefined : checkWorldId(given)
     const name = world === undefined ? SHARED_PARTITION : partitionOfWorld(world)
-    const partition = this.options.durables.partitions.byName.get(name)
+    const partition = this.options.durableState.partitions.byName.get(name)
     if (partition?.takes !== 'everything') throw new WorldNotHostedError(world ?? '')
     return partition
   }

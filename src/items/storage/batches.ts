@@ -9,9 +9,9 @@ import {
   checkBatch,
   prepareBatch,
 } from './batch.js'
+import type { IdempotentCalls } from './idempotent-calls.js'
 import type { TransactionPorts } from './item-transaction.js'
-import type { NamedOperations } from './named-operations.js'
-import { operationsOf } from './operation-recorder.js'
+import { operationsOf } from './ledger-recorder.js'
 import { Receipt } from './receipt.js'
 import type { StorageParts } from './storage-parts.js'
 
@@ -20,7 +20,7 @@ export class Batches implements TransactionPorts {
   constructor(
     readonly place: BatchPlace,
     private readonly parts: StorageParts,
-    private readonly named: NamedOperations,
+    private readonly named: IdempotentCalls,
     private readonly scoped: ScopedWrites,
   ) {}
 

@@ -47,11 +47,11 @@ export class MoveSums {
       sum.amount += BigInt(move.amount)
       return []
     }
-    const isTold = this.budget.available(nowUs) > 0
+    const isReported = this.budget.available(nowUs) > 0
     const amount = BigInt(move.amount)
-    this.sums.set(key, { move, amount: isTold ? 0n : amount, dueUs: nowUs + SUM_INTERVAL_US })
-    if (isTold) this.budget.take(1)
-    const told = isTold ? [{ ...move, amount }] : []
+    this.sums.set(key, { move, amount: isReported ? 0n : amount, dueUs: nowUs + SUM_INTERVAL_US })
+    if (isReported) this.budget.take(1)
+    const told = isReported ? [{ ...move, amount }] : []
     return this.sums.size > MAX_MOVE_SUMS ? [...told, ...this.takeOldest()] : told
   }
 

@@ -20,13 +20,13 @@ import type { MadeWithdrawal, WithdrawalDriver } from '../withdrawals/withdrawal
 import { type Amount, countOf } from './amounts.js'
 import type { BatchOptions, BatchPlace, BatchWrite } from './batch.js'
 import { Batches } from './batches.js'
+import { IdempotentCalls, type NamedCall, withdrawCall } from './idempotent-calls.js'
 import type { ItemFilter } from './item-filter.js'
 import type { ItemPage, ItemQuery } from './item-listing.js'
 import { ItemLookup } from './item-lookup.js'
 import { ItemTransaction } from './item-transaction.js'
 import { type ChangeOptions, ItemView } from './item-view.js'
-import { type NamedCall, NamedOperations, withdrawCall } from './named-operations.js'
-import type { Operation, OperationRecorder, Who } from './operation-recorder.js'
+import type { Attribution, LedgerRecorder, Operation } from './ledger-recorder.js'
 import { Receipt } from './receipt.js'
 import type { ItemQuantity, QuantityChange, StorageHost } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
@@ -41,10 +41,10 @@ export class Storage {
   readonly #host: StorageHost
   readonly #withdrawals: WithdrawalDriver
   readonly #awaitsDisk: boolean
-  readonly #recorder: OperationRecorder | undefined
+  readonly #recorder: LedgerRecorder | undefined
   readonly #view: ItemView
   readonly #batches: Batches
-  readonly #named: NamedOperations
+  readonly #named: IdempotentCalls
   readonly #place: BatchPlace
   readonly #lookup: ItemLookup
   readonly #scoped: ScopedWrites
@@ -62,7 +62,7 @@ export class Storage {
     this.#place = { partition, entries: withdrawals.entries, world, storage: id, ...settings }
     this.#lookup = new ItemLookup(this.#place)
     this.#view = new ItemView(parts)
-    this.#named = new NamedOperations(id, partition, host, withdrawals, parts.operations)
+    this.#named = new IdempotentCalls(id, partition, host, withdrawals, parts.operations)
     this.#scoped = new ScopedWrites(id, partition, parts.checkpoints, host.environment)
     this.#batches = new Batches(this.#place, parts, this.#named, this.#scoped)
   }
@@ -172,7 +172,7 @@ export class Storage {
       this.#host.requireWritable()
       if (checked.simulate) {
         const place = { storage: this.id, item: this.#lookup.presentKey(key) }
-        const kind = this.#withdrawals.foresee(place, quantity, checked.mode)
+        const kind = this.#withdrawals.dryRun(place, quantity, checked.mode)
         return Withdrawal.simulated(this.#host, quantity, kind)
       }
       withdrawal = await this.#take(key, quantity, { ...checked, timeoutMs, signal })
@@ -256,7 +256,7 @@ export class Storage {
     key: string,
     quantity: number | bigint,
     call: NamedCall | undefined,
-    who: Who | undefined,
+    who: Attribution | undefined,
   ): Withdrawal {
     const entry = this.#knownEntry(key, quantity)
     const id = this.#host.withdrawalId()
@@ -272,7 +272,7 @@ export class Storage {
     quantity: number | bigint,
     group: WriteGroup,
     made: MadeWithdrawal | undefined,
-    who: Who | undefined,
+    who: Attribution | undefined,
   ): Withdrawal {
     if (this.#view.isWatched) this.changed(entry)
     if (this.#recorder) this.#recorder.made(this.#operationOn('withdraw', entry, quantity), who, group, made)
@@ -362,7 +362,7 @@ export class Storage {
     this.#view.end()
   }
 
-  #deposited(entry: EntryRow, quantity: number | bigint, who: Who | undefined): Receipt {
+  #deposited(entry: EntryRow, quantity: number | bigint, who: Attribution | undefined): Receipt {
     if (this.#view.isWatched) this.changed(entry)
     const group = this.#host.groupOf(this.#partition)
     if (this.#recorder) this.#recorder.made(this.#operationOn('deposit', entry, quantity), who, group)
@@ -374,7 +374,7 @@ export class Storage {
     type: Operation['type'],
     item: string | ItemKey,
     amount: number | bigint,
-    who: Who | undefined,
+    who: Attribution | undefined,
   ): void {
     try {
       this.#host.requireWritable()

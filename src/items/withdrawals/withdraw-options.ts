@@ -5,7 +5,7 @@ import { type OptionNames, requireKnownOptions } from '../../base/model/options.
 import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import { checkActor } from '../../durable/ledger/entry.js'
 import type { ScopeOption } from '../checkpoints/scoped-writes.js'
-import type { ByOption } from '../storage/operation-recorder.js'
+import type { ByOption } from '../storage/ledger-recorder.js'
 
 /** Options of every write. */
 export interface OperationOptions extends ByOption, ScopeOption {

@@ -27,7 +27,7 @@ import type { ConflictResolver } from './core/resolver.js'
 import { Settlement, type WithdrawRequest } from './core/settlement.js'
 import type { SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
-import { foresee, notBacked, tooFew } from './foresight.js'
+import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { reportSettlement } from './report-settlement.js'
 
 /** How a provisional withdrawal ended. */
@@ -192,8 +192,8 @@ export class WithdrawalDriver {
   }
 
   /** What a withdrawal would be, without making it. @throws InsufficientQuantityError, InsufficientRightsError */
-  foresee(place: ItemPlace, amount: Quantity, mode: WithdrawRequest['mode']): MadeWithdrawal['kind'] {
-    return foresee(this.options.partition, this.settlement, place, amount, mode)
+  dryRun(place: ItemPlace, amount: Quantity, mode: WithdrawRequest['mode']): MadeWithdrawal['kind'] {
+    return dryRun(this.options.partition, this.settlement, place, amount, mode)
   }
 
   /** How much can be had: the quantity less the rights that nobody can give at present. */
@@ -340,11 +340,11 @@ export class WithdrawalDriver {
         options.onParked(effect.withdrawal)
         return
       case 'settled':
-        this.tellSettled(effect.withdrawal)
+        this.reportSettled(effect.withdrawal)
     }
   }
 
-  private tellSettled(withdrawal: ProvisionalWithdrawal): void {
+  private reportSettled(withdrawal: ProvisionalWithdrawal): void {
     const { id, state, storage } = withdrawal
     const milestone = this.milestones.get(id)
     this.milestones.delete(id)

@@ -8,7 +8,7 @@ import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
-import type { OperationRecorder } from '../storage/operation-recorder.js'
+import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import { askedReplica, asksFromTuple, borrowHeader } from './borrow-messages.js'
 import { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
@@ -28,7 +28,7 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   readonly resolver: ConflictResolver
   readonly emitter: WithdrawalEmitter
   /** Undefined: no ledger is kept. */
-  readonly recorder: OperationRecorder | undefined
+  readonly recorder: LedgerRecorder | undefined
   readonly conditions: (partition: Partition) => SettlementConditions
   readonly names: ItemNames
   /** Sends to a server, if it is linked. */
@@ -145,7 +145,7 @@ export class WithdrawalDrivers {
   }
 
   /** For a listener that has just come. */
-  tellAgain(listener: (withdrawal: WithdrawalCase) => void): void {
+  reportAgain(listener: (withdrawal: WithdrawalCase) => void): void {
     const open = this.compensations()
     if (open.length === 0) return
     this.options.environment.scheduler.soon(() => {

@@ -6,7 +6,7 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { definitionFromTuple, definitionRequestFromTuple } from '../../state/codec/definition-codec.js'
-import type { GroupSign } from '../../structure/group/core/group-sign.js'
+import type { GroupAdvertisement } from '../../structure/group/core/group-advertisement.js'
 import { serverAtBackend } from '../link/backend-address.js'
 import { TRUST_PROTOCOL_VERSION } from '../link/hello.js'
 import type { InboundMessage, Link, LinkHandler } from '../link/link.js'
@@ -43,9 +43,9 @@ export interface GossipDriverOptions {
   /** A message of the Raft group, over the link to that server. */
   readonly onRaftMessage: (server: string, tuple: WireTuple) => void
   /** What this server says of its strong group in each heartbeat. */
-  readonly groupSign: () => GroupSign
+  readonly groupSign: () => GroupAdvertisement
   /** What a linked server says of its own. */
-  readonly onGroupSign: (server: string, sign: GroupSign) => void
+  readonly onGroupAdvertisement: (server: string, sign: GroupAdvertisement) => void
   /** A message about rights, from that server. */
   readonly onBorrowMessage: (server: string, type: number, tuple: WireTuple) => void
   /** A question about this server's books, or an answer to one. */
@@ -300,7 +300,7 @@ export class GossipDriver {
     }
     if (this.replicator.peers.get(peer.server) === peer) this.time.heard(peer.server, timeMs)
     for (const sign of signs) this.membership.hear(sign, nowMs, sign.server === peer.server)
-    if (group) this.options.onGroupSign(peer.server, group)
+    if (group) this.options.onGroupAdvertisement(peer.server, group)
   }
 
   private repeat(name: string, intervalMs: number, task: () => void): void {

@@ -10,7 +10,7 @@ import {
   UPGRADE_MAX_MS,
   UPGRADE_MIN_MS,
 } from './link-manager-options.js'
-import { leadsTo } from './ways.js'
+import { leadsTo } from './transports.js'
 
 /** Dials at the same time, by each way; the others wait their turn. A dial over the swarm may take long. */
 const MAX_PARALLEL_DIALS = 8

@@ -145,8 +145,8 @@ export class HelloExchange {
   private refuse(reason: RefusalReason, detail: string): HelloEffect[] {
     this.state = 'over'
     const serverId = this.remote?.hello.serverId ?? ''
-    const tellServerId = this.remote === undefined ? '' : this.own.serverId
-    const message = encodeHelloMessage({ kind: 'refusal', reason, detail, serverId: tellServerId })
+    const reportedServerId = this.remote === undefined ? '' : this.own.serverId
+    const message = encodeHelloMessage({ kind: 'refusal', reason, detail, serverId: reportedServerId })
     return [
       { do: 'send', message },
       { do: 'refused', by: 'local', reason, detail, serverId },

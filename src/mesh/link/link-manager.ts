@@ -26,8 +26,8 @@ import {
   type RelayStatus,
 } from './link-manager-options.js'
 import { OpenLink } from './open-link.js'
+import { leadsTo, type Transport, Transports } from './transports.js'
 import { Turns } from './turns.js'
-import { leadsTo, type Way, Ways } from './ways.js'
 
 /** Feature: this side can decompress frames. */
 const DEFLATE_FEATURE = 'deflate'
@@ -49,7 +49,7 @@ export class LinkManager {
   private readonly dialler: Dialler
   private readonly admission: Admission
   private readonly turns: Turns
-  private readonly ways: Ways
+  private readonly ways: Transports
   private readonly features: readonly string[]
   private readonly stopping = new AbortController()
   private listener: Listener | undefined
@@ -67,7 +67,7 @@ export class LinkManager {
     this.features = [...(options.compression === false ? [] : [DEFLATE_FEATURE]), ...(options.features ?? [])]
     requireValidHello(this.hello(replicaId(options.serverId, '0')))
     this.turns = new Turns(clock, scheduler)
-    this.ways = new Ways(options.environment.network, options.relays ?? [])
+    this.ways = new Transports(options.environment.network, options.relays ?? [])
     this.dialler = new Dialler({
       clock,
       scheduler,
@@ -118,7 +118,7 @@ export class LinkManager {
   /** Begins to listen (when so configured) and to dial. @throws AddressInUseError */
   async start(): Promise<void> {
     const { listen, keyPair, logger, serverId } = this.options
-    const how = (way: Way) => ({
+    const how = (way: Transport) => ({
       keyPair,
       handshakeTimeoutMs: way.handshakeTimeoutMs,
       onChannel: (channel: Channel) => this.greet(channel, way, channel.remoteAddress, () => undefined),
@@ -210,7 +210,12 @@ export class LinkManager {
     return new Promise((resolve) => this.greet(channel, way, address, resolve))
   }
 
-  private greet(channel: Channel, way: Way, peer: string, report: (outcome: DialOutcome) => void): void {
+  private greet(
+    channel: Channel,
+    way: Transport,
+    peer: string,
+    report: (outcome: DialOutcome) => void,
+  ): void {
     const { environment, secret, keyPair, trust } = this.options
     // The greeting may end within its own constructor, before there is a name for it.
     const pending: { greeting?: Greeting; over: boolean } = { over: false }
@@ -274,7 +279,7 @@ export class LinkManager {
   /** Both sides have agreed. Last look at what has come up meanwhile, then the link is one. */
   private install(
     channel: Channel,
-    { place }: Way,
+    { place }: Transport,
     { hello, version }: { readonly hello: Hello; readonly version: number },
     report: (outcome: DialOutcome) => void,
   ): ChannelHandler {

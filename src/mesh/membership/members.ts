@@ -14,7 +14,7 @@ import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 
 /** What a server says of itself, in its own cell of the shared partition. */
-export interface MemberCard {
+export interface MemberRecord {
   readonly replica: ReplicaId
   /** `ws://host:port`, or '' when it only dials. */
   readonly address: string
@@ -36,13 +36,13 @@ const MAX_VERSION_LENGTH = 64
 const MAX_WORLDS = 1024
 const PUBLIC_KEY_BYTES = 32
 
-export function memberToValue(card: MemberCard): ObjectValue {
+export function memberToValue(card: MemberRecord): ObjectValue {
   const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = card
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs]
 }
 
 /** @throws FrameError */
-export function memberFromValue(value: readonly WireValue[]): MemberCard {
+export function memberFromValue(value: readonly WireValue[]): MemberRecord {
   return {
     replica: expectString(value[1], 128, 'member.replica'),
     address: expectString(value[2], MAX_ADDRESS_LENGTH, 'member.address'),
@@ -62,9 +62,9 @@ export function memberFromValue(value: readonly WireValue[]): MemberCard {
  * each; the latest counts. A card that cannot be read (a newer version, a defect) leaves the one before.
  */
 export class MemberDirectory {
-  private readonly cards = new Map<string, MemberCard>()
+  private readonly cards = new Map<string, MemberRecord>()
   /** Those of `cards` that have not departed: what is asked often must not cost more with every name that ever was. */
-  private readonly present = new Map<string, MemberCard>()
+  private readonly present = new Map<string, MemberRecord>()
 
   constructor(
     private readonly shared: Partition,
@@ -74,12 +74,12 @@ export class MemberDirectory {
       this.read(entry)
   }
 
-  all(): ReadonlyMap<string, MemberCard> {
+  all(): ReadonlyMap<string, MemberRecord> {
     return this.cards
   }
 
   /** Servers that have announced themselves, and have not departed. */
-  members(): ReadonlyMap<string, MemberCard> {
+  members(): ReadonlyMap<string, MemberRecord> {
     return this.present
   }
 
@@ -88,12 +88,12 @@ export class MemberDirectory {
     return this.present.has(server)
   }
 
-  get(server: string): MemberCard | undefined {
+  get(server: string): MemberRecord | undefined {
     return this.cards.get(server)
   }
 
   /** This server describes itself; its cell follows with the next flush. */
-  announced(server: string, card: MemberCard): void {
+  announced(server: string, card: MemberRecord): void {
     this.set(server, card)
   }
 
@@ -145,7 +145,7 @@ export class MemberDirectory {
     for (const [server, card] of this.cards) this.set(server, card)
   }
 
-  private set(server: string, said: MemberCard): void {
+  private set(server: string, said: MemberRecord): void {
     const card =
       !said.departed && this.shared.folds.gone.has(said.replica) ? { ...said, departed: true } : said
     this.cards.set(server, card)

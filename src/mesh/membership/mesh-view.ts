@@ -11,7 +11,7 @@ import type { Replicator } from '../gossip/core/replicator.js'
 import { backendAddress } from '../link/backend-address.js'
 import { type Binding, KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
-import { FormerWrites } from './former-writes.js'
+import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory } from './members.js'
 
 /**
@@ -25,7 +25,7 @@ const MAX_RELEASED_KEYS = 8
 /** The mesh as this server sees it: what servers say of themselves, and whether they are heard. */
 export class MeshView {
   /** How far this server knows what it wrote as an earlier incarnation. */
-  readonly formerWrites: FormerWrites
+  readonly formerWrites: FormerWritesBarrier
 
   constructor(
     private readonly self: string,
@@ -39,7 +39,7 @@ export class MeshView {
     /** What the strong store says of a name. */
     private readonly binding: (server: string) => Binding | undefined = () => undefined,
   ) {
-    this.formerWrites = new FormerWrites(
+    this.formerWrites = new FormerWritesBarrier(
       self,
       (partition) => this.knownServers(partition),
       (server) => this.hasDeparted(server) || this.isObserver(server),

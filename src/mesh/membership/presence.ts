@@ -3,13 +3,13 @@ import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
-import { type MemberCard, type MemberDirectory, memberToValue } from './members.js'
+import { type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
 
 export interface PresenceOptions {
   readonly serverId: string
   readonly dataDir: string | undefined
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly directory: MemberDirectory
   readonly publicKey: Uint8Array
   readonly address: () => string
@@ -39,12 +39,12 @@ export class Presence {
   }
 
   announce(departed = false): void {
-    const { address, dataDir, directory, durables, publicKey, serverId } = this.options
-    const { shared } = durables.partitions
-    const card: MemberCard = {
-      replica: durables.incarnation.replica,
+    const { address, dataDir, directory, durableState, publicKey, serverId } = this.options
+    const { shared } = durableState.partitions
+    const card: MemberRecord = {
+      replica: durableState.incarnation.replica,
       address: address(),
-      worlds: durables.partitions.worlds(),
+      worlds: durableState.partitions.worlds(),
       version: VERSION,
       publicKey,
       memoryOnly: dataDir === undefined,
@@ -53,7 +53,7 @@ export class Presence {
     }
     const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
     shared.own.setObject(entry, memberToValue(card))
-    durables.groupOf(shared)
+    durableState.groupOf(shared)
     directory.announced(serverId, card)
   }
 
@@ -66,7 +66,7 @@ export class Presence {
     if (this.departed) return
     this.traceTimer ??= this.options.environment.scheduler.after(TRACE_MS, () => {
       this.traceTimer = undefined
-      if (this.options.durables.journalStatus === 'ok' && this.options.decidesAlone()) this.announce()
+      if (this.options.durableState.journalStatus === 'ok' && this.options.decidesAlone()) this.announce()
     })
   }
 
@@ -77,12 +77,12 @@ export class Presence {
 
   /** Leaves the membership. Others should know before this server is gone; undefined when none is linked. */
   async depart(others: DepartureWaiters | undefined): Promise<void> {
-    const { durables } = this.options
+    const { durableState } = this.options
     this.stop()
-    if (durables.journalStatus !== 'ok') return
+    if (durableState.journalStatus !== 'ok') return
     this.announce(true)
-    if (!others || durables.committer.numberingHeld) return
-    const group = durables.groupOf(durables.partitions.shared)
+    if (!others || durableState.committer.numberingHeld) return
+    const group = durableState.groupOf(durableState.partitions.shared)
     await others.reach(group.numbered, 'ANY', { timeoutMs: DEPART_TIMEOUT_MS }).catch(() => undefined)
   }
 }

@@ -18,7 +18,7 @@ import {
   type Retirement,
 } from './core/retirement.js'
 import { numberIn, type RetirementStep, Retiring, type SeenMesh } from './core/retiring.js'
-import type { DueFold, Succession } from './take-overs.js'
+import type { DueFold, Succession } from './retirement-folds.js'
 
 export interface RetirementsOptions {
   readonly store: StrongStore

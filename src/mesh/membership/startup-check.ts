@@ -3,7 +3,7 @@ import type { Probe } from '../../base/ports/probe.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
-import type { FormerWrites } from './former-writes.js'
+import type { FormerWritesBarrier } from './former-writes-barrier.js'
 
 /** A new replica on a disk waits for its first peer for so long, then it numbers its writes. */
 const ALONE_MS = 60_000
@@ -13,7 +13,7 @@ export interface StartupCheckOptions {
   readonly scheduler: Scheduler
   readonly probe?: Probe | undefined
   readonly graceMs: number
-  readonly formerWrites: FormerWrites
+  readonly formerWrites: FormerWritesBarrier
   /** This process has made the replica that it writes as: nobody can know more of it. */
   readonly isNew: boolean
   /** The clock by which the replica was named: one that was never set begins in 1970. */

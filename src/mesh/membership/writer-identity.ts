@@ -5,17 +5,17 @@ import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
-import type { FormerWrites } from './former-writes.js'
-import { NameClaim, type Rivals } from './name-claim.js'
+import type { FormerWritesBarrier } from './former-writes-barrier.js'
+import { type Rivals as DuplicateServerCheck, NameClaim } from './name-claim.js'
 
 export interface WriterIdentityOptions {
-  readonly durables: DurableState
-  readonly formerWrites: FormerWrites
+  readonly durableState: DurableState
+  readonly formerWrites: FormerWritesBarrier
   readonly logger: Logger
   readonly scheduler: Scheduler
   /** How long to wait for the lost writes to come back before writing goes on without them. */
   readonly patienceMs: number
-  readonly rivals: Rivals
+  readonly rivals: DuplicateServerCheck
   /** The strong group, and all that needs it, may begin; called once. */
   readonly onMayVote: () => void
   /** This server writes as another replica from here on; `before` is the one that lost writes. */
@@ -48,8 +48,8 @@ export class WriterIdentity {
   private readonly timers: TimerScope
 
   constructor(private readonly options: WriterIdentityOptions) {
-    this.isNew = options.durables.incarnation.starts === 1
-    for (const partition of options.durables.partitions.byName.values()) {
+    this.isNew = options.durableState.incarnation.starts === 1
+    for (const partition of options.durableState.partitions.byName.values()) {
       for (const { replica } of partition.replicas()) options.formerWrites.heardOf(replica)
     }
     this.timers = new TimerScope(options.scheduler)
@@ -72,9 +72,9 @@ export class WriterIdentity {
 
   /** A peer knows writes of this replica that are gone here. */
   writesLost(replica: string, number: number, partition: string): void {
-    const { durables, logger } = this.options
+    const { durableState, logger } = this.options
     if (replica === this.lost?.replica) this.owe(partition, number)
-    if (this.isChanging || this.timers.isStopped || replica !== durables.incarnation.replica) return
+    if (this.isChanging || this.timers.isStopped || replica !== durableState.incarnation.replica) return
     this.lost = { replica, owed: new Map() }
     this.owe(partition, number)
     this.timers.after(this.options.patienceMs, () => {
@@ -92,15 +92,15 @@ export class WriterIdentity {
    */
   private outdated(): void {
     if (this.hasLostWrites) return
-    this.options.durables.committer.holdNumbering()
+    this.options.durableState.committer.holdNumbering()
     if (this.isNew) this.becomeLater()
     else this.nameClaim.contest()
   }
 
   private becomeLater(rival?: ReplicaId): void {
-    const { durables, logger } = this.options
+    const { durableState, logger } = this.options
     if (this.isChanging || this.timers.isStopped) return
-    const { replica } = durables.incarnation
+    const { replica } = durableState.incarnation
     logger.warn({ replica }, 'peers know a later incarnation of this server: new incarnation')
     this.change(replica, rival === undefined ? [] : [rival])
   }
@@ -110,30 +110,30 @@ export class WriterIdentity {
    * @throws ConflictError
    */
   takeOver(): Promise<void> {
-    const { durables, rivals } = this.options
+    const { durableState, rivals } = this.options
     if (this.nameClaim.hasRival)
       throw new ConflictError('another process has the name of this server, and is alive: stop it first')
     this.leftToOthers = []
-    return durables.takeOver(durables.isCopy || this.isChanging || rivals.later() !== undefined)
+    return durableState.takeOver(durableState.isCopy || this.isChanging || rivals.later() !== undefined)
   }
 
   /** Takes the new incarnation that a full disk refused before: peers may never report the need for it again. */
   journalRecovered(): void {
-    const { durables } = this.options
+    const { durableState } = this.options
     if (this.hasLostWrites && !this.isChanging && !this.timers.isStopped)
-      this.change(durables.incarnation.replica)
+      this.change(durableState.incarnation.replica)
   }
 
   private change(replica: string, writtenElsewhere: readonly ReplicaId[] = []): void {
-    const { durables, logger, onIncarnation, rivals } = this.options
+    const { durableState, logger, onIncarnation, rivals } = this.options
     // A copy that learns of lost writes first still has an original.
-    const original = durables.isCopy ? [replica] : []
+    const original = durableState.isCopy ? [replica] : []
     this.leftToOthers = [...new Set([...this.leftToOthers, ...writtenElsewhere, ...original])]
     this.isChanging = true
     this.isNew = false
     this.hasLostWrites = true
-    durables.committer.holdNumbering()
-    durables.takeNewIncarnation(this.leftToOthers, rivals.later()).then(
+    durableState.committer.holdNumbering()
+    durableState.takeNewIncarnation(this.leftToOthers, rivals.later()).then(
       (incarnation) => {
         this.leftToOthers = []
         this.isChanging = false
@@ -154,18 +154,18 @@ export class WriterIdentity {
    * one can be repeated (RAFT-9). Nor are they waited for later, for more than a moment, until somebody has joined.
    */
   start(isRecovery: boolean): void {
-    const { durables, patienceMs } = this.options
+    const { durableState, patienceMs } = this.options
     if (isRecovery) {
       // An operator who gives up the others for good wants this directory to go on, wherever it is now.
-      durables.settleInPlace()
+      durableState.settleInPlace()
       this.startVoting()
       return
     }
     // It has never voted.
     if (this.isNew) this.startVoting()
-    if (this.isNew && durables.incarnation.place) this.meet()
-    if (durables.isCopy) return
-    if (durables.raftDisk.isAloneSinceRecovery(durables.incarnation.replica)) {
+    if (this.isNew && durableState.incarnation.place) this.meet()
+    if (durableState.isCopy) return
+    if (durableState.raftDisk.isAloneSinceRecovery(durableState.incarnation.replica)) {
       this.timers.after(patienceMs, () => {
         if (!this.hasLostWrites) this.startVoting()
       })
@@ -174,7 +174,7 @@ export class WriterIdentity {
 
   /** Until the incarnation has changed nothing may be numbered as the old one, whatever the peers say meanwhile. */
   private begin(): void {
-    if (this.options.durables.isCopy) {
+    if (this.options.durableState.isCopy) {
       this.leaveToOriginal()
       return
     }
@@ -184,21 +184,21 @@ export class WriterIdentity {
     }
     if (!this.isVerified || this.hasLostWrites || this.isOwed() || this.mayBeNumberedAlready()) return
     if (this.isReleased()) return
-    this.options.durables.committer.openNumbering()
+    this.options.durableState.committer.openNumbering()
     this.startVoting()
   }
 
   /** Another server has taken this replica over. The replay has then dropped its cells, and it would count from 1 again (I2). */
   private isReleased(): boolean {
-    const { incarnation, partitions } = this.options.durables
+    const { incarnation, partitions } = this.options.durableState
     return [...partitions.byName.values()].some(({ folds }) => folds.isReleased(incarnation.replica))
   }
 
   /** A process that runs on the original of this directory may write as the same replica (invariant I4). */
   private leaveToOriginal(): void {
-    const { durables, logger } = this.options
+    const { durableState, logger } = this.options
     if (this.isChanging || this.timers.isStopped) return
-    const { replica } = durables.incarnation
+    const { replica } = durableState.incarnation
     logger.error(
       { replica },
       'this data directory is a copy: new incarnation. If its original is gone for good, run `silo-mesh take-over`',
@@ -211,10 +211,10 @@ export class WriterIdentity {
    * form of writes that this server still holds without a number.
    */
   progressed(): void {
-    const { durables, rivals } = this.options
+    const { durableState, rivals } = this.options
     if (this.lost && !this.isOwed()) this.lost = undefined
     if (this.isNew) this.meet()
-    if (durables.committer.numberingHeld || rivals.later() !== undefined) this.begin()
+    if (durableState.committer.numberingHeld || rivals.later() !== undefined) this.begin()
   }
 
   private meet(): void {
@@ -228,8 +228,8 @@ export class WriterIdentity {
    * incarnation journalled, no other one can have numbered.
    */
   private mayBeNumberedAlready(): boolean {
-    const { durables, formerWrites } = this.options
-    return [...durables.committer.held.formerPartitions()].some(
+    const { durableState, formerWrites } = this.options
+    return [...durableState.committer.held.formerPartitions()].some(
       (partition) => !formerWrites.areKnown(partition),
     )
   }
@@ -242,7 +242,7 @@ export class WriterIdentity {
   private isOwed(): boolean {
     if (!this.lost) return false
     const { replica, owed } = this.lost
-    const { byName } = this.options.durables.partitions
+    const { byName } = this.options.durableState.partitions
     return [...owed].some(([name, number]) => (byName.get(name)?.known(replica) ?? number) < number)
   }
 

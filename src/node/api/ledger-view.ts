@@ -34,11 +34,12 @@ export class LedgerView {
       follow: true,
       signal: true,
     })
-    const { durables, recorder } = this.#core
-    if (!durables.ledger) throw new ConfigError('this node keeps no ledger: start it with the option ledger')
+    const { durableState, recorder } = this.#core
+    if (!durableState.ledger)
+      throw new ConfigError('this node keeps no ledger: start it with the option ledger')
     const query = checkQuery(options, this.#itemNamespace)
     recorder?.writeSums()
-    return shown(durables.ledger.entries(query))
+    return shown(durableState.ledger.entries(query))
   }
 }
 

@@ -101,7 +101,7 @@ export class StrongHome {
   }
 
   async #begin(place: string, isForced: boolean, limits: { readonly timeoutMs: number }): Promise<Home> {
-    const { durables, environment, home } = this.#core
+    const { durableState, environment, home } = this.#core
     const id = environment.random.bytes(HOME_ID_BYTES)
     if (isForced) {
       // Also above a move that another server has begun, and of which this one knows nothing.
@@ -112,7 +112,7 @@ export class StrongHome {
     const source = home.store.open
     if (!source || home.problem) throw new ConflictError(`another move has not ended: ${home.problem}`)
     const to = makeHome(epochOf(home.home) + 1, id, place)
-    const value = encodeMove({ to, mover: durables.incarnation.replica })
+    const value = encodeMove({ to, mover: durableState.incarnation.replica })
     try {
       await source.transact({ success: [{ kind: 'put', key: GROUP_MOVED_KEY, value, lease: 0 }] }, limits)
     } catch (error) {

@@ -3,14 +3,14 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { BACKEND_SCHEMES, backendAddress } from '../../mesh/link/backend-address.js'
-import type { BackendsSign } from '../../structure/group/core/group-sign.js'
+import type { BackendsSign } from '../../structure/group/core/group-advertisement.js'
 import { PLACE_NAME } from '../../structure/home/core/home.js'
 import type { NodeConfig } from '../config/config.js'
 
 export interface NodeBackendOptions {
   readonly config: NodeConfig
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly gossip: GossipDriver
   readonly secret: Uint8Array
   /** What this server holds by strong keys is lost. */
@@ -19,11 +19,11 @@ export interface NodeBackendOptions {
 
 /** The drivers between a node and its backends: none, one or two. */
 export function createBackends(options: NodeBackendOptions): BackendDriver[] {
-  const { config, durables, environment, gossip, onKeysReplaced, secret } = options
+  const { config, durableState, environment, gossip, onKeysReplaced, secret } = options
   const keys = {
-    disk: durables.raftDisk,
-    append: (records: readonly Uint8Array[]) => durables.append(records),
-    whenDurable: (position: Parameters<DurableState['whenDurable']>[0]) => durables.whenDurable(position),
+    disk: durableState.raftDisk,
+    append: (records: readonly Uint8Array[]) => durableState.append(records),
+    whenDurable: (position: Parameters<DurableState['whenDurable']>[0]) => durableState.whenDurable(position),
     onReplaced: onKeysReplaced,
   }
   return [config.backend, config.secondBackend]
@@ -38,8 +38,8 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
           secret,
           keys,
           replicator: gossip.replicator,
-          partitions: durables.partitions.byName,
-          isWritten: () => durables.committer.isIdle,
+          partitions: durableState.partitions.byName,
+          isWritten: () => durableState.committer.isIdle,
         }),
     )
 }

@@ -4,20 +4,20 @@ import type { NodeCore } from '../node-core.js'
 
 /** The checkpoints of a node, with what they need to know of it. */
 export function createCheckpoints(core: NodeCore, serverId: string, settings: ItemSettings): Checkpoints {
-  const { durables, recorder, settlements } = core
+  const { durableState, recorder, settlements } = core
   return new Checkpoints({
     serverId,
     settings,
     recorder,
     host: core,
-    log: durables.checkpoints,
-    runningTime: durables.runningTime,
+    log: durableState.checkpoints,
+    runningTime: durableState.runningTime,
     partition: (name) => core.partition(name),
     withdrawals: (partition) => settlements.of(partition),
     operations: (partition) => core.operations(partition),
-    isCertain: () => !durables.committer.numberingHeld,
-    journal: durables,
-    whenDurable: (position) => durables.whenDurable(position),
-    openGroups: () => durables.openGroups(),
+    isCertain: () => !durableState.committer.numberingHeld,
+    journal: durableState,
+    whenDurable: (position) => durableState.whenDurable(position),
+    openGroups: () => durableState.openGroups(),
   })
 }

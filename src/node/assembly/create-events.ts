@@ -18,10 +18,10 @@ export interface EventParts {
 }
 
 export function createEvents(
-  parts: Pick<NodeParts, 'config' | 'durables' | 'emitter' | 'environment' | 'names'>,
+  parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'>,
   host: StorageHost,
 ): EventParts {
-  const { config, durables, emitter, environment, names } = parts
+  const { config, durableState, emitter, environment, names } = parts
   const { logger, serverId } = config
   const server = new ServerEvents(emitter, environment, serverId, (awayMs) => {
     if (awayMs > config.retentionMs) subscriptions.missed(() => true)
@@ -29,12 +29,12 @@ export function createEvents(
   const storage = new StorageEvents({
     environment,
     names,
-    partitions: durables.partitions.byName,
+    partitions: durableState.partitions.byName,
     deliver: (event) => subscriptions.push(event),
     missed: () => subscriptions.missed(asksForStorageEvents),
   })
   const missed = () => server.missed()
-  const named = new NamedSubscribers({ ...config, environment, durables, missed })
+  const named = new NamedSubscribers({ ...config, environment, durableState, missed })
   const subscriptions: Subscriptions = new Subscriptions({
     scheduler: environment.scheduler,
     logger,
@@ -48,7 +48,7 @@ export function createEvents(
   const publications = new Publications({
     ...config,
     environment,
-    durables,
+    durableState,
     host,
     deliver: (event) => emitter.emit('event', event),
   })

@@ -20,7 +20,7 @@ type Callbacks = Pick<
 export interface NodeGossipOptions extends Callbacks {
   readonly config: NodeConfig
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly serverEvents: ServerEvents
   readonly keyPair: KeyPair
   /** The key that owns a name. */
@@ -30,7 +30,7 @@ export interface NodeGossipOptions extends Callbacks {
 
 /** The gossip of a node with its peers, connected to its disk and its application. */
 export function createGossip(options: NodeGossipOptions): GossipDriver {
-  const { config, durables, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
+  const { config, durableState, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
   const { isMember, ownWritesLost, digestHeard, merged, acknowledged, ...handlers } = callbacks
   const { probe, signer } = environment
   const gossip = new GossipDriver({
@@ -38,12 +38,12 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     ports: {
       serverId: config.serverId,
       observes: config.observer,
-      partitions: durables.partitions.byName,
-      definitions: durables.partitions.definitions,
+      partitions: durableState.partitions.byName,
+      definitions: durableState.partitions.definitions,
       isMember,
-      store: (delta) => durables.store(delta),
-      canStore: () => durables.canStore(),
-      takes: (...write) => durables.partitions.gone.takes(...write),
+      store: (delta) => durableState.store(delta),
+      canStore: () => durableState.canStore(),
+      takes: (...write) => durableState.partitions.gone.takes(...write),
       ownWritesLost,
       digestHeard: (peer, digest) => {
         probe?.digestReceived?.({ peer })
@@ -78,7 +78,7 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
           FORGERY_TEXTS[finding.state],
         ),
     },
-    incarnation: durables.incarnation,
+    incarnation: durableState.incarnation,
     syncIntervalMs: config.syncIntervalMs,
     heartbeatIntervalMs: config.heartbeatIntervalMs,
     checksumIntervalMs: config.checksumIntervalMs,
@@ -93,7 +93,7 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     },
     onRaftMessage: (server, tuple) => groups().receive(server, tuple),
     groupSign: () => groups().sign(),
-    onGroupSign: (server, sign) => groups().heard(server, sign),
+    onGroupAdvertisement: (server, sign) => groups().heard(server, sign),
     ...handlers,
   })
   gossip.time.onShift((byMs) => {

@@ -13,7 +13,7 @@ import type { NodeTrust } from './node-trust.js'
 export interface NodeLinksOptions {
   readonly config: NodeConfig
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly keyPair: KeyPair
   readonly secret: Uint8Array
   readonly view: MeshView
@@ -30,7 +30,8 @@ export interface NodeLinksOptions {
 
 /** The links of a node: gossip hears what comes over them, the application of their coming and going. */
 export function createLinks(options: NodeLinksOptions): LinkManager {
-  const { config, durables, emitter, environment, gossip, keyPair, onLinksChanged, secret, view } = options
+  const { config, durableState, emitter, environment, gossip, keyPair, onLinksChanged, secret, view } =
+    options
   const { exchange } = options.trust.parts
   return new LinkManager({
     trust: options.trust,
@@ -41,14 +42,14 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
     secret,
     clusterId: config.clusterId,
     serverId: config.serverId,
-    replicaId: () => durables.incarnation.replica,
+    replicaId: () => durableState.incarnation.replica,
     ...(config.listen && { listen: config.listen }),
     ...(config.advertise !== undefined && { advertisedAddress: config.advertise }),
     protocolVersion: config.protocolVersion,
     checksAdvertised: true,
     compression: config.compression,
     nameOwner: (serverId) => view.nameOwner(serverId),
-    isRetired: (replica) => durables.partitions.gone.has(replica),
+    isRetired: (replica) => durableState.partitions.gone.has(replica),
     owner: {
       linkUp: (link) => {
         onLinksChanged()
@@ -79,12 +80,12 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
 const LATE_HEARTBEATS = 3
 
 /** Another process with the name of this node's server, as its links and its peers' heartbeats show it. */
-export function createRivals(
-  { config, durables, view }: Pick<NodeLinksOptions, 'config' | 'durables' | 'view'>,
+export function createDuplicateServerCheck(
+  { config, durableState, view }: Pick<NodeLinksOptions, 'config' | 'durableState' | 'view'>,
   links: () => LinkManager,
 ): Rivals {
   return {
-    later: () => view.formerWrites.laterThan(durables.incarnation.replica),
+    later: () => view.formerWrites.laterThan(durableState.incarnation.replica),
     listenMs: LATE_HEARTBEATS * config.heartbeatIntervalMs,
     lastSign: () => view.rival,
     canHear: () => links().links.size > 0 || view.others(config.peers).length === 0,

@@ -21,9 +21,9 @@ import { GroupGuard } from '../../structure/group/group-guard.js'
 import { type GroupEntry, StrongGroup } from '../../structure/group/strong-group.js'
 import { FIRST_HOME, homeOfGroup, MESH_PLACE } from '../../structure/home/core/home.js'
 import { BACKEND_GROUP } from '../../structure/home/core/other-homes.js'
-import { HOME_CELL, HomeKeeper } from '../../structure/home/home-keeper.js'
-import { MeshSite } from '../../structure/home/mesh-site.js'
-import type { Site } from '../../structure/home/site.js'
+import { MeshStoreHost } from '../../structure/home/mesh-store-host.js'
+import type { StoreHost } from '../../structure/home/store-host.js'
+import { HOME_CELL, StoreMigrator } from '../../structure/home/store-migrator.js'
 import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
 import { describeEntry } from '../../structure/registry/describe-entry.js'
 import { createRegistry, type Registry } from '../../structure/registry/registry.js'
@@ -52,7 +52,7 @@ export interface StructureOptions extends NodeParts {
 }
 
 interface Structure {
-  readonly home: HomeKeeper
+  readonly home: StoreMigrator
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
@@ -68,13 +68,13 @@ const QUIET_HEARTBEATS = 2.5
 
 /** The strong group of a node and what uses it: anchors, locks, transfers, and running these. */
 export function createStructure(options: StructureOptions): Structure {
-  const { backends, config, durables, emitter, environment, gossip, links, view } = options
+  const { backends, config, durableState, emitter, environment, gossip, links, view } = options
   const { logger, serverId } = config
   const strong: StrongGroup = new StrongGroup({
     environment,
     logger,
     serverId,
-    disk: durables.raftDisk,
+    disk: durableState.raftDisk,
     ...config.raft,
     keepsNothing: config.dataDir === undefined,
     links: raftLinks(
@@ -86,15 +86,15 @@ export function createStructure(options: StructureOptions): Structure {
     ),
     append: (records) => {
       options.onWritten()
-      return durables.append(records)
+      return durableState.append(records)
     },
-    whenDurable: (position) => durables.whenDurable(position),
-    hasRunBefore: () => durables.incarnation.starts > 1,
+    whenDurable: (position) => durableState.whenDurable(position),
+    hasRunBefore: () => durableState.incarnation.starts > 1,
     servers: () => view.serverViews(strong.members),
     onLeaderChange: (leader) =>
       emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
   })
-  const mesh = new MeshSite(strong, () => durables.incarnation.replica)
+  const mesh = new MeshStoreHost(strong, () => durableState.incarnation.replica)
   const home = createHome(options, mesh)
   const { store } = home
   store.observes = config.observer
@@ -122,7 +122,7 @@ export function createStructure(options: StructureOptions): Structure {
     environment,
     logger,
     serverId,
-    disk: durables.raftDisk,
+    disk: durableState.raftDisk,
     strong,
     store,
     ...(backends.length > 0 && { backends: () => signOfBackends(backends) }),
@@ -142,15 +142,15 @@ export function createStructure(options: StructureOptions): Structure {
     environment,
     logger,
     serverId,
-    partitions: durables.partitions,
+    partitions: durableState.partitions,
     durable: (partition, replica) => gossip.replicator.acknowledgements.get(serverId, partition, replica),
-    mesh: () => view.seen(durables.incarnation.replica),
+    mesh: () => view.seen(durableState.incarnation.replica),
     onGone: () => {
       view.refresh()
       for (const link of links.links.values()) {
         const { replicaId } = link.remote
         // A server that left may have been started again before its fence committed. Only a refused link stops its writes.
-        if (retirements.isGivenUp(replicaId) || durables.partitions.gone.isRetired(replicaId))
+        if (retirements.isGivenUp(replicaId) || durableState.partitions.gone.isRetired(replicaId))
           link.close('the server was retired')
       }
       options.membersChanged()
@@ -161,14 +161,14 @@ export function createStructure(options: StructureOptions): Structure {
   const departedNames = new DepartedNames({
     ...{ environment, logger, serverId, store, view },
     directory: options.directory,
-    gone: durables.partitions.gone,
-    canWrite: () => options.canWrite() && durables.raftDisk.belongsTo !== '',
+    gone: durableState.partitions.gone,
+    canWrite: () => options.canWrite() && durableState.raftDisk.belongsTo !== '',
   })
   // A backend shows its keys at once, and the Raft group only when this server takes part.
   if (backends.length > 0) registry.feed.start()
   retirements.apply()
   const start = () => {
-    mesh.start(groups, groupStart(config, durables))
+    mesh.start(groups, groupStart(config, durableState))
     home.start()
     // An observer runs no transfer.
     if (config.observer) registry.feed.start()
@@ -181,29 +181,29 @@ export function createStructure(options: StructureOptions): Structure {
 }
 
 function createHome(
-  { backends, config, durables, environment, state }: StructureOptions,
-  mesh: MeshSite,
-): HomeKeeper {
-  const sites = new Map<string, Site>(backends.map((backend) => [backend.status.name, backend]))
-  return new HomeKeeper({
+  { backends, config, durableState, environment, state }: StructureOptions,
+  mesh: MeshStoreHost,
+): StoreMigrator {
+  const sites = new Map<string, StoreHost>(backends.map((backend) => [backend.status.name, backend]))
+  return new StoreMigrator({
     environment,
     logger: config.logger,
-    disk: durables.raftDisk,
+    disk: durableState.raftDisk,
     sites: sites.set(MESH_PLACE, mesh),
     firstPlace: config.strongKeys === 'mesh' ? MESH_PLACE : config.backend!.name,
-    replica: () => durables.incarnation.replica,
+    replica: () => durableState.incarnation.replica,
     readCell: () => state.get(HOME_CELL),
     writeCell: (value) => void state.set(HOME_CELL, value, undefined),
-    append: (records) => durables.append(records),
+    append: (records) => durableState.append(records),
   })
 }
 
 /** What moves items along the transfers, also between worlds. */
 function createTransfers(options: StructureOptions, registry: Registry): TransferRunner {
-  const { changed, config, durables, environment, gossip, recorder, view } = options
-  const { byName: partitions, shared } = durables.partitions
-  const groupOf = (partition: Partition) => durables.groupOf(partition)
-  const { joined } = durables.committer
+  const { changed, config, durableState, environment, gossip, recorder, view } = options
+  const { byName: partitions, shared } = durableState.partitions
+  const groupOf = (partition: Partition) => durableState.groupOf(partition)
+  const { joined } = durableState.committer
   return new TransferRunner({
     partitions,
     shared,
@@ -213,7 +213,7 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     run: config.runTransfers,
     withdrawals: (partition) => options.withdrawals.of(partition),
     canWrite: options.canWrite,
-    canHandOver: () => durables.journalStatus === 'ok' && !durables.committer.numberingHeld,
+    canHandOver: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receiver: (world) => {
       const servers = new Set([...gossip.replicator.peers.keys(), ...view.liveServers()])
       return view.heirs(servers, partitionOfWorld(world)).find((replica) => shared.own.canGrant(replica))

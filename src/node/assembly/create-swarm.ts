@@ -17,7 +17,7 @@ export async function openSwarm({ swarm }: NodeConfig, environment: Environment)
 export interface NodeSwarmOptions {
   readonly config: NodeConfig
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly keyPair: KeyPair
   readonly swarm: Swarm | undefined
   readonly directory: MemberDirectory
@@ -60,8 +60,8 @@ export class NodeSwarm {
 
   /** Who is waited for at the start, when nobody is known. One that belongs to a group may be alone in its mesh. */
   firstPeers(): readonly string[] {
-    const { config, durables } = this.options
-    const mayBeAlone = config.found !== false || durables.raftDisk.belongsTo !== ''
+    const { config, durableState } = this.options
+    const mayBeAlone = config.found !== false || durableState.raftDisk.belongsTo !== ''
     return mayBeAlone ? [] : this.awaited()
   }
 }

@@ -4,27 +4,27 @@ import type { NodeParts } from './node-parts.js'
 
 /** The withdrawals of a node, with what they need to know of it and of its peers. */
 export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
-  const { config, environment, durables, emitter, recorder, view } = parts
+  const { config, environment, durableState, emitter, recorder, view } = parts
   return new WithdrawalDrivers({
-    partitions: durables.partitions.byName,
+    partitions: durableState.partitions.byName,
     environment,
-    runningTime: durables.runningTime,
+    runningTime: durableState.runningTime,
     resolver: config.resolver,
     emitter,
     logger: config.logger,
     recorder,
     conditions: (partition: Partition) => ({
-      isCertain: () => !durables.committer.numberingHeld,
+      isCertain: () => !durableState.committer.numberingHeld,
       knowsFormer: () => view.formerWrites.areKnown(partition),
       isSuperseded: (replica) => view.isSuperseded(replica),
       knowsNames: parts.knowsRenames,
       knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
     }),
     names: parts.names,
-    groupOf: (partition) => durables.groupOf(partition),
+    groupOf: (partition) => durableState.groupOf(partition),
     send: (server, message) => parts.gossip.replicator.peers.get(server)?.link.sendControl(message),
     canWrite: parts.canWrite,
-    canGiveRights: () => durables.journalStatus === 'ok' && !durables.committer.numberingHeld,
+    canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
     areMoreExpected: () => view.expectsCards(parts.gossip.replicator.peers.keys()),
     isHeld: (server, { number, partition, replica }) =>

@@ -1,10 +1,10 @@
 import type { RenamedIds } from '../../base/model/items/item-names.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
-import type { OperationRecorder } from '../../items/storage/operation-recorder.js'
+import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
-import type { Succession } from '../../mesh/membership/take-overs.js'
+import type { Succession } from '../../mesh/membership/retirement-folds.js'
 import type { NodeConfig } from '../config/config.js'
 import type { NodeEmitter } from '../node-events.js'
 
@@ -12,7 +12,7 @@ import type { NodeEmitter } from '../node-events.js'
 export interface NodeParts {
   readonly config: NodeConfig
   readonly environment: Environment
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly view: MeshView
   /** What items are called since they were renamed. The registry keeps it up to date. */
   readonly names: RenamedIds
@@ -21,7 +21,7 @@ export interface NodeParts {
   /** What this server takes over of others that are gone for good. */
   readonly succession: Succession
   /** Undefined: no ledger is kept. */
-  readonly recorder: OperationRecorder | undefined
+  readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
   /** Whether own writes reach the journal: only then may rights and items move. */

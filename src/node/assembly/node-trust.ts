@@ -23,11 +23,11 @@ export class NodeTrust implements LinkTrust {
   private readonly joins: Joins
 
   constructor(core: NodeCore, { keyPair: { publicKey }, ring }: OpenParts) {
-    const { config, directory, durables, environment, gossip, view } = core
+    const { config, directory, durableState, environment, gossip, view } = core
     const { logger, serverId } = config
     const entries = new TrustStore(() => core.home.store)
     let ofLog: TrustStore | undefined
-    const logged = () => (ofLog ??= entriesOfLog(durables.raftDisk))
+    const logged = () => (ofLog ??= entriesOfLog(durableState.raftDisk))
     const exchange = new SecretExchange({ entries, logged, ring, logger, links: () => core.links.links })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
@@ -40,7 +40,8 @@ export class NodeTrust implements LinkTrust {
     this.joins = new Joins(this.parts)
     this.upkeep = new TrustUpkeep(this.parts, {
       keepsKey: config.dataDir !== undefined || config.keyFile !== undefined,
-      canWrite: () => core.isWritable && durables.raftDisk.belongsTo !== '' && core.home.store.replica !== '',
+      canWrite: () =>
+        core.isWritable && durableState.raftDisk.belongsTo !== '' && core.home.store.replica !== '',
       canRotate: config.backend === undefined,
       onChanged: () => core.membersChanged(),
     })

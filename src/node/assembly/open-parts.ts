@@ -12,7 +12,7 @@ import { openSwarm } from './create-swarm.js'
 export interface OpenParts {
   readonly secret: Uint8Array
   readonly ring: KeyRing
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly keyPair: KeyPair
   readonly swarm: Swarm | undefined
   /** The last run ended in the middle of `leave`. */
@@ -26,17 +26,17 @@ export async function openParts(config: NodeConfig, environment: Environment): P
   const secrets = config.secret
     ? { first: config.secret, rotated: [] }
     : await readSecrets(disk, config.secretFile!)
-  const durables = await openState(config, environment)
+  const durableState = await openState(config, environment)
   try {
     const { keyPair, isNew } = await loadServerKey(environment, keyFile)
     const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
-    checkGroupEntry(config, durables, isNew)
+    checkGroupEntry(config, durableState, isNew)
     const isLeaving =
-      dataDir !== undefined && (await wasLeaving(disk, dataDir, durables.incarnation.replica, logger))
+      dataDir !== undefined && (await wasLeaving(disk, dataDir, durableState.incarnation.replica, logger))
     const swarm = await openSwarm(config, environment)
-    return { secret: secrets.first, ring, durables, keyPair, swarm, isLeaving }
+    return { secret: secrets.first, ring, durableState, keyPair, swarm, isLeaving }
   } catch (error) {
-    await durables.close()
+    await durableState.close()
     throw error
   }
 }

@@ -56,7 +56,7 @@ export class InterruptedLeave {
   private readonly replica: ReplicaId
 
   constructor(private readonly core: NodeCore) {
-    this.replica = core.durables.incarnation.replica
+    this.replica = core.durableState.incarnation.replica
     this.error = new NotRunningError(
       'this server stopped in the middle of `leave`. It takes no writes until the strong group says whether it is still a member. ' +
         `If that group is lost, delete ${core.config.dataDir}/${LEAVING_FILE} and start again`,

@@ -18,14 +18,14 @@ const LOOK_EVERY_MS = 20
 
 /** Before anything has changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: NodeCore): Promise<void> {
-  const { durables, links, registry, view } = core
+  const { durableState, links, registry, view } = core
   if ([...links.links.keys()].every((server) => view.isObserver(server)))
     throw new DepartureRefusedError(
       'no-peer',
       'no other server is linked that could take over what it has. Stop it instead, or leave when one is linked',
     )
   // In a mesh without a strong group its member cell has to do.
-  if (durables.raftDisk.belongsTo === '') return
+  if (durableState.raftDisk.belongsTo === '') return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
     const advice = 'no majority of the strong group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
@@ -36,7 +36,7 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
       'retiring',
       'the mesh still takes over its former incarnation. `silo-mesh status` names the servers that this waits for',
     )
-  for (const world of durables.partitions.worlds()) {
+  for (const world of durableState.partitions.worlds()) {
     const hosts = view
       .knownServers(partitionOfWorld(world))
       .filter((server) => server !== core.config.serverId)
@@ -77,8 +77,8 @@ function requireOtherVoters({ strong, view }: NodeCore): void {
 }
 
 /** Another server has all that this one wrote on its disk, in each partition. */
-function isHeld({ durables, gossip, links, view }: NodeCore): boolean {
-  const { partitions } = durables
+function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
+  const { partitions } = durableState
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
     const holds = (server: string) => gossip.replicator.acknowledgements.get(server, name, replica) >= known
     return known === 0 || [...links.links.keys()].some((server) => holds(server) && !view.isObserver(server))
@@ -91,15 +91,15 @@ function isHeld({ durables, gossip, links, view }: NodeCore): boolean {
  * cell says that it has left, and an operator may retire it.
  */
 export async function leaveMesh(core: NodeCore): Promise<void> {
-  const { config, durables, environment, registry } = core
+  const { config, durableState, environment, registry } = core
   const { clock, scheduler } = environment
   const until = async (isDone: () => boolean, forMs: number) => {
     const untilMs = clock.monotonicMs() + forMs
     while (!isDone() && clock.monotonicMs() < untilMs) await pause(scheduler, LOOK_EVERY_MS)
     return isDone()
   }
-  const { replica } = durables.incarnation
-  await durables.committer.whenIdle()
+  const { replica } = durableState.incarnation
+  await durableState.committer.whenIdle()
   if (!(await until(() => isHeld(core), HELD_MS)))
     config.logger.warn({}, 'this server leaves, and no other one is known to hold all that it wrote')
   // Its peers refuse it once it is fenced. A group that still needed its vote would be lost for good.
@@ -148,8 +148,8 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
 }
 
 /** Whether the strong group counts without this server. A leader does not demote itself, so it hands over first. */
-function givesUpVote({ durables, strong }: NodeCore): boolean {
-  const { replica } = durables.incarnation
+function givesUpVote({ durableState, strong }: NodeCore): boolean {
+  const { replica } = durableState.incarnation
   const raft = strong.status()?.raft
   if (!raft?.configuration.voters.includes(replica)) return true
   const { voters } = raft.configuration

@@ -19,7 +19,7 @@ import type { Readiness } from './readiness.js'
 export interface ReturnedServerOptions {
   readonly config: Pick<NodeConfig, 'dataDir' | 'logger'>
   readonly environment: Pick<Environment, 'disk' | 'scheduler'>
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
 }
@@ -31,10 +31,10 @@ export interface ReturnedServerOptions {
 export async function openState(config: NodeConfig, environment: Environment): Promise<DurableState> {
   const { dataDir } = config
   const former = dataDir === undefined ? undefined : await setRetiredAside(environment.disk, dataDir)
-  const durables = await DurableState.open(config, environment)
-  if (former !== undefined && former >= durables.incarnation.replica)
-    await durables.takeNewIncarnation([], former)
-  return durables
+  const durableState = await DurableState.open(config, environment)
+  if (former !== undefined && former >= durableState.incarnation.replica)
+    await durableState.takeNewIncarnation([], former)
+  return durableState
 }
 
 const MAX_LIST_BYTES = 64 * 1024 * 1024
@@ -57,9 +57,9 @@ export class ReturnedServer {
 
   retired(): void {
     if (this.error) return
-    const { config, durables, environment, readiness } = this.options
+    const { config, durableState, environment, readiness } = this.options
     const { dataDir: directory, logger } = config
-    const { replica } = durables.incarnation
+    const { replica } = durableState.incarnation
     this.error = new ServerRetiredError(
       'this server was retired while it was away: start it again, and it begins as a new one',
     )

@@ -10,8 +10,8 @@ const LOOK_EVERY_MS = 10
 
 /** Stops the parts of a node, each while those that it needs still work. */
 export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
-  const { consistency, durables, gossip, groups, links, presence, reachable, retirements } = core
-  const { settlements, startupCheck, targets, transfers, upkeep } = core
+  const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
+  const { settlements, startupCheck, targets, transfers, garbageCollector: upkeep } = core
   if (awaitsNumbering(core)) await untilNumbering(core)
   for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
     part.stop()
@@ -25,7 +25,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
     const others = links.links.size > 0 ? consistency.waiters : undefined
     await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
   }
-  const leavesGroup = depart && durables.raftDisk.belongsTo !== ''
+  const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   if (leavesGroup) {
     await handOver()
     await leaveMesh(core)
@@ -34,14 +34,14 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   if (!leavesGroup) await handOver()
   gossip.announceLeave()
   // Writes become durable and go out before the links close; a disk that takes none is reported by `close`.
-  await durables.committer.whenIdle()
+  await durableState.committer.whenIdle()
   if (core.config.dataDir === undefined) reportUnnumbered(core)
   for (const part of [core.auditor, gossip]) part.stop()
   await links.stop()
   await core.trust.parts.ring.saved
   await core.events.stop()
   core.recorder?.writeSums()
-  const failure = await durables.close().catch((error: unknown) => error)
+  const failure = await durableState.close().catch((error: unknown) => error)
   consistency.stop()
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
   core.emitter.emit('stopped')
@@ -49,8 +49,8 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
 }
 
 /** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */
-function awaitsNumbering({ config, durables, links }: NodeCore): boolean {
-  return config.dataDir === undefined && durables.committer.numberingHeld && links.links.size > 0
+function awaitsNumbering({ config, durableState, links }: NodeCore): boolean {
+  return config.dataDir === undefined && durableState.committer.numberingHeld && links.links.size > 0
 }
 
 /** Numbering begins at the latest when the grace time for absent peers is over. */
@@ -68,7 +68,7 @@ function reportUnnumbered(core: NodeCore): void {
 }
 
 /** Without the member cell, which every server writes at its start. */
-function unnumberedWrites({ durables: { committer, partitions } }: NodeCore): number {
+function unnumberedWrites({ durableState: { committer, partitions } }: NodeCore): number {
   return [...partitions.byName.values()].flatMap((partition) =>
     [...partition.generationsUnderWay(), ...committer.unnumberedGenerations(partition)]
       .flat()

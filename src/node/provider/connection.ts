@@ -21,8 +21,8 @@ export class Connection {
 
   constructor(readonly node: MeshNode) {
     this.#core = coreOf(node)
-    const { durables, environment, registry } = this.#core
-    this.counters = new SharedCounters(durables.partitions.shared, this.#core)
+    const { durableState, environment, registry } = this.#core
+    this.counters = new SharedCounters(durableState.partitions.shared, this.#core)
     this.strongCounters = new StrongCounters({ store: registry.parts.store, environment })
     node.on('stopped', this.end)
   }
@@ -66,6 +66,6 @@ export class Connection {
   }
 
   read<Value>(level: ReadLevel, patience: Patience, take: () => Value): Promise<Value> {
-    return this.#core.read(this.#core.durables.partitions.shared, { level, ...patience }, take)
+    return this.#core.read(this.#core.durableState.partitions.shared, { level, ...patience }, take)
   }
 }

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { REASONS, type ServerStatus } from '../../mesh/gossip/core/membership.js'
-import type { MemberCard } from '../../mesh/membership/members.js'
+import type { MemberRecord } from '../../mesh/membership/members.js'
 import type { ServerRole } from '../../mesh/trust/core/entries.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -43,7 +43,7 @@ export function membersOf(core: NodeCore): MemberStatus[] {
     .sort((left, right) => (left.serverId < right.serverId ? -1 : 1))
 }
 
-function describeMember(core: NodeCore, serverId: string, card: MemberCard): MemberStatus {
+function describeMember(core: NodeCore, serverId: string, card: MemberRecord): MemberStatus {
   const { config, environment, gossip, links, retirements, view } = core
   const { address, departed, replica, version, worlds } = card
   const nowMs = environment.clock.monotonicMs()

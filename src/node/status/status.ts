@@ -168,7 +168,7 @@ export function describeRaft(status: StrongStatus | undefined): RaftView | undef
 
 interface NodeFacts {
   readonly config: NodeConfig
-  readonly durables: DurableState
+  readonly durableState: DurableState
   readonly groups: GroupGuard
   readonly strongProblem: string | undefined
   readonly secondBackend: RelayStatus | undefined
@@ -187,9 +187,9 @@ interface NodeFacts {
 }
 
 export function describeNode(given: NodeFacts): NodeStatus {
-  const { config, durables, groups, partitions, ...facts } = given
+  const { config, durableState, groups, partitions, ...facts } = given
   const { serverId, clusterId, durability } = config
-  const { committer, incarnation, journalStatus } = durables
+  const { committer, incarnation, journalStatus } = durableState
   return jsonSafe({
     serverId,
     clusterId,
@@ -222,10 +222,10 @@ export function describePartition(partition: Partition, unnumbered: number): Par
 }
 
 export function statusOf(core: NodeCore): NodeStatus {
-  const { config, durables, groups, links, transfers } = core
+  const { config, durableState, groups, links, transfers } = core
   return describeNode({
     config,
-    durables,
+    durableState,
     groups,
     strongProblem: core.home.problem ?? groups.problem,
     nameRefused: core.readiness.nameRefused,
@@ -234,7 +234,7 @@ export function statusOf(core: NodeCore): NodeStatus {
     ...links.relayStatus,
     members: core.view.holders().length,
     partitions: [...core.partitions()],
-    ...core.upkeep.status(),
+    ...core.garbageCollector.status(),
     retiring: core.retirements.status(),
     transfers: { owned: transfers.count, moved: transfers.moved },
     uptimeMs: core.environment.clock.monotonicMs() - core.startedMs,

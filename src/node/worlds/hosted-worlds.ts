@@ -31,8 +31,8 @@ export class HostedWorlds {
     /** The storages of a world are not to be used any more. */
     private readonly onDropped: (partition: Partition) => void,
   ) {
-    const { durables, environment, gossip, registry, view } = core
-    const { partitions } = durables
+    const { durableState, environment, gossip, registry, view } = core
+    const { partitions } = durableState
     this.hosts = new WorldHosts({
       store: registry.parts.store,
       environment,
@@ -40,7 +40,7 @@ export class HostedWorlds {
       serverId,
       partitions,
       durable: (partition, replica) =>
-        replica === durables.incarnation.replica
+        replica === durableState.incarnation.replica
           ? partitions.byName.get(partition)!.known(replica)
           : gossip.replicator.acknowledgements.get(serverId, partition, replica),
       hasDeparted: (server) => view.hasDeparted(server),
@@ -55,24 +55,24 @@ export class HostedWorlds {
   }
 
   list(): string[] {
-    return this.core.durables.partitions.worlds()
+    return this.core.durableState.partitions.worlds()
   }
 
   async add(world: string, options: Omit<ReadOptions, 'level'>): Promise<void> {
     const name = partitionOfWorld(world)
     const { core } = this
     core.requireWritable()
-    const isVisited = core.durables.partitions.visited.has(name)
+    const isVisited = core.durableState.partitions.visited.has(name)
     if (isVisited || !core.partition(name)) {
       if (this.list().length >= MAX_WORLDS)
         throw new OverloadedError(`a server hosts at most ${MAX_WORLDS} worlds`)
-      const position = hostPartition(core.durables, name)
+      const position = hostPartition(core.durableState, name)
       if (isVisited) await this.visits.end(name)
       const partition = core.partition(name)!
       partition.takes = 'everything'
       core.settlements.host(partition)
       core.environment.probe?.hostingChanged?.({ partition: name, isHosted: true })
-      await core.durables.whenDurable(position)
+      await core.durableState.whenDurable(position)
       this.announce()
     }
     const partition = core.partition(name)
@@ -96,7 +96,7 @@ export class HostedWorlds {
   /** All that is here goes to other hosts, then from here. After an error it stays as it was. */
   private async giveUp(partition: Partition, force: boolean, untilMs: number): Promise<void> {
     const { core, hosts } = this
-    const { visited } = core.durables.partitions
+    const { visited } = core.durableState.partitions
     const world = worldOfPartition(partition.name)!
     const isVisit = visited.has(partition.name)
     // The application may host it again while this server only visits it.
@@ -137,11 +137,11 @@ export class HostedWorlds {
 
   /** Returns false when the upkeep has written something meanwhile: that has to be held elsewhere, too. */
   private async handOver({ force, mayGo, partition, untilMs, world }: Leaving): Promise<boolean> {
-    const { durables, environment, events, settlements, view } = this.core
+    const { durableState, environment, events, settlements, view } = this.core
     // After a restart they wait for peers, and would be lost with the partition.
-    if (durables.committer.held.count(partition) > 0)
+    if (durableState.committer.held.count(partition) > 0)
       throw new ConflictError(`writes of this server in ${world} wait for a number: try again later`)
-    await durables.groupOf(partition).numbered.wait()
+    await durableState.groupOf(partition).numbered.wait()
     const withdrawals = settlements.of(partition)
     if (!force && (withdrawals.open().length > 0 || withdrawals.unacknowledged().length > 0))
       throw new ConflictError('withdrawals of this server are not settled, or compensations not acknowledged')
@@ -153,7 +153,7 @@ export class HostedWorlds {
     }
     if (!mayGo()) throw new ConflictError(`${world} is hosted here again`)
     const position = await dropPartition(
-      durables,
+      durableState,
       partition,
       environment.scheduler,
       () => mayGo() && isSame(),
@@ -164,7 +164,7 @@ export class HostedWorlds {
     view.formerWrites.forget(partition)
     events.storage.hostingChanged()
     this.onDropped(partition)
-    await durables.whenDurable(position)
+    await durableState.whenDurable(position)
     return true
   }
 

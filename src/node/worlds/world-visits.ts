@@ -34,7 +34,7 @@ export class WorldVisits {
       this.stopped = true
     })
     // A visit that the last stop has interrupted.
-    for (const name of core.durables.partitions.visited) {
+    for (const name of core.durableState.partitions.visited) {
       core.partition(name)!.takes = 'merges'
       this.begin(name)
     }
@@ -47,9 +47,9 @@ export class WorldVisits {
 
   /** Who does not know all that this server has written there may ask for what was handed over long ago. */
   private asked(name: string, known: number): void {
-    const { durables, isWritable } = this.options.core
-    const { dropped } = durables.partitions
-    const written = dropped.get(name)?.known(durables.incarnation.replica)
+    const { durableState, isWritable } = this.options.core
+    const { dropped } = durableState.partitions
+    const written = dropped.get(name)?.known(durableState.incarnation.replica)
     if (isWritable && written !== undefined && known >= written && !this.underWay.has(name)) this.begin(name)
   }
 
@@ -66,10 +66,10 @@ export class WorldVisits {
   /** Ends early when the application hosts the world again. */
   private async visit(name: string): Promise<void> {
     const { announce, core, giveUp, logger } = this.options
-    const { durables, environment, settlements } = core
-    const { visited } = durables.partitions
+    const { durableState, environment, settlements } = core
+    const { visited } = durableState.partitions
     if (!core.partition(name)) {
-      hostPartition(durables, name, true)
+      hostPartition(durableState, name, true)
       core.partition(name)!.takes = 'merges'
       settlements.host(core.partition(name)!)
       environment.probe?.hostingChanged?.({ partition: name, isHosted: true })

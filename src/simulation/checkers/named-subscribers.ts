@@ -28,7 +28,7 @@ export function namedSubscribers(run: Run): Checker {
     const { generation, number } = server
     if (!WORKLOADS.has(run.options.workload)) return
     const isKnown = coreOf(node)
-      .durables.subscribers.all()
+      .durableState.subscribers.all()
       .some(({ name }) => name === NAME)
     const known = isKnown ? accounts.get(number) : undefined
     const account = known ?? {

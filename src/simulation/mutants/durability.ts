@@ -2,8 +2,8 @@ import type { JournalPosition } from '../../base/model/brand.js'
 import { Committer } from '../../durable/commit/committer.js'
 import type { Move } from '../../durable/commit/copied-directory.js'
 import { DurableState } from '../../durable/commit/durable-state.js'
-import { HeldWrites } from '../../durable/commit/held-writes.js'
 import { Replay } from '../../durable/commit/replay.js'
+import { UnnumberedBuffer } from '../../durable/commit/unnumbered-buffer.js'
 import { Replicator } from '../../mesh/gossip/core/replicator.js'
 import { NameClaim, type NameClaimOptions } from '../../mesh/membership/name-claim.js'
 import { coreOf } from '../../node/internals.js'
@@ -89,7 +89,7 @@ const backupNotNoticed: Mutant = {
   apply(run) {
     // A server that may have lost its own writes starts numbering at once, without asking the others first.
     run.onRunning((_, node) => {
-      coreOf(node).durables.committer.openNumbering()
+      coreOf(node).durableState.committer.openNumbering()
     })
   },
 }
@@ -100,7 +100,7 @@ const heldWritesPileUp: Mutant = {
   workload: 'alone',
   withinSeeds: 5,
   apply(run) {
-    run.override(HeldWrites.prototype, 'takes', () => () => false)
+    run.override(UnnumberedBuffer.prototype, 'takes', () => () => false)
   },
 }
 
@@ -140,8 +140,8 @@ const copyWritesOn: Mutant = {
   workload: 'copy-hunt',
   withinSeeds: 10,
   apply(run) {
-    const durables = DurableState.prototype as unknown as { findMove(): Promise<Move> }
-    run.override(durables, 'findMove', () => () => Promise.resolve('none'))
+    const durableState = DurableState.prototype as unknown as { findMove(): Promise<Move> }
+    run.override(durableState, 'findMove', () => () => Promise.resolve('none'))
   },
 }
 

@@ -1,8 +1,8 @@
 import { HandOver } from '../../items/withdrawals/hand-over.js'
-import { FormerFolds } from '../../mesh/gc/former-folds.js'
-import { FormerRights } from '../../state/gc/former-rights.js'
-import type { OwnFold } from '../../state/gc/own-fold.js'
-import { Folds } from '../../state/partition/folds.js'
+import { FoldDriver } from '../../mesh/gc/fold-driver.js'
+import type { FoldWriter } from '../../state/gc/fold-writer.js'
+import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
+import { FoldIndex } from '../../state/partition/fold-index.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
 import { foldsOverSlowLinks, foldsSoon, manyDeposits, memoryOnly } from './conditions.js'
@@ -15,7 +15,7 @@ type Methods = Record<string, (...args: never[]) => unknown>
 
 /** Former replicas stay as they are. */
 export function neverFolds(run: Run): void {
-  run.override(FormerFolds.prototype as unknown as Methods, 'mayBegin', () => () => false)
+  run.override(FoldDriver.prototype as unknown as Methods, 'mayBegin', () => () => false)
 }
 
 export const foldMutants: readonly Mutant[] = [
@@ -28,7 +28,7 @@ export const foldMutants: readonly Mutant[] = [
     weather: NEW_REPLICAS,
     replaceOptions: foldsSoon,
     apply: (run) => {
-      run.override(Folds.prototype, 'counts', () => () => true)
+      run.override(FoldIndex.prototype, 'counts', () => () => true)
     },
   },
   {
@@ -41,8 +41,8 @@ export const foldMutants: readonly Mutant[] = [
     weather: { restore: 8 },
     replaceOptions: (drawn) => ({ ...manyDeposits(drawn), ...foldsSoon(drawn) }),
     apply: (run) => {
-      run.override(Folds.prototype, 'rowsToTakeOver', (original) => {
-        return function* (this: Folds, entry, number) {
+      run.override(FoldIndex.prototype, 'rowsToTakeOver', (original) => {
+        return function* (this: FoldIndex, entry, number) {
           const rows = [...original.call(this, entry, number)]
           yield* rows.slice(0, rows.length - 1)
         }
@@ -57,7 +57,7 @@ export const foldMutants: readonly Mutant[] = [
     workload: 'withdrawals',
     weather: NEW_REPLICAS,
     apply: (run) => {
-      run.override(Folds.prototype, 'holderOf', () => (_entry, replica) => replica)
+      run.override(FoldIndex.prototype, 'holderOf', () => (_entry, replica) => replica)
     },
   },
   {
@@ -68,8 +68,8 @@ export const foldMutants: readonly Mutant[] = [
     weather: { wipe: 8 },
     replaceOptions: foldsOverSlowLinks,
     apply: (run) => {
-      run.override(FormerFolds.prototype as unknown as Methods, 'mayBegin', () => {
-        return (_partition: Partition, fold: OwnFold, last: string) => fold.last !== last
+      run.override(FoldDriver.prototype as unknown as Methods, 'mayBegin', () => {
+        return (_partition: Partition, fold: FoldWriter, last: string) => fold.last !== last
       })
     },
   },
@@ -81,7 +81,7 @@ export const foldMutants: readonly Mutant[] = [
     weather: NEW_REPLICAS,
     apply: (run) => {
       neverFolds(run)
-      run.override(FormerRights.prototype, 'step', () => () => undefined)
+      run.override(RightsReclaimer.prototype, 'step', () => () => undefined)
     },
   },
   {

@@ -1,4 +1,4 @@
-import { Passing } from '../../state/partition/passing.js'
+import { CellZeroing } from '../../state/partition/cell-zeroing.js'
 import type { Mutant } from './mutant.js'
 
 type Methods = Record<string, (...args: never[]) => unknown>
@@ -13,10 +13,10 @@ export const freeingMutants: readonly Mutant[] = [
     workload: 'freeing',
     apply: (run) => {
       run.override(
-        Passing.prototype,
+        CellZeroing.prototype,
         'isDone',
         () =>
-          function (this: Passing, row) {
+          function (this: CellZeroing, row) {
             const { table } = this as unknown as {
               table: { entryOf(row: number): number; total(entry: number): number }
             }
@@ -32,7 +32,7 @@ export const freeingMutants: readonly Mutant[] = [
     withinSeeds: 2,
     workload: 'freeing',
     apply: (run) => {
-      run.override(Passing.prototype as unknown as Methods, 'isDue', () => () => false)
+      run.override(CellZeroing.prototype as unknown as Methods, 'isDue', () => () => false)
     },
   },
 ]

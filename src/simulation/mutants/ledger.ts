@@ -1,7 +1,7 @@
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
 import { Ledger } from '../../durable/ledger/ledger.js'
-import { OperationRecorder } from '../../items/storage/operation-recorder.js'
+import { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { Mutant } from './mutant.js'
 
 interface Recorder {
@@ -21,7 +21,7 @@ export const ledgerMutants: readonly Mutant[] = [
     alsoInvariants: ['C1', 'W12'],
     withinSeeds: 60,
     apply(run) {
-      const recorder = OperationRecorder.prototype as unknown as Recorder
+      const recorder = LedgerRecorder.prototype as unknown as Recorder
       run.override<Recorder, 'follow'>(recorder, 'follow', () => {
         return function (this: Recorder, group) {
           queueMicrotask(() => {

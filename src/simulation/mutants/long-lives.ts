@@ -1,5 +1,5 @@
 import { Acknowledgements } from '../../mesh/gossip/core/acknowledgements.js'
-import { FormerWrites } from '../../mesh/membership/former-writes.js'
+import { FormerWritesBarrier } from '../../mesh/membership/former-writes-barrier.js'
 import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'M1', withinSeeds: 2, workload: 'long-lives' } as const
@@ -17,7 +17,7 @@ export const longLivesMutants: readonly Mutant[] = [
     ...common,
     name: 'departed-servers-are-remembered-as-heard',
     apply(run) {
-      const target = FormerWrites.prototype as unknown as { forgetStrangers(): void }
+      const target = FormerWritesBarrier.prototype as unknown as { forgetStrangers(): void }
       run.override(target, 'forgetStrangers', () => () => undefined)
     },
   },

@@ -1,7 +1,7 @@
 import { TokenBucket } from '../../base/util/token-bucket.js'
 import { MoveSums, type SummedMove } from '../../items/storage/move-sums.js'
+import { CycleBackoff } from '../../items/transfers/core/cycle-backoff.js'
 import { Mover } from '../../items/transfers/core/mover.js'
-import { Rest } from '../../items/transfers/core/rest.js'
 import { TransferRun } from '../../items/transfers/core/transfer-run.js'
 import { WithdrawalDriver } from '../../items/withdrawals/withdrawal-driver.js'
 import { LevelReads } from '../../mesh/gossip/core/level-reads.js'
@@ -92,8 +92,8 @@ const restsForEver: Mutant = {
   withinSeeds: 20,
   workload,
   apply(run) {
-    run.override(Rest.prototype, 'end', (original) => {
-      return function (this: Rest, nowUs) {
+    run.override(CycleBackoff.prototype, 'end', (original) => {
+      return function (this: CycleBackoff, nowUs) {
         original.call(this, nowUs)
         return []
       }

@@ -1,6 +1,6 @@
 import { Committer } from '../../durable/commit/committer.js'
-import { NamedOperations } from '../../items/storage/named-operations.js'
-import { OperationLog } from '../../items/storage/operation-log.js'
+import { IdempotencyStore } from '../../items/storage/idempotency-store.js'
+import { IdempotentCalls } from '../../items/storage/idempotent-calls.js'
 import { Borrowing } from '../../items/withdrawals/core/borrowing.js'
 import { Debts } from '../../items/withdrawals/core/debts.js'
 import type { ItemPlace } from '../../items/withdrawals/core/effects.js'
@@ -240,7 +240,7 @@ const settlementMutants: readonly Mutant[] = [
   ),
   afterOverdraws(
     mutant('a-compensation-is-told-once', 'W11', 120, (run) => {
-      replace(run, WithdrawalDrivers.prototype, 'tellAgain', () => () => undefined)
+      replace(run, WithdrawalDrivers.prototype, 'reportAgain', () => () => undefined)
     }),
     { crash: 12 },
   ),
@@ -326,9 +326,9 @@ const onceMutants: readonly Mutant[] = [
     'W12',
     60,
     (run) => {
-      run.override(OperationLog.prototype, 'find', (original) => {
-        const seen = new WeakMap<OperationLog, Set<string>>()
-        return function (this: OperationLog, call) {
+      run.override(IdempotencyStore.prototype, 'find', (original) => {
+        const seen = new WeakMap<IdempotencyStore, Set<string>>()
+        return function (this: IdempotencyStore, call) {
           const known = seen.get(this) ?? new Set()
           seen.set(this, known)
           const isOld = !known.has(call.operationId)
@@ -344,7 +344,7 @@ const onceMutants: readonly Mutant[] = [
     'W12',
     60,
     (run) => {
-      run.override(NamedOperations.prototype, 'alone', () => {
+      run.override(IdempotentCalls.prototype, 'alone', () => {
         return (_call, work) => work()
       })
     },

@@ -52,7 +52,7 @@ function heardSettled(run: Run, server: Server<MeshNode>, { id, state }: Withdra
 function isRetired({ cluster: { servers } }: Run, server: number): boolean {
   const { name, node: own } = servers[server]!
   return servers.some(({ node }) => {
-    const gone = node && coreOf(node).durables.partitions.gone
+    const gone = node && coreOf(node).durableState.partitions.gone
     return own ? gone?.has(own.status().replica) : gone?.fenced.has(name)
   })
 }

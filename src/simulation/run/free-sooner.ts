@@ -1,4 +1,4 @@
-import { CELL_FREEING } from '../../mesh/gc/cell-freeing.js'
+import { CELL_FREEING } from '../../mesh/gc/cell-gc-driver.js'
 import type { FaultKind } from '../faults/fault.js'
 import type { RunOptions } from './options.js'
 

@@ -1,4 +1,4 @@
-import { HELD_LIMITS } from '../../durable/commit/held-writes.js'
+import { HELD_LIMITS } from '../../durable/commit/unnumbered-buffer.js'
 
 /** Writes that waited for a number get it in many flushes, so that crashes come between them. Returns what undoes it. */
 export function numberInSmallFlushes(changes: number): () => void {

@@ -10,7 +10,7 @@ export interface ServerStatus {
 }
 
 export function statusOf(server: Server<MeshNode>, node: MeshNode): ServerStatus {
-  const { committer, journalStatus, partitions } = coreOf(node).durables
+  const { committer, journalStatus, partitions } = coreOf(node).durableState
   const described = [...partitions.byName.values()].map((partition) =>
     describePartition(partition, committer.unnumberedEntries(partition)),
   )

@@ -22,9 +22,9 @@ export class GroupEnds {
   observe(): void {
     for (const { name, node } of this.run.members) {
       if (node === undefined) continue
-      const { durables, strong } = coreOf(node)
+      const { durableState, strong } = coreOf(node)
       if (strong.status() === undefined) continue
-      const { belongsTo, past } = durables.raftDisk
+      const { belongsTo, past } = durableState.raftDisk
       const former = past.ended.at(-1)
       if (this.recovered.delete(name) && former !== undefined) this.add(former, belongsTo)
       const goesOn = strong.get(GROUP_ENDED_KEY)

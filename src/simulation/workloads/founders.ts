@@ -79,7 +79,7 @@ function write(run: Run, server: Server<MeshNode>, node: MeshNode, number: numbe
     }
     run.strong.answered()
     // The group that has answered: the server may have belonged to none when it was asked.
-    const groupId = coreOf(node).durables.raftDisk.belongsTo
+    const groupId = coreOf(node).durableState.raftDisk.belongsTo
     const { durability, names } = run.options
     const { voters = [] } = strong.status()?.raft.configuration ?? {}
     const isOnDisk = (voter: string) => durability[names.indexOf(serverOfReplica(voter))] !== 'memory'

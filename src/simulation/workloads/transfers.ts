@@ -76,13 +76,13 @@ export const transfers: Workload = {
     const stop = RING.map((line) => (node: MeshNode) => {
       return node.transfers.update(idOf(line), { enabled: false }, { timeoutMs: TIMEOUT_MS })
     })
-    let isTold = false
+    let isReported = false
     inTurn(run, stop, () => {
-      isTold = true
+      isReported = true
     })
     let movedUs = run.nowUs
     comeAbout(run, 'C2', 'not at rest', DRAINED_WITHIN_MS, () => {
-      const reason = isTold ? whatMoves(run) : 'the ring is to be stopped yet'
+      const reason = isReported ? whatMoves(run) : 'the ring is to be stopped yet'
       if (reason !== undefined) movedUs = run.nowUs
       return run.nowUs - movedUs < FORGOTTEN_AFTER_MS * 1_000 ? (reason ?? 'reserves move') : undefined
     })

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { EntryRow } from '../model/rows.js'
-import { foldsBefore } from '../partition/folds.js'
+import { foldsBefore } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { hasAll } from '../partition/replica-state.js'
 import { type CounterShare, latestOfServers } from './counter-copy.js'

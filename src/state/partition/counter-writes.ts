@@ -3,7 +3,7 @@ import type { Fold } from '../model/fold.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { hasPassed } from '../table/counter-cells.js'
-import type { Folds } from './folds.js'
+import type { FoldIndex } from './fold-index.js'
 import type { OwnChange, OwnWrites } from './own-writes.js'
 import type { Recount } from './recount.js'
 import type { ReplicaState } from './replica-state.js'
@@ -16,7 +16,7 @@ export class CounterWrites {
   constructor(
     private readonly table: CellTable,
     private readonly own: OwnWrites,
-    private readonly folds: Folds,
+    private readonly folds: FoldIndex,
     private readonly recount: Recount,
     /** A merge reports the change itself. */
     private readonly changedHere: (entry: EntryRow) => void,

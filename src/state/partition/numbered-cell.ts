@@ -2,17 +2,17 @@ import { type Cell, CellKind, type CounterCell, type CounterValue, type ObjectCe
 import { type EntryRow, NO_CELL } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { mostGrants, pageKey, splitGrants } from '../table/grant-pages.js'
-import type { Folds } from './folds.js'
+import type { CellZeroing } from './cell-zeroing.js'
+import type { FoldIndex } from './fold-index.js'
 import { changeAsCell, changeAsValue } from './numbering.js'
 import type { OwnChange } from './own-writes.js'
-import type { Passing } from './passing.js'
 import { grantsToPresent, withoutRetired } from './retired-grants.js'
 
 /** An own change as the cell that it makes of the durable one, and of those that this one takes over. */
 export function numberedCell(
   table: CellTable,
-  folds: Folds,
-  passing: Passing,
+  folds: FoldIndex,
+  passing: CellZeroing,
   change: OwnChange,
   number: number,
 ): Cell | readonly Cell[] {
@@ -38,7 +38,7 @@ export function numberedCell(
 /** The cell, and behind it the pages of grants that change with it. */
 function withPages(
   table: CellTable,
-  folds: Folds,
+  folds: FoldIndex,
   { entry, isTouched }: OwnChange,
   cell: CounterCell,
 ): Cell | readonly Cell[] {
@@ -66,7 +66,7 @@ function withPages(
   return cells
 }
 
-function numberedObject(table: CellTable, folds: Folds, change: OwnChange, number: number): Cell {
+function numberedObject(table: CellTable, folds: FoldIndex, change: OwnChange, number: number): Cell {
   const fresh = changeAsCell(table, change, number) as ObjectCell
   // A server that misses this value would otherwise show the previous one for ever.
   const expires = fresh.value[0]
@@ -75,7 +75,7 @@ function numberedObject(table: CellTable, folds: Folds, change: OwnChange, numbe
 }
 
 /** How long the own value of an entry, and those that it takes over, have to be kept: 0 for ever, -1 for none. */
-function keepAtLeast(table: CellTable, folds: Folds, entry: EntryRow, kind: number): number {
+function keepAtLeast(table: CellTable, folds: FoldIndex, entry: EntryRow, kind: number): number {
   let keep = -1
   for (const row of table.cellsOf(entry)) {
     // Former replicas count another running time; only registers count in wall time.

@@ -13,18 +13,18 @@ import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { haveSameValue } from '../model/same-cell.js'
 import { CellTable } from '../table/cell-table.js'
 import { CellWatchers } from './cell-watchers.js'
+import { CellZeroing } from './cell-zeroing.js'
 import { CounterWrites } from './counter-writes.js'
 import { Definitions } from './definitions.js'
 import { deltaSince } from './delta-since.js'
-import type { EntryBooks } from './folds.js'
+import type { EntryBooks } from './fold-index.js'
 import { numberedCell } from './numbered-cell.js'
 import { changeAsCell, numberGeneration, numberingOrder } from './numbering.js'
 import { type Generation, type OwnChange, OwnWrites } from './own-writes.js'
-import { Passing } from './passing.js'
 import { Recount } from './recount.js'
 import { type ReplicaState, sumUp } from './replica-state.js'
 import { Replicas } from './replicas.js'
-import { readMark, SWEPT_AT_ONCE, SweptCells } from './swept-cells.js'
+import { readMark, SWEPT_AT_ONCE, WatermarkPruner } from './watermark-pruner.js'
 import { WriterClocks } from './writer-clocks.js'
 
 export type { ReplicaState } from './replica-state.js'
@@ -61,9 +61,9 @@ export class Partition {
   readonly folds = this.states.folds
   readonly clocks = new WriterClocks(this.table, (index) => this.replicaAt(index))
   private readonly recount = new Recount(this.table, this.folds)
-  readonly passing = new Passing(this.table, this.folds, this.states)
+  readonly passing = new CellZeroing(this.table, this.folds, this.states)
   readonly watchers = new CellWatchers()
-  readonly swept = new SweptCells(this.table, this.states, this.watchers, this.sweep.bind(this))
+  readonly swept = new WatermarkPruner(this.table, this.states, this.watchers, this.sweep.bind(this))
   private readonly counterWrites = new CounterWrites(
     this.table,
     this.own,

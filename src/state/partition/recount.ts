@@ -2,14 +2,14 @@ import { addQuantities, subtractQuantities } from '../model/quantity.js'
 import { counterContribution, type Quantity } from '../model/rights.js'
 import type { EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
-import type { EntryBooks, Folds } from './folds.js'
+import type { EntryBooks, FoldIndex } from './fold-index.js'
 import type { OwnChange } from './own-writes.js'
 
 /** Computes the sums of an entry again, where a changed cell does more than add to them. */
 export class Recount {
   constructor(
     private readonly table: CellTable,
-    private readonly folds: Folds,
+    private readonly folds: FoldIndex,
   ) {}
 
   /** Changes the durable cells of an entry. An own change among them counts since it was made. */
@@ -50,7 +50,7 @@ export class Recount {
  * memory has altered a cell. A server that wrote such a cell again would spread the altered value (invariant S1).
  */
 export function addsUp(
-  { folds, table }: { readonly folds: Folds; readonly table: CellTable },
+  { folds, table }: { readonly folds: FoldIndex; readonly table: CellTable },
   entry: EntryRow,
 ): boolean {
   return BigInt(folds.books(entry).sum) === BigInt(table.total(entry))

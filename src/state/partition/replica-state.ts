@@ -28,7 +28,7 @@ export interface ReplicaState {
   provisionals: number
   cellCount: number
   /** Every known server holds its writes up to this number, as it says itself. */
-  heldByAll: number
+  stableUpTo: number
   /** Its last write that others have to hold before they go on with passed items. Kept of the own replica only. */
   awaitedAt: number
   /** Its counter cells up to this number are gone, by its write `sweptAt`. */

@@ -2,7 +2,7 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { CellRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { ReplicaLog } from '../table/replica-log.js'
-import { Folds } from './folds.js'
+import { FoldIndex } from './fold-index.js'
 import type { ReplicaState } from './replica-state.js'
 
 /** The replicas that a partition has cells of. One that has been folded is dropped: then its place is used again. */
@@ -14,10 +14,10 @@ export class Replicas {
   /** Dropped replicas whose cells are being removed. */
   private readonly leaving: ReplicaState[] = []
   private present: ReplicaState[] = []
-  readonly folds: Folds
+  readonly folds: FoldIndex
 
   constructor(private readonly table: CellTable) {
-    this.folds = new Folds(table, (index) => this.at(index), this.leaving)
+    this.folds = new FoldIndex(table, (index) => this.at(index), this.leaving)
   }
 
   /**
@@ -55,7 +55,7 @@ export class Replicas {
       checksum: 0,
       provisionals: 0,
       cellCount: 0,
-      heldByAll: 0,
+      stableUpTo: 0,
       awaitedAt: 0,
       sweptTo: 0,
       sweptAt: 0,

@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { CounterValue } from '../model/cell.js'
 import type { EntryRow } from '../model/rows.js'
-import type { Folds } from './folds.js'
+import type { FoldIndex } from './fold-index.js'
 import type { Partition } from './partition.js'
 
 /**
@@ -55,7 +55,7 @@ export class RetiredGrants {
  * An own cell without its grants to retired replicas; the same object when it has none. Passed items stay passed, since
  * the successor may have taken them. Until then they count for this replica.
  */
-export function withoutRetired(folds: Folds, value: CounterValue): CounterValue {
+export function withoutRetired(folds: FoldIndex, value: CounterValue): CounterValue {
   if (folds.gone.retired.size === 0) return value
   const granted = grantsToPresent(folds, value.granted)
   const isForRetired = ({ receiver }: { readonly receiver: ReplicaId }) => folds.isRetired(receiver)
@@ -66,7 +66,7 @@ export function withoutRetired(folds: Folds, value: CounterValue): CounterValue 
 }
 
 /** The same list when it names no retired replica. */
-export function grantsToPresent(folds: Folds, granted: CounterValue['granted']): CounterValue['granted'] {
+export function grantsToPresent(folds: FoldIndex, granted: CounterValue['granted']): CounterValue['granted'] {
   const isPresent = ([receiver]: CounterValue['granted'][number]) => !folds.isRetired(receiver)
   return granted.every(isPresent) ? granted : granted.filter(isPresent)
 }

@@ -3,7 +3,7 @@ import type { Disk, Scheduler } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { removeIfThere } from '../../base/util/text-file.js'
 import type { KeyValue } from '../kv/key-value-store.js'
-import { MAX_ENDED_GROUPS } from './core/group-sign.js'
+import { MAX_ENDED_GROUPS } from './core/group-advertisement.js'
 
 /** A strong group that this server has left, because another one of the same mesh went on instead. */
 export interface EndedGroup {

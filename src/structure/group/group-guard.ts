@@ -7,7 +7,7 @@ import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group
 import type { NodeId } from '../raft/types.js'
 import { RENAMES_KEY } from '../registry/keys.js'
 import { Founding } from './core/founding.js'
-import type { BackendsSign, GroupSign } from './core/group-sign.js'
+import type { BackendsSign, GroupAdvertisement } from './core/group-advertisement.js'
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
@@ -62,7 +62,7 @@ const SAME_HOME = 'give all servers the same backend and the same strongKeys'
  * only where none exists. Where two groups meet, it ends the lesser one.
  */
 export class GroupGuard {
-  private readonly signs = new Map<string, GroupSign>()
+  private readonly signs = new Map<string, GroupAdvertisement>()
   private founding: Founding | undefined
   private askingSinceMs = 0
   private hasWarned = false
@@ -116,7 +116,7 @@ export class GroupGuard {
   }
 
   /** What this server says of its group in its heartbeats. */
-  sign(): GroupSign {
+  sign(): GroupAdvertisement {
     const { disk } = this.options
     const groups = new Set([...this.signs.values()].map(({ groupId }) => groupId))
     return {
@@ -141,7 +141,7 @@ export class GroupGuard {
     return this.hasApplied(({ retirementsAt }) => retirementsAt)
   }
 
-  private hasApplied(revisionOf: (sign: GroupSign) => number): boolean {
+  private hasApplied(revisionOf: (sign: GroupAdvertisement) => number): boolean {
     const { disk, store } = this.options
     for (const sign of this.signs.values()) {
       const revision = revisionOf(sign)
@@ -151,7 +151,7 @@ export class GroupGuard {
   }
 
   /** What a linked server says of its group. */
-  heard(server: string, sign: GroupSign): void {
+  heard(server: string, sign: GroupAdvertisement): void {
     const before = this.signs.get(server)
     this.signs.set(server, sign)
     if (!sign.backends && !this.options.backends) return

@@ -25,8 +25,8 @@ import {
   type RaftGroup,
   type SnapshotPiece,
 } from './raft-records.js'
+import type { RaftWatermark } from './rollback-guard.js'
 import { ImageAssembly, piecesOf, type SnapshotImage } from './snapshot-image.js'
-import type { Stamp } from './stamp.js'
 
 /** What a recovered member goes on with. */
 export interface RecoveredLog {
@@ -125,14 +125,14 @@ export class RaftDisk {
   }
 
   /** What this member has promised to others when all of this is durable. */
-  get stamp(): Stamp {
+  get stamp(): RaftWatermark {
     const { entries, group, hardState } = this
     const { index: lastIndex, term: lastTerm } = entries.at(-1) ?? this.base
     return { epoch: group.epoch, term: hardState.term, vote: hardState.vote, lastIndex, lastTerm }
   }
 
   /** Whether everything is here that was promised: else this disk is an older copy of what it was. */
-  keeps({ epoch, term, vote, lastIndex, lastTerm }: Stamp): boolean {
+  keeps({ epoch, term, vote, lastIndex, lastTerm }: RaftWatermark): boolean {
     const { entries, group, hardState } = this
     if (group.epoch !== epoch) return group.epoch > epoch
     if (hardState.term < term) return false

@@ -24,8 +24,8 @@ import type { RaftOwner } from './raft-owner.js'
 import { pieceToRecord } from './raft-records.js'
 import { RAFT_SIZES, type RaftSizes, RECONFIGURATIONS_A_SNAPSHOT } from './raft-sizes.js'
 import { RaftReports } from './report-raft.js'
+import { type RaftWatermark, RollbackGuard } from './rollback-guard.js'
 import { piecesOf, restoreImage, takeImage } from './snapshot-image.js'
-import { type Stamp, StampKeeper } from './stamp.js'
 
 export interface RaftTimings {
   /** Between heartbeats of the leader; default 150. */
@@ -60,7 +60,7 @@ interface Outstanding {
   /** At which it is durable. */
   readonly position: JournalPosition
   /** What others may rely on then. */
-  readonly stamp: Stamp
+  readonly stamp: RaftWatermark
 }
 
 /**
@@ -74,7 +74,7 @@ export class RaftDriver {
   private readonly expiry = new LeaseExpiry()
   private readonly reports: RaftReports | undefined
   private readonly outstanding: Outstanding[] = []
-  private readonly stamps: StampKeeper
+  private readonly stamps: RollbackGuard
   private readonly tickMs: number
   private readonly compactLogBytes: number
   private readonly retainedEntries: number
@@ -99,7 +99,7 @@ export class RaftDriver {
     const restored = disk.restored(node)
     this.machine = disk.image ? restoreImage(disk.image) : new StateMachine()
     this.appliedIndex = restored.snapshot.index
-    this.stamps = new StampKeeper(environment.machineMemory, node)
+    this.stamps = new RollbackGuard(environment.machineMemory, node)
     if (!restored.isConfirmed) this.stamps.forget()
     this.raft = new RaftNode({
       id: node,

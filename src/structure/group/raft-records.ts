@@ -11,7 +11,7 @@ import {
   snapshotMetadataToTuple,
 } from '../raft/entry-codec.js'
 import { type Entry, entryBytes, type HardState, type NodeId, type SnapshotMetadata } from '../raft/types.js'
-import { MAX_GROUP_ID_LENGTH } from './core/group-sign.js'
+import { MAX_GROUP_ID_LENGTH } from './core/group-advertisement.js'
 import { areCommands, encodeCommands } from './entry-encoder.js'
 
 /** Which group a server is in. A recovery that gives up lost voters makes a new epoch, which ends the old one. */

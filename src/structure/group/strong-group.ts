@@ -22,7 +22,7 @@ import type { RaftSizes } from './raft-sizes.js'
 import { type RaftLinks, RaftTransport } from './raft-transport.js'
 import { RejectedMessages } from './rejected-messages.js'
 import { isRefusal } from './report-raft.js'
-import { isNewest } from './stamp.js'
+import { isNewest } from './rollback-guard.js'
 import { decidesAloneIn, type StrongStatus, strongStatus } from './strong-status.js'
 
 export interface StrongGroupOptions extends RaftTimings {

@@ -32,7 +32,7 @@ export class VirtualChannel implements Channel {
   #paused = false
   #delivering = false
   #state: 'open' | 'closing' | 'closed' = 'open'
-  #closedToldReason: string | undefined
+  #reportedCloseReason: string | undefined
   #remoteEnded = false
   /** The machine is off or the connection's state is lost on the way: no answer of any kind comes from here. */
   vanished = false
@@ -70,7 +70,7 @@ export class VirtualChannel implements Channel {
     if (this.#handler !== undefined) throw new InvalidArgumentError('the handler of a channel is set once')
     this.#handler = handler
     this.#deliverSoon()
-    if (this.#closedToldReason !== undefined) this.#tellClosed(this.#closedToldReason)
+    if (this.#reportedCloseReason !== undefined) this.#reportClosed(this.#reportedCloseReason)
   }
 
   send(message: Uint8Array): void {
@@ -177,11 +177,11 @@ export class VirtualChannel implements Channel {
     outgoing?.abandon()
     this.#arrived = []
     this.onEnd()
-    this.#tellClosed(reason)
+    this.#reportClosed(reason)
   }
 
-  #tellClosed(reason: string): void {
-    this.#closedToldReason = reason
+  #reportClosed(reason: string): void {
+    this.#reportedCloseReason = reason
     const handler = this.#handler
     if (handler !== undefined) this.process.schedule(0, EventKind.network, () => handler.closed(reason))
   }

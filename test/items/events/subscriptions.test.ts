@@ -46,7 +46,7 @@ function create(log = new SubscriberLog()) {
     logger,
     missed,
     environment: { clock, scheduler },
-    durables: { append, partitions, runningTime, subscribers: log },
+    durableState: { append, partitions, runningTime, subscribers: log },
     retentionMs: 60_000,
   })
   const onStorageReaders = (isWanted: boolean) => void asked.push(isWanted)

@@ -54,7 +54,7 @@ t.test('the entry of a retired name keeps an old backup from doubling its items'
     if (entries === 'deleted') {
       const success = [{ kind: 'delete-prefix', prefix: RETIREMENT_PREFIX } as const]
       await mesh.passUntil(coreOf(a).strong.transact({ success }))
-      coreOf(a).durables.partitions.gone.retired.clear()
+      coreOf(a).durableState.partitions.gone.retired.clear()
     }
     mesh.crash('b')
     await mesh.start('b', { ...options, dataDir: '/backup' })

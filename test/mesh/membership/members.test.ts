@@ -1,11 +1,11 @@
 import t from 'tap'
-import { type MemberCard, MemberDirectory, memberToValue } from '../../../src/mesh/membership/members.js'
+import { MemberDirectory, type MemberRecord, memberToValue } from '../../../src/mesh/membership/members.js'
 import { CellKind, type Delta } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {} }
 
-function card(replica: string, address: string): MemberCard {
+function card(replica: string, address: string): MemberRecord {
   const publicKey = new Uint8Array(32)
   const about = { version: '1', publicKey, memoryOnly: true, departed: false, startedMs: 0 }
   return { replica, address, worlds: [], ...about }

@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
+import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { StartupCheck } from '../../../src/mesh/membership/startup-check.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { FakeWorld } from '../link/fake-environment.js'
@@ -19,7 +19,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
     partitions: new Map([['', partition]]),
     scheduler: new FakeWorld().environment().scheduler,
     graceMs: 1_000,
-    formerWrites: new FormerWrites('self', () => ['self', 'peer']),
+    formerWrites: new FormerWritesBarrier('self', () => ['self', 'peer']),
     isNew: false,
     isClockSet: true,
     hasDisk: true,

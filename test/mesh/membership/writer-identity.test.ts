@@ -3,7 +3,7 @@ import { DiskFullError } from '../../../src/base/model/errors.js'
 import type { Scheduler } from '../../../src/base/ports/environment.js'
 import type { DurableState } from '../../../src/durable/commit/durable-state.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
+import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { WriterIdentity } from '../../../src/mesh/membership/writer-identity.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
@@ -54,7 +54,7 @@ function restored(adopted: boolean, starts = 2) {
   const disk = { full: false }
   /** What the next incarnation leaves to other processes. */
   const elsewhere: string[] = []
-  const durables = {
+  const durableState = {
     committer,
     incarnation: { replica: OLD, starts, place: { machine: 'm', node: '1', born: '' } },
     partitions: { byName: new Map([['', partition]]) },
@@ -63,13 +63,13 @@ function restored(adopted: boolean, starts = 2) {
     takeNewIncarnation: async (writtenElsewhere: readonly string[]) => {
       if (disk.full) throw new DiskFullError('the disk is full')
       elsewhere.push(...writtenElsewhere)
-      durables.isCopy = false
+      durableState.isCopy = false
       partition.writeAs(NEW)
-      durables.incarnation = { ...durables.incarnation, replica: NEW, starts: 1 }
-      return durables.incarnation
+      durableState.incarnation = { ...durableState.incarnation, replica: NEW, starts: 1 }
+      return durableState.incarnation
     },
   }
-  const formerWrites = new FormerWrites('s1', () => ['s1', 's2', 's3'])
+  const formerWrites = new FormerWritesBarrier('s1', () => ['s1', 's2', 's3'])
   formerWrites.graceIsOver()
   const scheduler = {
     soon: (task: () => void) => task(),
@@ -79,14 +79,14 @@ function restored(adopted: boolean, starts = 2) {
     },
   } as Scheduler
   const writership = new WriterIdentity({
-    durables: durables as unknown as DurableState,
+    durableState: durableState as unknown as DurableState,
     formerWrites,
     logger: silent,
     scheduler,
     patienceMs: 4_000,
     rivals: {
       listenMs: 1,
-      later: () => formerWrites.laterThan(durables.incarnation.replica),
+      later: () => formerWrites.laterThan(durableState.incarnation.replica),
       lastSign: () => undefined,
       canHear: () => true,
       giveWay: () => undefined,
@@ -98,7 +98,7 @@ function restored(adopted: boolean, starts = 2) {
     formerWrites.heardFrom(server, digest(known, replica))
     writership.progressed()
   }
-  return { partition, committer, disk, durables, elsewhere, writership, timers, hear }
+  return { partition, committer, disk, durableState, elsewhere, writership, timers, hear }
 }
 
 t.test('a restored backup without unnumbered writes goes on when the patience ends', async (t) => {
@@ -173,8 +173,8 @@ t.test('a later incarnation that is named after the grace time stops the numberi
 })
 
 t.test('a copy leaves its replica to the original, also when it first learns of lost writes', async (t) => {
-  const { disk, durables, elsewhere, writership } = restored(false)
-  durables.isCopy = true
+  const { disk, durableState, elsewhere, writership } = restored(false)
+  durableState.isCopy = true
   disk.full = true
   writership.writesLost(OLD, 21, '')
   await new Promise(setImmediate)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { deltaFromTuple, deltaToTuple } from '../../../src/state/codec/delta-codec.js'
 import { CrdtCounter } from '../../../src/state/counter/crdt-counter.js'
 import { counterOf } from '../../../src/state/counter/entry-counter.js'
-import { FormerRights } from '../../../src/state/gc/former-rights.js'
-import { latest, OwnFold } from '../../../src/state/gc/own-fold.js'
+import { FoldWriter, latest } from '../../../src/state/gc/fold-writer.js'
+import { RightsReclaimer } from '../../../src/state/gc/rights-reclaimer.js'
 import { CellKind, type Delta } from '../../../src/state/model/cell.js'
 import { isUpTo } from '../../../src/state/model/fold.js'
 import { GoneServers } from '../../../src/state/model/gone-servers.js'
@@ -21,8 +21,8 @@ export const ITEMS = ['x', 'y', 'z']
 
 export class Node {
   partition: Partition
-  fold: OwnFold
-  rights: FormerRights
+  fold: FoldWriter
+  rights: RightsReclaimer
   /** Folds are no deposits and no withdrawals. */
   changes: Followed
   /** The servers that it has met, or knows from others. */
@@ -42,8 +42,8 @@ export class Node {
     this.known = new Set([name])
     this.partition = new Partition('p')
     this.partition.writeAs(this.replica)
-    this.fold = new OwnFold(this.partition)
-    this.rights = new FormerRights(this.partition)
+    this.fold = new FoldWriter(this.partition)
+    this.rights = new RightsReclaimer(this.partition)
     this.changes = new Followed(this.partition)
   }
 
@@ -70,8 +70,8 @@ export class Node {
     }
     for (const delta of this.journal) assert.notEqual(this.partition.merge(delta), 'gap')
     this.partition.writeAs(this.replica)
-    this.fold = new OwnFold(this.partition)
-    this.rights = new FormerRights(this.partition)
+    this.fold = new FoldWriter(this.partition)
+    this.rights = new RightsReclaimer(this.partition)
     this.changes = new Followed(this.partition)
   }
 }

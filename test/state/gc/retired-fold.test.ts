@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'tap'
 import { type Cell, CellKind } from '../../../src/state/model/cell.js'
 import { isUpTo } from '../../../src/state/model/fold.js'
-import { isAmong } from '../../../src/state/partition/folds.js'
+import { isAmong } from '../../../src/state/partition/fold-index.js'
 import { generator } from '../../items/withdrawals/core/model.js'
 import { ITEMS, Node, SERVERS, World } from './folding-mesh.js'
 

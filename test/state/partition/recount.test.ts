@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Freeing } from '../../../src/state/gc/freeing.js'
+import { CellGc } from '../../../src/state/gc/cell-gc.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
@@ -33,7 +33,7 @@ for (const altered of [1_046, 0]) {
     writer.own.withdraw(writer.entry('gone'), 1)
     writer.flush()
     reader.pull(writer.partition)
-    const freeing = new Freeing(writer.partition)
+    const freeing = new CellGc(writer.partition)
     const free = () => {
       for (let round = 0; round < 8; round++) {
         freeing.begin()

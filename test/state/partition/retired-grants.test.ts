@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
-import { FormerRights } from '../../../src/state/gc/former-rights.js'
+import { RightsReclaimer } from '../../../src/state/gc/rights-reclaimer.js'
 import { CellKind, type CounterValue, type Delta } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { RetiredGrants } from '../../../src/state/partition/retired-grants.js'
@@ -130,7 +130,7 @@ t.test('a server that returns under the retired name does not claim these rights
   giver.flush()
   const returned = new Server('gone@000002', giver.journal)
   returned.hearOfRetirement()
-  const claims = new FormerRights(returned.partition)
+  const claims = new RightsReclaimer(returned.partition)
   for (let pass = 0; pass < 3; pass++) claims.step(1_000)
   t.ok(returned.partition.own.isEmpty)
 })

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { OwnFold } from '../../../src/state/gc/own-fold.js'
+import { FoldWriter } from '../../../src/state/gc/fold-writer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
@@ -18,7 +18,7 @@ function written(): Partition {
 t.test('a replica that another process may still write is not taken over', async (t) => {
   const partition = written()
   partition.writtenElsewhere = new Set(['b@1'])
-  const fold = new OwnFold(partition)
+  const fold = new FoldWriter(partition)
   t.same(
     fold.formers().map(({ replica }) => replica),
     ['b@2'],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { deltaFromTuple, deltaToTuple } from '../../../src/state/codec/delta-codec.js'
-import { OwnFold } from '../../../src/state/gc/own-fold.js'
+import { FoldWriter } from '../../../src/state/gc/fold-writer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { Partition } from '../../../src/state/partition/partition.js'
@@ -11,7 +11,7 @@ import { LISTED_GRANTS } from '../../../src/state/table/grant-pages.js'
 class Server {
   readonly partition = new Partition('')
   readonly entry: EntryRow
-  readonly fold = new OwnFold(this.partition)
+  readonly fold = new FoldWriter(this.partition)
 
   constructor(replica: string) {
     this.partition.writeAs(replica)

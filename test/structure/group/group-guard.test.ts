@@ -1,6 +1,6 @@
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
-import type { GroupSign } from '../../../src/structure/group/core/group-sign.js'
+import type { GroupAdvertisement } from '../../../src/structure/group/core/group-advertisement.js'
 import { GroupGuard, type GroupGuardOptions } from '../../../src/structure/group/group-guard.js'
 import type { StrongTransaction } from '../../../src/structure/group/strong-store.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY } from '../../../src/structure/kv/group-keys.js'
@@ -55,7 +55,7 @@ function guarding() {
   return { guard, disk, ends, pass }
 }
 
-const sign = (groupId: string, members: number, ended: readonly string[] = []): GroupSign => ({
+const sign = (groupId: string, members: number, ended: readonly string[] = []): GroupAdvertisement => ({
   groupId,
   members,
   isLed: groupId !== '',

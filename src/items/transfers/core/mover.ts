@@ -100,7 +100,7 @@ export class Mover {
   /** One slice of work. */
   step(nowUs: number): void {
     let looks = 0
-    while (looks < LOOKS_PER_SLICE && this.changedSources.size > 0) looks += this.tell(nowUs)
+    while (looks < LOOKS_PER_SLICE && this.changedSources.size > 0) looks += this.reportChanges(nowUs)
     while (looks < LOOKS_PER_SLICE) {
       const run = this.due.take(nowUs)
       if (run === undefined) return
@@ -121,7 +121,7 @@ export class Mover {
    * Notifies the transfers of one source of one change. When there were too many changes, they look at the whole
    * source.
    */
-  private tell(nowUs: number): number {
+  private reportChanges(nowUs: number): number {
     const [source] = this.changedSources
     const { changed, namespace, runs } = source!
     const { table } = this.ports.partition

@@ -6,7 +6,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { Namespace } from '../../../state/table/namespace.js'
 import { Candidates } from './candidates.js'
-import { Rest } from './rest.js'
+import { CycleBackoff } from './cycle-backoff.js'
 
 /** What a transfer moves, from where to where. */
 export interface Route {
@@ -74,7 +74,7 @@ export class TransferRun {
   moved = 0n
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
-  private readonly rest = new Rest()
+  private readonly rest = new CycleBackoff()
   private retryUs = RETRY_MIN_US
   private visitedUs = Number.NEGATIVE_INFINITY
 

@@ -27,8 +27,8 @@ import { chooseLosers } from './overdraw.js'
 import { ProvisionalIndex } from './provisional-index.js'
 import { fillReserve, spareRights } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
+import { RightsWaitQueue } from './rights-wait-queue.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
-import { Waiting } from './waiting.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
 export type { WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
@@ -64,7 +64,7 @@ export class Settlement {
   private readonly dirty = new Set<EntryRow>()
   private readonly effects: EffectQueue
   reachable: ReadonlySet<ReplicaId> = new Set()
-  readonly waiting: Waiting
+  readonly waiting: RightsWaitQueue
 
   constructor(
     private readonly partition: Partition,
@@ -77,7 +77,7 @@ export class Settlement {
     this.index = new ProvisionalIndex(partition)
     this.items = new ActiveItems(partition)
     this.debts = new Debts(partition, entries, this.index, conditions)
-    this.waiting = new Waiting(partition, this.items, this.effects)
+    this.waiting = new RightsWaitQueue(partition, this.items, this.effects)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.swept.isInUse = (entry) => this.items.has(entry) || this.index.hasUndecided(entry)
   }
@@ -139,12 +139,12 @@ export class Settlement {
       const found = this.index.read(entry)
       if (!found) return
       this.dirty.add(found.item)
-      this.tellIfSettledBefore(found.withdrawal, before)
+      this.reportIfSettledBefore(found.withdrawal, before)
     } else if (kind === CellKind.counter && this.concernsAny(entry)) this.dirty.add(entry)
   }
 
   /** A merged cell may show that a former incarnation had settled a withdrawal. The application may not know yet. */
-  private tellIfSettledBefore(
+  private reportIfSettledBefore(
     withdrawal: ProvisionalWithdrawal,
     before: ProvisionalWithdrawal | undefined,
   ): void {
@@ -184,7 +184,7 @@ export class Settlement {
     const held = { rights: this.spendable(entry), available: this.available(entry), reserve }
     const amount = lesser(wanted, spareRights(ask.purpose, held))
     // Of older requests nobody can say any more what was passed since.
-    const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.heldByAll
+    const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.stableUpTo
     if (mayGrant) own.grant(entry, from, amount)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask

@@ -33,10 +33,10 @@ export class WitnessedTimes {
       if (state === partition.ownReplica) continue
       const pace = paceOf(state.replica)
       if (pace === 0) continue
-      const toldMs = partition.clocks.timeOf(state.replica, state.known)
+      const reportedMs = partition.clocks.timeOf(state.replica, state.known)
       const before = this.times.get(state)
       const countedMs = before === undefined ? 0 : before.timeMs + passedMs * pace
-      times.set(state, { timeMs: Math.max(toldMs, countedMs), pace })
+      times.set(state, { timeMs: Math.max(reportedMs, countedMs), pace })
     }
     this.times = times
   }

@@ -18,10 +18,10 @@ import {
 } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import {
-  type GroupSign,
+  type GroupAdvertisement,
   groupSignFromValue,
   groupSignToValue,
-} from '../../../structure/group/core/group-sign.js'
+} from '../../../structure/group/core/group-advertisement.js'
 
 /** Most partitions that a digest may name. */
 export const MAX_PARTITIONS = 1024
@@ -83,7 +83,7 @@ export interface HeartbeatMessage {
   /** What the sender takes for the wall time: see mesh-time.ts. */
   readonly timeMs: number
   /** The strong group of the sender. */
-  readonly group?: GroupSign | undefined
+  readonly group?: GroupAdvertisement | undefined
 }
 
 /** `first` = known (the vector the checksum was taken at), `second` = checksum as a signed 32-bit integer. */

@@ -1,10 +1,10 @@
-import type { GroupSign } from './group-sign.js'
+import type { GroupAdvertisement } from './group-advertisement.js'
 
 /** What a server that is to found the strong group sees of its mesh. */
 export interface FoundingView {
   readonly nowMs: number
   /** By server, of those that are linked and have said it. */
-  readonly signs: ReadonlyMap<string, GroupSign>
+  readonly signs: ReadonlyMap<string, GroupAdvertisement>
   /** Linked servers that have not said yet whether they belong to a group, and configured addresses without a link. */
   readonly unheard: readonly string[]
 }
@@ -47,6 +47,6 @@ export class Founding {
   }
 }
 
-function isWithoutGroup({ groupId }: GroupSign): boolean {
+function isWithoutGroup({ groupId }: GroupAdvertisement): boolean {
   return groupId === ''
 }

@@ -2,7 +2,7 @@ import { encodeMessage } from '../../../base/codec/encode.js'
 import { expectBoolean, expectTuple, expectUint } from '../../../base/codec/expect.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
-import { endedFromValue, MAX_ENDED_GROUPS } from './group-sign.js'
+import { endedFromValue, MAX_ENDED_GROUPS } from './group-advertisement.js'
 
 /** What the journal of a server keeps of strong groups that the server does not belong to any more. */
 export class GroupPast {

@@ -1,4 +1,4 @@
-import type { GroupSign } from './group-sign.js'
+import type { GroupAdvertisement } from './group-advertisement.js'
 
 /** A linked server that belongs to another strong group of the same mesh. */
 export interface OtherMember {
@@ -9,7 +9,7 @@ export interface OtherMember {
 /** Two groups in one mesh are an error. A group that has ended is none any more: its members leave it. */
 export function membersOfOthers(
   own: string,
-  signs: ReadonlyMap<string, GroupSign>,
+  signs: ReadonlyMap<string, GroupAdvertisement>,
   ended: readonly string[],
 ): OtherMember[] {
   if (own === '') return []
@@ -24,7 +24,7 @@ export function membersOfOthers(
  * log, where it only grows. A group ends by an entry of its log, which names the number that it had by then. So two
  * groups never both end, however late they learn of each other. Of several groups that meet, one always goes on.
  */
-export function outlives(group: GroupSign, other: GroupSign): boolean {
+export function outlives(group: GroupAdvertisement, other: GroupAdvertisement): boolean {
   if (group.members === undefined || other.members === undefined) return false
   if (group.members !== other.members) return group.members > other.members
   return group.groupId < other.groupId

@@ -1,4 +1,4 @@
-import type { GroupSign } from '../../group/core/group-sign.js'
+import type { GroupAdvertisement } from '../../group/core/group-advertisement.js'
 
 /** The group id of servers that have their strong keys on a backend, before the name of the home. Nobody votes in it. */
 export const BACKEND_GROUP = 'backend'
@@ -10,7 +10,7 @@ export function areRivals(groupId: string, otherId: string): boolean {
 }
 
 /** Whether two servers use different homes: of another epoch, of another kind, or two stores. */
-export function isElsewhere(own: GroupSign, other: GroupSign): boolean {
+export function isElsewhere(own: GroupAdvertisement, other: GroupAdvertisement): boolean {
   if (own.groupId === '' || other.groupId === '') return false
   if (own.groupId !== other.groupId) return !areRivals(own.groupId, other.groupId)
   const [store, otherStore] = [own.backends?.store, other.backends?.store]

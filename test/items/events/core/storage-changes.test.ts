@@ -4,7 +4,7 @@ import { RenamedIds } from '../../../../src/base/model/items/item-names.js'
 import { type StorageChange, StorageChanges } from '../../../../src/items/events/core/storage-changes.js'
 import { CellKind } from '../../../../src/state/model/cell.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
-import { markToValue } from '../../../../src/state/partition/swept-cells.js'
+import { markToValue } from '../../../../src/state/partition/watermark-pruner.js'
 import { History, step } from '../../../state/history.js'
 import { Followed } from './followed.js'
 

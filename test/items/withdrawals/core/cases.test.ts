@@ -15,9 +15,9 @@ import {
   manualResolver,
   serverPriorityResolver,
 } from '../../../../src/items/withdrawals/core/resolver.js'
+import { MAX_WAITING } from '../../../../src/items/withdrawals/core/rights-wait-queue.js'
 import { RESOLVER_PATIENCE_MS, Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
-import { MAX_WAITING } from '../../../../src/items/withdrawals/core/waiting.js'
 import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
@@ -25,7 +25,7 @@ import {
   PROVISIONAL_KEPT_MS,
   type ProvisionalWithdrawal,
 } from '../../../../src/state/partition/provisional.js'
-import { removeExpired, tellTime } from '../../../state/expire.js'
+import { removeExpired, reportTime } from '../../../state/expire.js'
 
 const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
 const NOW = 1_000_000
@@ -483,11 +483,11 @@ t.test('an open withdrawal is written again before its cell could expire', async
   t.equal(a.partition.own.isEmpty, true)
   a.settlement.tick(half + 1)
   a.flush()
-  tellTime(a.partition, NOW + PROVISIONAL_KEPT_MS)
+  reportTime(a.partition, NOW + PROVISIONAL_KEPT_MS)
   a.flush()
   t.equal(removeExpired(a.partition), 0)
   t.same(a.settlement.unacknowledged(), [])
-  tellTime(a.partition, half + 1 + PROVISIONAL_KEPT_MS)
+  reportTime(a.partition, half + 1 + PROVISIONAL_KEPT_MS)
   a.flush()
   c.hear(a)
   t.equal(removeExpired(c.partition), 1, 'no cell is kept for ever')

@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { BorrowAsk, Effect } from '../../../../src/items/withdrawals/core/effects.js'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
-import { Freeing } from '../../../../src/state/gc/freeing.js'
+import { CellGc } from '../../../../src/state/gc/cell-gc.js'
 import { CellKind } from '../../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
@@ -13,14 +13,14 @@ const NOW = 1_000_000
 class Server {
   readonly partition: Partition
   readonly settlement: Settlement
-  private readonly freeing: Freeing
+  private readonly freeing: CellGc
 
   constructor(readonly replica: string) {
     const partition: Partition = new Partition('p', (entry) => this.settlement?.changed(entry))
     partition.writeAs(replica)
     this.partition = partition
     this.settlement = new Settlement(partition)
-    this.freeing = new Freeing(partition)
+    this.freeing = new CellGc(partition)
   }
 
   get entry(): EntryRow {

@@ -1,13 +1,13 @@
 import t from 'tap'
 import { Founding, type FoundingView } from '../../../../src/structure/group/core/founding.js'
 import {
-  type GroupSign,
+  type GroupAdvertisement,
   groupSignFromValue,
   groupSignToValue,
-} from '../../../../src/structure/group/core/group-sign.js'
+} from '../../../../src/structure/group/core/group-advertisement.js'
 
 const GRACE_MS = 2_000
-const NONE: GroupSign = {
+const NONE: GroupAdvertisement = {
   groupId: '',
   members: undefined,
   isLed: false,
@@ -16,11 +16,15 @@ const NONE: GroupSign = {
   renamesAt: 0,
   retirementsAt: 0,
 }
-const MEMBER: GroupSign = { ...NONE, groupId: 'ab', isLed: true }
+const MEMBER: GroupAdvertisement = { ...NONE, groupId: 'ab', isLed: true }
 
 const founding = (mayHaveBelonged = false) =>
   new Founding({ serverId: 'm', graceMs: GRACE_MS, mayHaveBelonged })
-const view = (nowMs: number, signs: Record<string, GroupSign> = {}, ...unheard: string[]): FoundingView => ({
+const view = (
+  nowMs: number,
+  signs: Record<string, GroupAdvertisement> = {},
+  ...unheard: string[]
+): FoundingView => ({
   nowMs,
   signs: new Map(Object.entries(signs)),
   unheard,

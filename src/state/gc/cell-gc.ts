@@ -2,22 +2,22 @@ import { CellKind } from '../model/cell.js'
 import type { CellRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
 import { addsUp } from '../partition/recount.js'
-import { markToValue } from '../partition/swept-cells.js'
-import { OwnSweep } from './own-sweep.js'
+import { markToValue } from '../partition/watermark-pruner.js'
+import { GcWatermark } from './gc-watermark.js'
 
 /**
  * Frees the cells of items that are gone everywhere (decision 65): the pure part, without a clock. All progress is read
  * from the cells, so a restarted server continues where it was.
  */
-export class Freeing {
-  private readonly sweep: OwnSweep
+export class CellGc {
+  private readonly sweep: GcWatermark
   private pass: IterableIterator<CellRow> | undefined
   /** Items whose own cell is newer than the last pass may be in use. */
   private quietTo = 0
   private knownAtPass = 0
 
   constructor(private readonly partition: Partition) {
-    this.sweep = new OwnSweep(partition)
+    this.sweep = new GcWatermark(partition)
   }
 
   /** Goes over the cells once more. */
@@ -51,14 +51,14 @@ export class Freeing {
   /** Every known server holds the own writes up to that number. Says so to those who wait for it. */
   held(upTo: number): void {
     const { own, ownReplica, table } = this.partition
-    if (ownReplica.heldByAll >= ownReplica.awaitedAt || upTo <= ownReplica.heldByAll) return
+    if (ownReplica.stableUpTo >= ownReplica.awaitedAt || upTo <= ownReplica.stableUpTo) return
     const entry = table.entry(table.namespace(CellKind.held, ''), '')
     if (!own.pendingObject(entry)) own.setObject(entry, markToValue(ownReplica.replica, upTo))
   }
 
   /** The own write that all others have to hold before this server goes on; undefined when it waits for none. */
   get awaited(): number | undefined {
-    const { awaitedAt, heldByAll } = this.partition.ownReplica
-    return awaitedAt > heldByAll ? awaitedAt : undefined
+    const { awaitedAt, stableUpTo } = this.partition.ownReplica
+    return awaitedAt > stableUpTo ? awaitedAt : undefined
   }
 }

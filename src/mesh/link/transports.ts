@@ -5,17 +5,17 @@ import type { RemoteFacts } from './link.js'
 import { HANDSHAKE_TIMEOUT_MS, type Relay } from './link-manager-options.js'
 
 /** What carries links to some addresses. Of two ways to one server, the one with the lower `place` is the better. */
-export interface Way {
+export interface Transport {
   readonly place: number
   readonly network: Network
   readonly handshakeTimeoutMs: number
 }
 
 /** The ways from this server to others: the network of its environment first, then the relays in their order. */
-export class Ways {
+export class Transports {
   /** The network of the environment. */
-  readonly first: Way
-  readonly relays: readonly (Way & { readonly relay: Relay })[]
+  readonly first: Transport
+  readonly relays: readonly (Transport & { readonly relay: Relay })[]
 
   constructor(network: Network, relays: readonly Relay[]) {
     this.first = { place: 0, network, handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS }
@@ -27,7 +27,7 @@ export class Ways {
     }))
   }
 
-  to(address: string): Way {
+  to(address: string): Transport {
     return this.relays.find(({ relay }) => address.startsWith(relay.scheme)) ?? this.first
   }
 }

@@ -3,12 +3,12 @@ import test from 'tap'
 import { deltaFromTuple, deltaToTuple } from '../../../src/state/codec/delta-codec.js'
 import type { CrdtCounter } from '../../../src/state/counter/crdt-counter.js'
 import { counterOf } from '../../../src/state/counter/entry-counter.js'
-import { Freeing } from '../../../src/state/gc/freeing.js'
+import { CellGc } from '../../../src/state/gc/cell-gc.js'
 import { CellKind, type Delta } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { isExact } from '../../../src/state/partition/replica-state.js'
-import { markToValue } from '../../../src/state/partition/swept-cells.js'
+import { markToValue } from '../../../src/state/partition/watermark-pruner.js'
 import { Followed } from '../../items/events/core/followed.js'
 import { type Holds, type MeshServer, play } from './freeing-mesh.js'
 import type { Item } from './freeing-model.js'
@@ -17,7 +17,7 @@ import type { Item } from './freeing-model.js'
 class PartitionServer implements MeshServer {
   readonly members = new Set<string>()
   private partition = new Partition('p')
-  private freeing: Freeing
+  private freeing: CellGc
   /** Freeing is no deposit and no withdrawal. */
   private changes: Followed
 
@@ -27,7 +27,7 @@ class PartitionServer implements MeshServer {
   ) {
     this.members.add(name)
     this.partition.writeAs(name)
-    this.freeing = new Freeing(this.partition)
+    this.freeing = new CellGc(this.partition)
     this.changes = new Followed(this.partition)
   }
 
@@ -110,7 +110,7 @@ class PartitionServer implements MeshServer {
       this.partition = new Partition('p')
       for (const delta of deltas) assert.notEqual(this.partition.merge(delta), 'gap')
       this.partition.writeAs(this.name)
-      this.freeing = new Freeing(this.partition)
+      this.freeing = new CellGc(this.partition)
       this.changes = new Followed(this.partition)
     }
   }

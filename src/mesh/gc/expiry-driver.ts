@@ -11,7 +11,7 @@ import type { MeshTime } from '../gossip/core/mesh-time.js'
 import { AwaitedTimes } from './core/awaited-times.js'
 import { type WitnessedTime, WitnessedTimes } from './core/witnessed-times.js'
 
-export interface ForgettingOptions {
+export interface ExpiryDriverOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
   readonly meshTime: MeshTime
@@ -45,7 +45,7 @@ const CELLS_PER_TURN = 2_000
  * running time has come, in a clock cell, and everybody drops its cells by that (invariant K1, state/partition/writer-clocks.ts). For servers that
  * are gone it may fall to this one to go on counting.
  */
-export class Forgetting {
+export class ExpiryDriver {
   private readonly witnessed = new WeakMap<Partition, WitnessedTimes>()
   /** Running time at which this server began to write as a replica. */
   private readonly began = new WeakMap<ReplicaState, number>()
@@ -53,7 +53,7 @@ export class Forgetting {
   private timer: Timer | undefined
   private stopped = false
 
-  constructor(private readonly options: ForgettingOptions) {
+  constructor(private readonly options: ExpiryDriverOptions) {
     const passMs = options.shortestRetentionMs / PASSES_PER_RETENTION
     this.passMs = Math.min(MAX_PASS_MS, Math.max(MIN_PASS_MS, passMs))
   }
@@ -90,14 +90,14 @@ export class Forgetting {
         scheduler.soon(work)
         return
       }
-      if (this.options.canWrite()) this.tell(partition, sweep.waiting)
+      if (this.options.canWrite()) this.reportTimes(partition, sweep.waiting)
       this.sweep(others)
     }
     work()
   }
 
   /** Says how far running times have come, where cells wait for it. */
-  private tell(partition: Partition, waiting: ReadonlyMap<ReplicaState, number>): void {
+  private reportTimes(partition: Partition, waiting: ReadonlyMap<ReplicaState, number>): void {
     const { clocks, own, ownReplica } = partition
     const awaited = new AwaitedTimes(partition, waiting)
     const nowMs = this.options.runningTime.nowMs()
@@ -112,10 +112,10 @@ export class Forgetting {
     for (const [state, leftMs] of awaited.leftMs) {
       const isOwn = state === ownReplica
       const time = isOwn ? { timeMs: nowMs, pace: 1 } : times.of(state)
-      const toldMs = clocks.timeOf(state.replica, state.known)
+      const reportedMs = clocks.timeOf(state.replica, state.known)
       // The first time comes at once: others could not go on from where it began.
       const isFirst = isOwn && clocks.beganMs(state.replica) === undefined
-      if (time && (isFirst || this.isDue(time, toldMs, leftMs)))
+      if (time && (isFirst || this.isDue(time, reportedMs, leftMs)))
         this.write(partition, state, Math.floor(time.timeMs))
     }
     if (!own.isEmpty) this.options.flush(partition)
@@ -133,8 +133,8 @@ export class Forgetting {
    * A running time is written when a cell may go. It is also written now and then before, since a restart goes on from
    * the written time. At first that is often, so that servers with short lives make progress as well.
    */
-  private isDue({ timeMs, pace }: WitnessedTime, toldMs: number, leftMs: number): boolean {
-    const passedMs = Math.floor(timeMs) - toldMs
+  private isDue({ timeMs, pace }: WitnessedTime, reportedMs: number, leftMs: number): boolean {
+    const passedMs = Math.floor(timeMs) - reportedMs
     if (passedMs >= leftMs) return true
     const untoldMs = Math.max(this.passMs, this.options.runningTime.sinceStartMs() / 3)
     return passedMs >= pace * Math.min(MAX_UNTOLD_MS, untoldMs)

@@ -57,7 +57,7 @@ const EXPIRING_KINDS: ReadonlySet<number> = new Set([CellKind.event, CellKind.op
  * a server may be alone for weeks. An entry that is written again takes the place of its last write, and leaves the batch
  * of the one before. That is also how numbered cells behave.
  */
-export class HeldWrites {
+export class UnnumberedBuffer {
   /** They all have numbers from then on. */
   readonly numbered = new Milestone<WritePosition>()
   private readonly changes = new Map<EntryRow, OwnChange>()

@@ -3,8 +3,8 @@ import type { CellRow, EntryRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
 import { addsUp } from '../partition/recount.js'
 import type { ReplicaState } from '../partition/replica-state.js'
-import { markToValue } from '../partition/swept-cells.js'
-import { formerReplicas } from './former-rights.js'
+import { markToValue } from '../partition/watermark-pruner.js'
+import { formerReplicas } from './rights-reclaimer.js'
 
 /** Cells that one write sweeps: as many as are removed at once. */
 const CELLS_PER_SWEEP = 2_000
@@ -14,7 +14,7 @@ const CELLS_PER_SWEEP = 2_000
  * number are gone. So a server that was away, or was put back, needs no list of them. Those that still say something
  * are written again before. The sweep goes only so far that these are not more than those that go.
  */
-export class OwnSweep {
+export class GcWatermark {
   private replica: ReplicaState | undefined
   /** Own writes up to this number may go: they had been there when the last pass began. */
   private quietTo = 0

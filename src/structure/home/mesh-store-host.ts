@@ -2,10 +2,10 @@ import type { GroupGuard } from '../group/group-guard.js'
 import { FIRST_EPOCH, type GroupRecord } from '../group/raft-records.js'
 import type { GroupEntry, StrongGroup } from '../group/strong-group.js'
 import { FIRST_HOME, type Home } from './core/home.js'
-import type { Site } from './site.js'
+import type { StoreHost } from './store-host.js'
 
 /** The Raft group as the home. It begins with the mover as its only voter, which takes the others in. */
-export class MeshSite implements Site {
+export class MeshStoreHost implements StoreHost {
   private isOpen = false
   private guard: GroupGuard | undefined
 

@@ -28,7 +28,7 @@ const MAX_SUCCESSION = 1_000
  * Which replicas of a partition have been folded into another one (see fold.ts). This decides which
  * cells count and who holds which rights. It depends on the cells alone, not on the order in which they arrived.
  */
-export class Folds implements FoldView {
+export class FoldIndex implements FoldView {
   /** The replica that this server writes as. */
   self: ReplicaState | undefined
   /** Server → who takes over some of its replicas. */

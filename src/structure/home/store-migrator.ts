@@ -23,19 +23,19 @@ import {
   readHome,
 } from './core/home.js'
 import { HomeStore } from './home-store.js'
-import type { Site } from './site.js'
+import type { StoreHost } from './store-host.js'
 
 /** Key of the shared state that names the home. */
 export const HOME_CELL = 'silo-mesh/strong-home'
 /** After the journal has refused a write. */
 const RETRY_MS = 1_000
 
-export interface HomeKeeperOptions {
+export interface StoreMigratorOptions {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   readonly disk: RaftDisk
   /** By place. */
-  readonly sites: ReadonlyMap<string, Site>
+  readonly sites: ReadonlyMap<string, StoreHost>
   /** The place that the options name. It counts until the first move. */
   readonly firstPlace: string
   readonly replica: () => string
@@ -50,11 +50,11 @@ export interface HomeKeeperOptions {
  * Keeps this server in the latest home that it knows (decision 86). A move freezes the source, and names one mover. The mover
  * journals the copy, and only then announces the new home in a cell. All other servers follow the cell.
  */
-export class HomeKeeper {
+export class StoreMigrator {
   readonly store: HomeStore
   /** Never goes back. */
   home: Home
-  private opened: { readonly site: Site; readonly store: LoggedStore; unwatch(): void } | undefined
+  private opened: { readonly site: StoreHost; readonly store: LoggedStore; unwatch(): void } | undefined
   private forced: Move | undefined
   private state: 'new' | 'running' | 'copying' | 'stopped' = 'new'
   /** The value that this server has last overwritten, and by which: it does so once. */
@@ -62,7 +62,7 @@ export class HomeKeeper {
   private retry: Timer | undefined
   private readonly looks: Coalesced
 
-  constructor(private readonly options: HomeKeeperOptions) {
+  constructor(private readonly options: StoreMigratorOptions) {
     const { disk, environment, readCell, replica } = options
     this.looks = new Coalesced(environment.scheduler, () => this.orRetry(() => this.look()))
     const journalled = homeOfGroup(disk.group.groupId)

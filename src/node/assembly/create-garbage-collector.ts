@@ -1,11 +1,11 @@
-import { CellFreeing } from '../../mesh/gc/cell-freeing.js'
-import { Forgetting } from '../../mesh/gc/forgetting.js'
-import { FormerFolds } from '../../mesh/gc/former-folds.js'
+import { CellGcDriver } from '../../mesh/gc/cell-gc-driver.js'
+import { ExpiryDriver } from '../../mesh/gc/expiry-driver.js'
+import { FoldDriver } from '../../mesh/gc/fold-driver.js'
 import type { NodeStatus } from '../status/status.js'
 import type { NodeParts } from './node-parts.js'
 
 /** What a node does so that its state does not grow with the past. */
-export interface Upkeep {
+export interface GarbageCollector {
   start(): void
   stop(): void
   /** Which servers are missing before it can go on. */
@@ -13,23 +13,23 @@ export interface Upkeep {
 }
 
 /** Folds the former replicas of a node's server, and forgets what has been kept for long enough. */
-export function createUpkeep(parts: NodeParts): Upkeep {
-  const { canWrite, config, durables, environment, gossip, view } = parts
-  const { committer, partitions, runningTime } = durables
+export function createGarbageCollector(parts: NodeParts): GarbageCollector {
+  const { canWrite, config, durableState, environment, gossip, view } = parts
+  const { committer, partitions, runningTime } = durableState
   const common = {
     probe: environment.probe,
     partitions: partitions.byName,
     scheduler: environment.scheduler,
     meshTime: gossip.time,
     canWrite: () => canWrite() && !committer.numberingHeld,
-    flush: durables.groupOf.bind(durables),
+    flush: durableState.groupOf.bind(durableState),
   }
   const mesh = {
     serverId: config.serverId,
     acknowledgements: () => gossip.replicator.acknowledgements,
     knownServers: (partition: string) => view.holders(partition),
   }
-  const folds = new FormerFolds({
+  const folds = new FoldDriver({
     ...common,
     ...mesh,
     graceMs: config.formerGraceMs,
@@ -38,12 +38,12 @@ export function createUpkeep(parts: NodeParts): Upkeep {
     oldestStartMs: () => view.oldestStartMs(),
     succession: parts.succession,
   })
-  const freeing = new CellFreeing({
+  const freeing = new CellGcDriver({
     ...common,
     ...mesh,
     unnumbered: (partition) => committer.unnumberedGenerations(partition),
   })
-  const forgetting = new Forgetting({
+  const forgetting = new ExpiryDriver({
     ...common,
     runningTime,
     forgetUnnumbered: (partition, nowMs) => committer.held.forgetExpired(partition, nowMs),

@@ -11,7 +11,7 @@ import type { AlsoWrite } from './withdraw-request.js'
 export const MAX_WAITING = 10_000
 
 /** Backed withdrawals that wait for rights: made in their order as the rights come, or refused when their time is over. */
-export class Waiting {
+export class RightsWaitQueue {
   /** Items with waiting withdrawals. */
   private readonly waited = new Set<EntryRow>()
   private count = 0

@@ -43,7 +43,7 @@ export function* rowsOf(partition: Partition, states: readonly ReplicaState[]): 
  * The present replica of a server claims the rights that its former ones have left. Their cells stay as they are, so
  * whatever still comes of them counts in full. What turns out to have been spent is given back, as a debt if need be.
  */
-export class FormerRights {
+export class RightsReclaimer {
   private pass: IterableIterator<CellRow | undefined> | undefined
   /** How far all replicas were known when the last pass began, and how far the former ones. */
   private seen = 0

@@ -9,8 +9,8 @@ import { areNumbered, numberedPart } from '../../state/partition/numbered-marks.
 import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Withheld } from '../../state/partition/withheld-rights.js'
-import { asRecord, HELD_LIMITS, HeldWrites } from './held-writes.js'
 import type { UnnumberedWrites } from './journal-records.js'
+import { asRecord, HELD_LIMITS, UnnumberedBuffer } from './unnumbered-buffer.js'
 import type { Milestone, WritePosition } from './write-group.js'
 
 /** A fresh id, and until when it must be known. */
@@ -24,8 +24,8 @@ export interface HeldFlush {
 }
 
 /** Own writes that wait for a number, in the order in which they get it. */
-export class HeldQueue {
-  private held: HeldWrites[] = []
+export class UnnumberedQueue {
+  private held: UnnumberedBuffer[] = []
   private adopted = 0
 
   constructor(private readonly nextId: NextId) {}
@@ -47,7 +47,7 @@ export class HeldQueue {
     const { cells, generation } = taken
     let last = this.held.findLast(({ origin }) => origin.partition === partition)
     if (!last?.takes(generation, replica)) {
-      last = new HeldWrites({ partition, replica, ...this.nextId(), isAdopted: false })
+      last = new UnnumberedBuffer({ partition, replica, ...this.nextId(), isAdopted: false })
       this.held.push(last)
     }
     const { numbered, origin } = last
@@ -73,7 +73,7 @@ export class HeldQueue {
     if (left.length === 0) return
     let held = this.held.findLast(({ origin }) => origin.id === id && origin.partition === partition)
     if (!held) {
-      held = new HeldWrites({ partition, replica, id, expiresAtMs, isAdopted: true })
+      held = new UnnumberedBuffer({ partition, replica, id, expiresAtMs, isAdopted: true })
       this.held.push(held)
     }
     partition.readoptUnnumbered(left)
@@ -116,7 +116,7 @@ export class HeldQueue {
     return this.of(partition).reduce((count, { size }) => count + size, 0)
   }
 
-  /** See `HeldWrites.forgetExpired`. */
+  /** See `UnnumberedBuffer.forgetExpired`. */
   *forgetExpired(partition: Partition, nowMs: number): Generator<undefined> {
     for (const held of this.of(partition)) yield* held.forgetExpired(nowMs)
   }
@@ -129,7 +129,7 @@ export class HeldQueue {
     return new Set(former.map(({ origin }) => origin.partition))
   }
 
-  /** For a snapshot: see `HeldWrites.records`. */
+  /** For a snapshot: see `UnnumberedBuffer.records`. */
   records(): readonly Iterable<UnnumberedWrites>[] {
     return this.held.map((held) => held.records())
   }
@@ -138,7 +138,7 @@ export class HeldQueue {
     for (const { numbered } of this.held) numbered.fail(error, final)
   }
 
-  private of(partition: Partition): HeldWrites[] {
+  private of(partition: Partition): UnnumberedBuffer[] {
     return this.held.filter(({ origin }) => origin.partition === partition)
   }
 

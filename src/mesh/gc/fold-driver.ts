@@ -2,8 +2,8 @@ import { incarnationOfReplica, type ReplicaId } from '../../base/model/identity.
 import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { uuidV7Ms } from '../../base/util/uuid.js'
-import { FormerRights } from '../../state/gc/former-rights.js'
-import { latest, OwnFold } from '../../state/gc/own-fold.js'
+import { FoldWriter, latest } from '../../state/gc/fold-writer.js'
+import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
@@ -11,19 +11,19 @@ import { RetiredGrants } from '../../state/partition/retired-grants.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import { LEAST_TIME_MS, type MeshTime } from '../gossip/core/mesh-time.js'
 import type { HeldRow } from '../membership/core/host-entry.js'
-import type { FormerWrites } from '../membership/former-writes.js'
-import { type Succession, TakeOvers } from '../membership/take-overs.js'
+import type { FormerWritesBarrier } from '../membership/former-writes-barrier.js'
+import { RetirementFolds, type Succession } from '../membership/retirement-folds.js'
 
-export interface FormerFoldsOptions {
+export interface FoldDriverOptions {
   readonly serverId: string
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly meshTime: MeshTime
   readonly probe?: Probe | undefined
-  /** How long ago a replica must have ended before it is folded: see `FormerFolds`. */
+  /** How long ago a replica must have ended before it is folded: see `FoldDriver`. */
   readonly graceMs: number
-  readonly formerWrites: FormerWrites
+  readonly formerWrites: FormerWritesBarrier
   /** When the live server started that has run for longest, this one aside. */
   readonly oldestStartMs: () => number
   readonly acknowledgements: () => Acknowledgements
@@ -42,14 +42,14 @@ const TICK_MS = 200
 const CELLS_PER_TURN = 1_000
 
 interface Work {
-  readonly rights: FormerRights
-  readonly fold: OwnFold
+  readonly rights: RightsReclaimer
+  readonly fold: FoldWriter
   readonly retiredGrants: RetiredGrants
 }
 
 /**
  * Handles the former replicas of this server. It begins once every other known server has reported how far it knows
- * them, and all of that is here. This replica then claims the rights that they have left (state/gc/former-rights.ts).
+ * them, and all of that is here. This replica then claims the rights that they have left (state/gc/rights-reclaimer.ts).
  * After the grace time it folds them into itself (state/model/fold.ts). It drops the folded replicas of any server once every
  * known server holds their successor's cells.
  *
@@ -60,22 +60,22 @@ interface Work {
  * A server may restart more often than that, for years. Then the run of another live server counts, to which such a server
  * could have come. The former replicas must have ended as long ago: the next one has the time of its beginning in its name.
  */
-export class FormerFolds {
+export class FoldDriver {
   private readonly work = new WeakMap<Partition, Work>()
   /** The replica that this server writes as, and since when. */
   private present: { readonly replica: ReplicaId; readonly sinceMs: number } | undefined
   private timer: Timer | undefined
   private stopped = false
 
-  private readonly takeOvers: TakeOvers
+  private readonly takeOvers: RetirementFolds
 
-  constructor(private readonly options: FormerFoldsOptions) {
+  constructor(private readonly options: FoldDriverOptions) {
     const isHeldByAll = (partition: Partition, number: number) => {
       const { name, ownReplica } = partition
       const row = { replica: ownReplica.replica, number }
       return this.others(name).every((server) => this.holds(server, name, row))
     }
-    this.takeOvers = new TakeOvers({ ...options, isHeldByAll })
+    this.takeOvers = new RetirementFolds({ ...options, isHeldByAll })
   }
 
   start(): void {
@@ -144,7 +144,7 @@ export class FormerFolds {
   }
 
   /** Nobody holds more of the former replicas than is here (invariant F3). */
-  private mayBegin(partition: Partition, fold: OwnFold, last: ReplicaId): boolean {
+  private mayBegin(partition: Partition, fold: FoldWriter, last: ReplicaId): boolean {
     // One after the other: each new fold goes through all cells again.
     if (fold.last !== undefined && (isUpTo(last, fold.last) || !fold.isReleased())) return false
     if (partition.folds.isReleased(last)) return false
@@ -152,7 +152,7 @@ export class FormerFolds {
   }
 
   /** Known servers that do not hold all of the fold, and of what it takes over. */
-  private lacking(partition: Partition, fold: OwnFold): string[] {
+  private lacking(partition: Partition, fold: FoldWriter): string[] {
     const { name, ownReplica } = partition
     const needed = fold.formers().map(({ replica, known }) => ({ replica, number: known }))
     needed.push({ replica: ownReplica.replica, number: fold.doneAt! })
@@ -193,8 +193,8 @@ export class FormerFolds {
     const known = this.work.get(partition)
     if (known) return known
     const work = {
-      rights: new FormerRights(partition),
-      fold: new OwnFold(partition),
+      rights: new RightsReclaimer(partition),
+      fold: new FoldWriter(partition),
       retiredGrants: new RetiredGrants(partition),
     }
     this.work.set(partition, work)

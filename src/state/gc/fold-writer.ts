@@ -3,12 +3,12 @@ import { CellKind, type ObjectValue } from '../model/cell.js'
 import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
-import { isAmong } from '../partition/folds.js'
+import { isAmong } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { provisionalToValue, readProvisional } from '../partition/provisional.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 import { isExpired } from './expiry.js'
-import { formerReplicas, rowsOf } from './former-rights.js'
+import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 
 /** What dies with the replica that wrote it: what it says of itself, its folds, and events, which everybody has by then. */
 const NOT_COPIED: ReadonlySet<number> = new Set([
@@ -32,7 +32,7 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
  * replica's writes up to `doneAt` does not need the former replicas' cells. Once all members hold them, `release` lets
  * every server drop those cells. All progress is read from the cells, so a restarted server continues where it was.
  */
-export class OwnFold {
+export class FoldWriter {
   /** Number up to which this replica's writes hold all that was taken over; undefined while there is work left. */
   doneAt: number | undefined
   private pass: IterableIterator<CellRow> | undefined

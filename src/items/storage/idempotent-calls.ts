@@ -4,7 +4,7 @@ import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { Withdrawal } from '../withdrawals/withdrawal.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
-import type { OperationLog } from './operation-log.js'
+import type { IdempotencyStore } from './idempotency-store.js'
 import { Receipt } from './receipt.js'
 import type { StorageHost } from './storage-host.js'
 
@@ -15,7 +15,7 @@ export interface NamedCall {
 }
 
 /** The operations of a storage to which callers gave ids: each takes effect once. */
-export class NamedOperations {
+export class IdempotentCalls {
   /** Ids of withdrawals that wait for rights: nothing says yet that they were made. */
   private readonly underWay = new Set<string>()
 
@@ -24,7 +24,7 @@ export class NamedOperations {
     private readonly partition: Partition,
     private readonly host: StorageHost,
     private readonly withdrawals: WithdrawalDriver,
-    private readonly log: OperationLog,
+    private readonly log: IdempotencyStore,
   ) {}
 
   /**

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { FormerRights } from '../../../src/state/gc/former-rights.js'
-import { Freeing } from '../../../src/state/gc/freeing.js'
-import { OwnFold } from '../../../src/state/gc/own-fold.js'
+import { CellGc } from '../../../src/state/gc/cell-gc.js'
+import { FoldWriter } from '../../../src/state/gc/fold-writer.js'
+import { RightsReclaimer } from '../../../src/state/gc/rights-reclaimer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { Partition } from '../../../src/state/partition/partition.js'
@@ -10,7 +10,7 @@ import { Partition } from '../../../src/state/partition/partition.js'
 class Replica {
   readonly partition = new Partition('')
   readonly entry: EntryRow
-  readonly rights = new FormerRights(this.partition)
+  readonly rights = new RightsReclaimer(this.partition)
 
   constructor(readonly replica: string) {
     this.partition.writeAs(replica)
@@ -38,7 +38,7 @@ class Replica {
 
   /** Takes over a replica, without a claim before. */
   fold(last: string): this {
-    const fold = new OwnFold(this.partition)
+    const fold = new FoldWriter(this.partition)
     fold.begin(last)
     while (fold.doneAt === undefined) {
       this.flush()
@@ -109,7 +109,7 @@ t.test('a former replica that received rights and left no write', async (t) => {
 function giverOfAPass(): Replica {
   const giver = new Replica('b@1').write((own, entry) => own.deposit(entry, 4))
   giver.write((own, entry) => own.grant(entry, 'a@1', 4)).write((own, entry) => own.withdraw(entry, 4))
-  const freeing = new Freeing(giver.partition)
+  const freeing = new CellGc(giver.partition)
   for (let pass = 0; pass < 3; pass++) {
     freeing.begin()
     freeing.step(100)
@@ -128,6 +128,6 @@ t.test('items that were passed to a replica without a cell go to its successor',
   t.equal(new Replica('a@2').hear(giver).fold('a@1').held('a@2'), 4, 'by the fold')
   t.equal(new Replica('c@1').hear(giver).fold('a@1').held('c@1'), 4, 'by the fold of a retired server')
   const late = new Replica('a@2').fold('a@1').hear(giver)
-  new OwnFold(late.partition).step(100, 0)
+  new FoldWriter(late.partition).step(100, 0)
   t.equal(late.flush().held('a@2'), 4, 'also when the pass comes after the fold')
 })

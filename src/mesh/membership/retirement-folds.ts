@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
-import type { OwnFold } from '../../state/gc/own-fold.js'
+import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 
@@ -19,7 +19,7 @@ export interface Succession {
   ended(partition: Partition, last: ReplicaId): void
 }
 
-export interface TakeOversOptions {
+export interface RetirementFoldsOptions {
   readonly succession: Succession
   readonly probe?: Probe | undefined
   /** Every other known server has the writes of this one up to that number on its disk. */
@@ -29,14 +29,14 @@ export interface TakeOversOptions {
 /** Rows that are looked at in one turn for names of a server that is gone. */
 const ROWS_PER_TURN = 1_000
 
-/** The folds of servers that are gone for good. `FormerFolds` moves them on, together with those of this server's own. */
-export class TakeOvers {
+/** The folds of servers that are gone for good. `FoldDriver` moves them on, together with those of this server's own. */
+export class RetirementFolds {
   /** Where the search for names of a server is. */
   private readonly searches = new Map<string, IterableIterator<boolean>>()
 
-  constructor(private readonly options: TakeOversOptions) {}
+  constructor(private readonly options: RetirementFoldsOptions) {}
 
-  begin(partition: Partition, fold: OwnFold, mayBegin: () => boolean): void {
+  begin(partition: Partition, fold: FoldWriter, mayBegin: () => boolean): void {
     const { probe, succession } = this.options
     const due = [...succession.due(partition)]
     if (due.length === 0 || !mayBegin()) return
@@ -57,7 +57,7 @@ export class TakeOvers {
   }
 
   /** Releases what is done, and says what is over. */
-  end(partition: Partition, fold: OwnFold): void {
+  end(partition: Partition, fold: FoldWriter): void {
     const { isHeldByAll, probe, succession } = this.options
     for (const last of fold.others()) {
       const { doneAt } = fold

@@ -7,7 +7,7 @@ import { counterContribution } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { hasPassed } from '../table/counter-cells.js'
-import { type Folds, isAmong } from './folds.js'
+import { type FoldIndex, isAmong } from './fold-index.js'
 import type { ReplicaState } from './replica-state.js'
 import type { Replicas } from './replicas.js'
 
@@ -15,10 +15,10 @@ import type { Replicas } from './replicas.js'
  * Passes items between the cells of an entry, so that a kind of which nothing is left has nothing but empty cells
  * (see passed-items.ts). Each step is a write of an own cell, made when every known server holds the one before.
  */
-export class Passing {
+export class CellZeroing {
   constructor(
     private readonly table: CellTable,
-    private readonly folds: Folds,
+    private readonly folds: FoldIndex,
     private readonly states: Replicas,
   ) {}
 
@@ -167,6 +167,6 @@ function isEmpty(value: CounterValue): boolean {
   return value.granted.length === 0 && !hasPassed(value) && counterContribution(value) === 0
 }
 
-function isHeld({ heldByAll }: ReplicaState, number: number): boolean {
-  return heldByAll >= number
+function isHeld({ stableUpTo }: ReplicaState, number: number): boolean {
+  return stableUpTo >= number
 }

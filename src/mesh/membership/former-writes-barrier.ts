@@ -10,7 +10,7 @@ import type { DigestMessage } from '../gossip/core/messages.js'
  * withdrawals be settled: one of them might be settled already (invariant W6). And only then is it certain whether what
  * a restored backup holds without a number was numbered by them.
  */
-export class FormerWrites {
+export class FormerWritesBarrier {
   /**
    * By partition: what each server has reported last, which is how far it knows each replica of this server. Only the
    * latest report counts: a server may have lost what it reported before.
@@ -151,8 +151,8 @@ export class FormerWrites {
 }
 
 /** It has passed or taken items, or has freed cells. */
-function hasFreed({ awaitedAt, heldByAll }: ReplicaState): boolean {
-  return awaitedAt > 0 || heldByAll > 0
+function hasFreed({ awaitedAt, stableUpTo }: ReplicaState): boolean {
+  return awaitedAt > 0 || stableUpTo > 0
 }
 
 function isLater(replica: ReplicaId, than: ReplicaId): boolean {

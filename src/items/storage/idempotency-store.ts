@@ -35,7 +35,7 @@ export interface OperationRecord {
  * either both are there or neither. Every server that has the cell recognises the id. A retry at the same server is
  * always recognised. A cell is kept for `retentionMs` of the running time of the server that took the operation.
  */
-export class OperationLog {
+export class IdempotencyStore {
   constructor(
     private readonly partition: Partition,
     private readonly time: RunningTime,

@@ -3,7 +3,7 @@ import type { GroupRecord } from '../group/raft-records.js'
 import type { Home } from './core/home.js'
 
 /** What can hold the strong keys for this server: the Raft group, or one of its backends. At most one site is open. */
-export interface Site {
+export interface StoreHost {
   /** The group with which the mover begins a home here. Its log follows the index and term of `start`. */
   firstGroup(home: Home, start: { readonly index: number; readonly term: number }): GroupRecord
   /** Goes on from what the journal holds. `isMover`: this server has just put the copy there. */

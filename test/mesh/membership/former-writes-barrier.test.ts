@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWrites } from '../../../src/mesh/membership/former-writes.js'
+import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
@@ -35,7 +35,7 @@ function withWrites(count: number): { partition: Partition; former: Partition } 
 t.test('the latest report of a server counts: it may have lost what it reported before', async (t) => {
   const { partition, former } = withWrites(4)
   partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-  const writes = new FormerWrites('a', () => ['a', 'b'])
+  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
   writes.graceIsOver()
   t.same(writes.missing(partition), ['b'])
   writes.heardFrom('b', digest(7))
@@ -49,7 +49,7 @@ t.test('the latest report of a server counts: it may have lost what it reported 
 t.test('a number that has been reached is not enough: overwritten cells may be missing', async (t) => {
   const { partition, former } = withWrites(4)
   partition.merge({ ...former.deltaSince(FORMER, 0, 1000)!, horizon: 9 })
-  const writes = new FormerWrites('a', () => ['a', 'b'])
+  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
   writes.graceIsOver()
   writes.heardFrom('b', digest(4))
   t.notOk(writes.areKnown(partition))
@@ -60,7 +60,7 @@ t.test('a number that has been reached is not enough: overwritten cells may be m
 t.test('the reports of a server that has left the mesh count no more', async (t) => {
   const { partition } = withWrites(0)
   const left = new Set<string>()
-  const writes = new FormerWrites(
+  const writes = new FormerWritesBarrier(
     'a',
     () => ['a', 'b', 'c'],
     (server) => left.has(server),
@@ -78,11 +78,11 @@ t.test(
   async (t) => {
     const { partition, former } = withWrites(4)
     partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-    const writes = new FormerWrites('a', () => ['a', 'b'])
+    const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
     writes.graceIsOver()
     writes.heardFrom('b', digest(4, 5))
     t.ok(writes.areKnown(partition), 'it has taken nothing')
-    partition.replica(FORMER)!.heldByAll = 3
+    partition.replica(FORMER)!.stableUpTo = 3
     t.notOk(writes.areKnown(partition))
     writes.heardFrom('b', digest(4, 9))
     const cells = [{ kind: CellKind.event, number: 5, namespace: '', key: 'x', value: [0] as const }]
@@ -94,8 +94,8 @@ t.test(
 t.test('a replica that others have dropped is replaced by what its successor has written', async (t) => {
   const { partition, former } = withWrites(4)
   partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-  partition.replica(FORMER)!.heldByAll = 3
-  const writes = new FormerWrites('a', () => ['a', 'b'])
+  partition.replica(FORMER)!.stableUpTo = 3
+  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
   writes.graceIsOver()
   writes.heardFrom('b', digest(4, 5))
   writes.heardFrom('b', digest(4, 8, 'c@2'))

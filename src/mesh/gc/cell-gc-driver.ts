@@ -1,10 +1,10 @@
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
-import { Freeing } from '../../state/gc/freeing.js'
+import { CellGc } from '../../state/gc/cell-gc.js'
 import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 
-export interface CellFreeingOptions {
+export interface CellGcDriverOptions {
   readonly serverId: string
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
@@ -27,13 +27,13 @@ const TICK_MS = 100
 const CELLS_PER_TURN = 2_000
 
 /** Frees the cells of items that are gone everywhere, a few at a time (decision 65). */
-export class CellFreeing {
-  private readonly work = new WeakMap<Partition, Freeing>()
+export class CellGcDriver {
+  private readonly work = new WeakMap<Partition, CellGc>()
   private timer: Timer | undefined
   private stopped = false
   private ticks = 0
 
-  constructor(private readonly options: CellFreeingOptions) {}
+  constructor(private readonly options: CellGcDriverOptions) {}
 
   start(): void {
     this.timer = this.options.scheduler.after(TICK_MS, () => {
@@ -73,7 +73,7 @@ export class CellFreeing {
   }
 
   private free(partition: Partition, isDue: boolean): void {
-    const freeing = this.work.get(partition) ?? new Freeing(partition)
+    const freeing = this.work.get(partition) ?? new CellGc(partition)
     this.work.set(partition, freeing)
     if (isDue) freeing.begin()
     if (freeing.awaited !== undefined) {

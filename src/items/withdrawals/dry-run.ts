@@ -13,7 +13,7 @@ import { rightsHolders } from './rights-holders.js'
  * What a withdrawal would be, without making it.
  * @throws InsufficientQuantityError, InsufficientRightsError
  */
-export function foresee(
+export function dryRun(
   { ownReplica, table }: Partition,
   settlement: Settlement,
   { storage, item }: ItemPlace,

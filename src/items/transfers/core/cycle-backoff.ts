@@ -14,7 +14,7 @@ const FORGET_US = 2 * MAX_REST_US
  * cycle gets it first. After the rest it goes on as one move. A stock that is larger than what the transfer may move at
  * once goes on at the transfer's rate.
  */
-export class Rest {
+export class CycleBackoff {
   private readonly circling = new Set<EntryRow>()
   private readonly resting = new Set<EntryRow>()
   private lengthUs = MIN_REST_US

@@ -22,7 +22,7 @@ export function markToValue(writer: ReplicaId, upTo: number): ObjectValue {
 export function readMark(state: ReplicaState, { kind, number, value }: ObjectCell): void {
   const [, writer, upTo] = value
   if (writer !== state.replica || typeof upTo !== 'number' || upTo >= number) return
-  if (kind === CellKind.held) state.heldByAll = Math.max(state.heldByAll, upTo)
+  if (kind === CellKind.held) state.stableUpTo = Math.max(state.stableUpTo, upTo)
   else if (upTo > state.sweptTo) {
     state.sweptTo = upTo
     state.sweptAt = number
@@ -31,7 +31,7 @@ export function readMark(state: ReplicaState, { kind, number, value }: ObjectCel
 }
 
 /** Removes the counter cells of which their replicas say that they are gone, a bounded number at a time. */
-export class SweptCells {
+export class WatermarkPruner {
   /** Whether somebody still refers to an entry that has no cell. */
   isInUse: (entry: EntryRow) => boolean = () => false
   /** Entries that have lost their last cell since the last pass, and before it. */

@@ -8,7 +8,7 @@ import {
 import type { WireValue } from '../../../base/codec/wire-value.js'
 
 /** What a server says in its heartbeats of the strong group that it belongs to. */
-export interface GroupSign {
+export interface GroupAdvertisement {
   /** '' while it belongs to none. */
   readonly groupId: string
   /**
@@ -54,13 +54,13 @@ export function groupSignToValue({
   renamesAt,
   retirementsAt,
   backends,
-}: GroupSign): WireValue {
+}: GroupAdvertisement): WireValue {
   const last = backends ? [[...backends.places], backends.store] : []
   return [groupId, members ?? null, isLed, isFounding, [...ended], renamesAt, retirementsAt, ...last]
 }
 
 /** @throws FrameError */
-export function groupSignFromValue(value: WireValue | undefined): GroupSign {
+export function groupSignFromValue(value: WireValue | undefined): GroupAdvertisement {
   const fields = expectTuple(value, 5, 'heartbeat.group')
   return {
     groupId: expectString(fields[0], MAX_GROUP_ID_LENGTH, 'heartbeat.group_id'),

@@ -19,7 +19,7 @@ export interface ByOption {
 }
 
 /** What a caller says of an operation. */
-export interface Who {
+export interface Attribution {
   readonly by?: string | undefined
   readonly operationId?: string | undefined
   readonly scope?: ScopeOption['scope'] | undefined
@@ -52,7 +52,7 @@ const MAX_ACTORS_REMEMBERED = 10_000
  * durable (invariant G1), so what is written down has happened; after a crash the last ones may be missing, never
  * wrong.
  */
-export class OperationRecorder {
+export class LedgerRecorder {
   private readonly underWay = new Map<WriteGroup, LedgerLine[]>()
   private readonly movesUnderWay = new Map<WriteGroup, Move[]>()
   private readonly sums: MoveSums
@@ -68,7 +68,7 @@ export class OperationRecorder {
     this.sums = new MoveSums(this.nowUs())
   }
 
-  made(operation: Operation, who: Who | undefined, group: WriteGroup, made?: Made): void {
+  made(operation: Operation, who: Attribution | undefined, group: WriteGroup, made?: Made): void {
     const withdrawalId = made?.kind === 'provisional' ? made.id : undefined
     if (withdrawalId !== undefined && who?.by !== undefined) this.remember(withdrawalId, who.by)
     const kind = operation.type === 'deposit' ? undefined : (made?.kind ?? 'backed')
@@ -76,7 +76,7 @@ export class OperationRecorder {
   }
 
   /** Several at once, all or none. */
-  madeTogether(operations: readonly Operation[], who: Who | undefined, group: WriteGroup): void {
+  madeTogether(operations: readonly Operation[], who: Attribution | undefined, group: WriteGroup): void {
     const number = ++this.lastGroup
     for (const operation of operations) {
       const kind = operation.type === 'deposit' ? undefined : 'backed'
@@ -116,7 +116,7 @@ export class OperationRecorder {
   }
 
   /** Nothing has happened. What is no operation at all (a malformed item, amount, option) is not written down. */
-  refused(operations: readonly Operation[], who: Who | undefined, error: unknown): void {
+  refused(operations: readonly Operation[], who: Attribution | undefined, error: unknown): void {
     if (!(error instanceof SiloMeshError) || error instanceof InvalidArgumentError) return
     const group = operations.length > 1 ? ++this.lastGroup : 0
     for (const operation of operations)
@@ -171,7 +171,7 @@ export class OperationRecorder {
 
   private line(
     { type, storage, world, item, amount }: Omit<Operation, 'type'> & Pick<LedgerLine, 'type'>,
-    who: Who | undefined,
+    who: Attribution | undefined,
     rest: Pick<LedgerLine, 'outcome'> & Partial<Pick<LedgerLine, 'withdrawalId' | 'kind' | 'group' | 'code'>>,
   ): LedgerLine {
     return {

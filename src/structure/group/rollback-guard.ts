@@ -8,7 +8,7 @@ import { MAX_NODE_ID_LENGTH, type NodeId } from '../raft/types.js'
 import type { RaftDisk } from './raft-disk.js'
 
 /** What a member has last promised to others: a vote in a term, and the log up to an entry. */
-export interface Stamp {
+export interface RaftWatermark {
   readonly epoch: number
   readonly term: number
   readonly vote: NodeId | undefined
@@ -20,8 +20,8 @@ export interface Stamp {
  * The last promise of this member, kept outside its data directory for as long as the machine runs. A process that
  * finds it on its disk knows that the disk is no older copy, and need not ask the others (`raft/confirmation.ts`).
  */
-export class StampKeeper {
-  #last: Stamp | undefined
+export class RollbackGuard {
+  #last: RaftWatermark | undefined
 
   constructor(
     private readonly memory: MachineMemory,
@@ -29,7 +29,7 @@ export class StampKeeper {
   ) {}
 
   /** Undefined when nothing is known: the machine has started since, or is another one. */
-  read(): Stamp | undefined {
+  read(): RaftWatermark | undefined {
     const bytes = this.memory.read(this.node)
     if (bytes === undefined) return undefined
     try {
@@ -49,7 +49,7 @@ export class StampKeeper {
   }
 
   /** Call before the promise leaves this server. */
-  write(stamp: Stamp): void {
+  write(stamp: RaftWatermark): void {
     const { epoch, term, vote, lastIndex, lastTerm } = stamp
     const last = this.#last
     const isSame =
@@ -74,7 +74,7 @@ export interface Witness {
 
 /** Whether the disk is certainly no older copy of what it was: else the others must confirm this member. */
 export function isNewest({ disk, environment, logger }: Witness, node: NodeId): boolean {
-  const stamp = new StampKeeper(environment.machineMemory, node).read()
+  const stamp = new RollbackGuard(environment.machineMemory, node).read()
   if (stamp === undefined) return false
   const keeps = disk.keeps(stamp)
   if (!keeps) logger.warn({ stamp }, 'the raft log was put back from an older copy')
