@@ -6,7 +6,7 @@ type Schema = v.GenericSchema
 
 /**
  * One request that a running server answers. It is the only description of that request. The server checks requests by
- * it, handlers and clients get their types from it, and docs/openapi.json is made from it.
+ * it, handlers and clients get their types from it, and docs/reference/openapi.json is made from it.
  */
 export interface Route<Input extends Entries = Entries, Output extends Schema = Schema, Streams = boolean> {
   readonly method: 'GET' | 'POST' | 'DELETE'

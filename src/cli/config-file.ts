@@ -36,7 +36,7 @@ export type FileConfig = FileOf<typeof FILE_OPTIONS>
 /** What `init` and `join` write: the defaults, for people to see. */
 export const DEFAULT_LEDGER = defaultsInFile(LEDGER_OPTIONS)
 
-/** One line a key, for `init --help` and docs/cli.md. */
+/** One line a key, for `init --help` and docs/reference/cli.md. */
 export const CONFIG_KEYS: Readonly<Record<string, string>> = describeKeys(FILE_OPTIONS)
 
 export function configPath(dataDir: string): string {

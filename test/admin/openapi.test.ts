@@ -6,11 +6,11 @@ import { routes } from '../../src/admin/routes.js'
 import { VERSION } from '../../src/version.js'
 import { ROOT } from '../project.js'
 
-/** `UPDATE_TABLES=1 npm test -- test/admin/openapi.test.ts` writes docs/openapi.json. */
+/** `UPDATE_TABLES=1 npm test -- test/admin/openapi.test.ts` writes docs/reference/openapi.json. */
 const UPDATE = process.env.UPDATE_TABLES === '1'
-const FILE = join(ROOT, 'docs/openapi.json')
+const FILE = join(ROOT, 'docs/reference/openapi.json')
 
-t.test('docs/openapi.json is what a server answers', async (t) => {
+t.test('docs/reference/openapi.json is what a server answers', async (t) => {
   const text = `${JSON.stringify(openApi(routes, VERSION), undefined, 2)}\n`
   if (UPDATE) writeFileSync(FILE, text)
   t.equal(readFileSync(FILE, 'utf8'), text)

@@ -4,7 +4,7 @@ import t from 'tap'
 import { ROOT } from '../project.js'
 import { holdTables, table } from './tables.js'
 
-const DOCUMENT = 'docs/bounds.md'
+const DOCUMENT = 'docs/internals/bounds.md'
 /** They end with the command or the run that they belong to. */
 const SHORT_LIVED = /^(simulation|virtual|testing|chaos|cli|terminal)\//
 const COLLECTION =

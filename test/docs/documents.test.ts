@@ -109,7 +109,7 @@ t.test('documents know nothing of the machine that they were written on', async 
   t.pass()
 })
 
-const ARCHITECTURE = read('docs/architecture.md')
+const ARCHITECTURE = read('docs/internals/architecture.md')
 
 t.test('the table of folders is the one that test/layout checks', async (t) => {
   const shown = Object.fromEntries(
@@ -151,7 +151,7 @@ function arrows(): Record<string, string[]> {
   return table
 }
 
-const INVARIANT_ROWS = rowsOf(read('docs/invariants.md')).filter(([id]) =>
+const INVARIANT_ROWS = rowsOf(read('docs/internals/invariants.md')).filter(([id]) =>
   /^(?:[A-Z]|RAFT-)\d{1,2}$/.test(id!),
 )
 /** Id → its row. */
@@ -211,7 +211,7 @@ t.test('every dependency is explained, in the version that is installed', async 
 })
 
 t.test('the command line is described as it is', async (t) => {
-  holdTables(t, 'docs/cli.md', {
+  holdTables(t, 'docs/reference/cli.md', {
     commands: table(['command', 'what it does', 'options'], commandRows(program(), 'silo-mesh')),
     'exit codes': table(
       ['code', 'meaning'],
@@ -228,7 +228,7 @@ t.test('the command line is described as it is', async (t) => {
 })
 
 t.test('the options of a node are described as they are', async (t) => {
-  holdTables(t, 'docs/options.md', {
+  holdTables(t, 'docs/reference/options.md', {
     options: optionTable(NODE_OPTIONS),
     provider: optionTable(SYNC_OPTIONS),
   })

@@ -24,8 +24,8 @@ import { STATE_MACHINE_LIMITS } from '../../src/structure/kv/limits.js'
 import { ROOT } from '../project.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const PROTOCOL = read('docs/protocol.md')
-const VECTORS = JSON.parse(read('docs/protocol-vectors.json'))
+const PROTOCOL = read('docs/reference/protocol.md')
+const VECTORS = JSON.parse(read('docs/reference/protocol-vectors.json'))
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 const unhex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'))

@@ -8,7 +8,7 @@ import { globalsOf, importsOf, parse, type Source, sources, textOf, visit } from
 const SOURCES = sources()
 
 /**
- * The folders of src from the ground up, and which ones each may import. docs/architecture.md shows the same table.
+ * The folders of src from the ground up, and which ones each may import. docs/internals/architecture.md shows the same table.
  * The order of the rows is the order of the layers: an arrow points to an earlier row.
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
@@ -303,11 +303,11 @@ t.test('the folders of state import only those before them', async (t) => {
   }
 })
 
-t.test('every invariant that the code names is explained in docs/invariants.md', async (t) => {
+t.test('every invariant that the code names is explained in docs/internals/invariants.md', async (t) => {
   const named = new Map<string, string>()
   for (const source of SOURCES) for (const id of invariantsIn(source)) named.set(id, source.path)
   t.ok(named.size >= 5, [...named.keys()].join(' '))
-  const text = readFileSync(join(ROOT, 'docs/invariants.md'), 'utf8')
+  const text = readFileSync(join(ROOT, 'docs/internals/invariants.md'), 'utf8')
   for (const [id, where] of named) t.ok(new RegExp(`\\b${id}\\b`).test(text), `${id}, used in ${where}`)
 })
 

@@ -3,12 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
 import * as adminErrors from '../../src/admin/errors.js'
-import * as backendErrors from '../../src/base/model/errors.js'
-import * as checkpointErrors from '../../src/base/model/errors.js'
 import * as baseErrors from '../../src/base/model/errors.js'
-import * as membershipErrors from '../../src/base/model/errors.js'
-import * as networkErrors from '../../src/base/model/errors.js'
-import * as providerErrors from '../../src/base/model/errors.js'
 import * as chaos from '../../src/chaos.js'
 import * as cliErrors from '../../src/cli/errors.js'
 import * as surface from '../../src/index.js'
@@ -23,11 +18,11 @@ import { ROOT } from '../project.js'
 import { parse, visit } from './source.js'
 
 /**
- * `UPDATE_TABLES=1 npm test -- test/layout/surface.test.ts` writes docs/errors.md and exports.txt again: the commit
+ * `UPDATE_TABLES=1 npm test -- test/layout/surface.test.ts` writes docs/reference/errors.md and exports.txt again: the commit
  * then shows each change of the surface.
  */
 const UPDATE = process.env.UPDATE_TABLES === '1'
-const ERRORS_TABLE = join(ROOT, 'docs/errors.md')
+const ERRORS_TABLE = join(ROOT, 'docs/reference/errors.md')
 const EXPORTS_LIST = join(ROOT, 'test/layout/exports.txt')
 
 interface ErrorFact {
@@ -41,15 +36,8 @@ interface ErrorFact {
 /** Errors that an application can meet. */
 const errors = {
   ...baseErrors,
-  ...backendErrors,
-  ...checkpointErrors,
-  ...membershipErrors,
-  ...providerErrors,
-  ...networkErrors,
 }
-const LIBRARY_SOURCES = [
-  'base/model/errors.ts',
-]
+const LIBRARY_SOURCES = ['base/model/errors.ts']
 
 /** Errors of the program `silo-mesh` alone; an application cannot meet them. */
 const PROGRAM_ERRORS = { ...adminErrors, ...cliErrors }
@@ -148,7 +136,7 @@ t.test('errors: one class per code, exported, explained, and in the table', asyn
     )
   }
   if (UPDATE) writeFileSync(ERRORS_TABLE, errorsTable())
-  t.equal(readFileSync(ERRORS_TABLE, 'utf8'), errorsTable(), 'docs/errors.md')
+  t.equal(readFileSync(ERRORS_TABLE, 'utf8'), errorsTable(), 'docs/reference/errors.md')
 })
 
 t.test('an error says at run time what the table says', async (t) => {

@@ -27,7 +27,7 @@ const PREFIX = /^[\w-]{1,32}$/
 
 /**
  * Keeps the cells and the strong keys of a mesh in NATS JetStream. It needs NATS 2.9 or newer, and the packages
- * `@nats-io/transport-node` and `@nats-io/jetstream`. docs/guide/nats.md says how durable what is, and who can alter it.
+ * `@nats-io/transport-node` and `@nats-io/jetstream`. docs/guide/backends.md says how durable what is, and who can alter it.
  */
 export class NatsBackend implements Backend {
   /** For logs. */

@@ -23,7 +23,7 @@ const DEFAULT_URL = 'redis://127.0.0.1:6379'
 
 /**
  * Keeps the cells, the strong keys and the messages of a mesh in Redis: one server, one behind sentinels, or a cluster. It needs
- * the package `ioredis`. docs/guide/redis.md says how durable what is, and who can alter it.
+ * the package `ioredis`. docs/guide/backends.md says how durable what is, and who can alter it.
  */
 export class RedisBackend implements Backend {
   /** For logs. */

@@ -23,7 +23,7 @@ const MEANINGS: readonly Meaning[] = [
   [
     /NOPERM|no permissions|can't run this command|can't access at least one/i,
     BackendPermissionError,
-    'the Redis user lacks a permission that docs/guide/redis.md lists',
+    'the Redis user lacks a permission that docs/guide/backends.md lists',
     true,
   ],
   [/READONLY|MISCONF|NOREPLICAS|OOM command/, BackendReadOnlyError, 'Redis takes no writes at present', true],

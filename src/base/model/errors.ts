@@ -378,7 +378,7 @@ export class ConflictError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** An invariant of docs/invariants.md does not hold. This is a defect of silo-mesh, never of its use. */
+/** An invariant of docs/internals/invariants.md does not hold. This is a defect of silo-mesh, never of its use. */
 export class InvariantViolation extends SiloMeshError {
   readonly code = 'INVARIANT_VIOLATED'
   readonly retryable = false
@@ -391,7 +391,7 @@ export class InvariantViolation extends SiloMeshError {
   }
 }
 
-/** Crashes with the number of the invariant (docs/invariants.md) when `condition` is false. */
+/** Crashes with the number of the invariant (docs/internals/invariants.md) when `condition` is false. */
 export function assertInvariant(condition: boolean, invariant: string, detail: string): asserts condition {
   if (!condition) throw new InvariantViolation(invariant, detail)
 }

@@ -19,7 +19,7 @@ export type ProbeEventName = keyof ProbeEvents
 export interface ProbeEvents {
   /**
    * Own writes with the numbers from `from` + 1 to `to` are durable: from now on they may leave this server. `delta` is
-   * the message that carries them (docs/protocol.md).
+   * the message that carries them (docs/reference/protocol.md).
    */
   writesCommitted: {
     readonly partition: string
@@ -84,7 +84,7 @@ export interface ProbeEvents {
   /** The journal was replaced by a snapshot of that size and what follows it. */
   journalSnapshotWritten: { readonly bytes: number }
 
-  /** A message of a link, by its type in docs/protocol.md. */
+  /** A message of a link, by its type in docs/reference/protocol.md. */
   messageReceived: { readonly peer: string; readonly type: number; readonly bytes: number }
 
   /** This server asks the donor to have granted it `target` in all, ever. */

@@ -6,7 +6,7 @@ import { addClientOptions, ask, type CommonOptions } from './common.js'
 
 const MOVING = `Every server needs the new place first. Strong operations wait for a few seconds, and items do not wait.
 With --accept-data-loss this server copies what it has, and asks nobody. Use that on one server, when the present home is
-gone for good. See docs/guide/moving.md.`
+gone for good. See docs/guide/backends.md.`
 
 export function addHome(program: Command, context: CommandContext): void {
   const home = program.command('home').description('Manage where anchors, transfers and locks are')

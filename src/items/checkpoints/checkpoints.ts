@@ -45,7 +45,7 @@ export interface ReconcileOptions {
 
 /**
  * `node.checkpoints`: after a crash a game loads the last save of a world or a player, and the storages are ahead of it. Marks
- * in the saves say how far. See docs/guide/checkpoints.md.
+ * in the saves say how far. See docs/guide/saves.md.
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts

@@ -311,7 +311,7 @@ export class Storage {
   }
 
   /**
-   * Reads how many items there are, as fresh as `level` says (see docs/consistency.md).
+   * Reads how many items there are, as fresh as `level` says (see docs/reference/consistency.md).
    * @throws InvalidArgumentError, ReadLevelNotReachedError when too few servers answer in time or this one does not
    * catch up with them, AbortedError, OverloadedError, NotRunningError
    */
@@ -336,7 +336,7 @@ export class Storage {
 
   /**
    * A page of the items, by key or by quantity. The next page begins where this one ends, whatever changes between them.
-   * Each page looks at every kind of item once, and other work goes on meanwhile. docs/items.md says what that costs.
+   * Each page looks at every kind of item once, and other work goes on meanwhile. docs/guide/items.md says what that costs.
    * @throws InvalidArgumentError, and with a `level` as `read`
    */
   list(query: ItemQuery = {}): Promise<ItemPage> {

@@ -26,7 +26,7 @@ const TICK_MS = 100
 /** Cells and entries that are looked at in one turn: a millisecond or two. */
 const CELLS_PER_TURN = 2_000
 
-/** Frees the cells of items that are gone everywhere, a few at a time (decision 65). */
+/** Frees the cells of items that are gone everywhere, a few at a time (docs/internals/garbage-collection.md). */
 export class CellGcDriver {
   private readonly work = new WeakMap<Partition, CellGc>()
   private timer: Timer | undefined

@@ -53,7 +53,7 @@ const LOOK_EVERY_MS = 250
 const RETRY_MS = 2_000
 
 /**
- * This server's part in the retirement of others (decision 83). It refuses their writes, and reports what it has of them. It
+ * This server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their writes, and reports what it has of them. It
  * folds those that it is to take over. All that is agreed on is in the strong store.
  */
 export class Retirements implements Succession {

@@ -21,7 +21,7 @@ export interface SecretExchangeOptions {
 }
 
 /**
- * Who may link after a rotation of the mesh secret, and how the secret spreads (decision 87). A server needs the present
+ * Who may link after a rotation of the mesh secret, and how the secret spreads (docs/operations/security.md). A server needs the present
  * secret, or a key that the strong store names. A server sends the secret only after it has applied the rotation, and has
  * closed the links that it forbids (invariant Y1).
  */

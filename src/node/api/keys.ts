@@ -69,6 +69,6 @@ export function requireRotatable({ config, groups, links }: NodeCore): void {
     )
   if (config.backend || groups.peerHasBackend)
     throw new TrustChangeRefusedError(
-      'this mesh has a backend, which a new mesh secret would not protect. Change the password of the backend, and retire the server: see docs/security.md',
+      'this mesh has a backend, which a new mesh secret would not protect. Change the password of the backend, and retire the server: see docs/operations/security.md',
     )
 }

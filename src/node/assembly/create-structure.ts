@@ -240,7 +240,7 @@ export function checkGroupEntry(
   if (isInFirstHome && (belongsTo === BACKEND_GROUP) !== (strongKeys === 'backend')) {
     const present = belongsTo === BACKEND_GROUP ? 'backend' : 'mesh'
     throw new ConfigError(
-      `strongKeys: the anchors, transfers and locks that this server knows are in the ${present}, and would be lost. Move them first: see docs/guide/moving.md`,
+      `strongKeys: the anchors, transfers and locks that this server knows are in the ${present}, and would be lost. Move them first: see docs/guide/backends.md`,
     )
   }
   if (recoverRaft && raftDisk.belongsTo === '') {

@@ -15,7 +15,7 @@ import { type Config, readOptions } from './option-table.js'
 /** How durable a write is when its promise resolves, and when it may leave the server. */
 export type Durability = 'sync' | 'group' | 'memory'
 
-/** Options of `MeshNode.start()`. docs/options.md has them as a table. */
+/** Options of `MeshNode.start()`. docs/reference/options.md has them as a table. */
 export interface MeshNodeOptions {
   /** Name of the mesh; servers of another one are refused. */
   readonly clusterId: string
@@ -52,7 +52,7 @@ export interface MeshNodeOptions {
    * `Backend` of your own. Servers with the same backend need neither `listen` nor `peers`. Default: none.
    */
   readonly backend?: Backend | BackendSettings
-  /** A further backend, for the time of a move from one to the other: docs/guide/moving.md. Both carry all cells. Default: none. */
+  /** A further backend, for the time of a move from one to the other: docs/guide/backends.md. Both carry all cells. Default: none. */
   readonly secondBackend?: Backend | BackendSettings
   /**
    * Where anchors, transfers, renames and locks are: in the `backend`, or with the servers of the 'mesh', of which one must

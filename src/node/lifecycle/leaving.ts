@@ -87,7 +87,7 @@ function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
 
 /**
  * The last step of a server that leaves: its debts are settled, and its rights handed over. The others fold what it wrote, as they do with a
- * server that was retired (decision 83), and the strong group counts without it. When that cannot be written any more, its member
+ * server that was retired (docs/internals/garbage-collection.md), and the strong group counts without it. When that cannot be written any more, its member
  * cell says that it has left, and an operator may retire it.
  */
 export async function leaveMesh(core: NodeCore): Promise<void> {

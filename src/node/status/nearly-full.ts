@@ -26,7 +26,7 @@ export interface Collections {
   readonly strong: StrongStatus | undefined
 }
 
-/** What grows with the mesh and its past and has a bound, where at least 80 % of it is taken (docs/bounds.md). */
+/** What grows with the mesh and its past and has a bound, where at least 80 % of it is taken (docs/internals/bounds.md). */
 export function nearlyFull({ links, members, partitions, strong }: Collections): Fullness[] {
   const all: Fullness[] = [
     { what: 'servers', used: members, most: MAX_SERVERS },

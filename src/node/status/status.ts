@@ -46,7 +46,7 @@ export interface NodeStatus {
   readonly durability: string
   /** 'full': the disk is full, writes are refused until there is space. 'failed': restart the node. */
   readonly journal: 'ok' | 'full' | 'failed'
-  /** True after a restart until this server has heard from its peers (docs/invariants.md, I2). */
+  /** True after a restart until this server has heard from its peers (docs/internals/invariants.md, I2). */
   readonly numberingHeld: boolean
   /** Why this server's member of the strong group has stopped although the server runs on; undefined while it runs. */
   readonly strongStopped: string | undefined
@@ -78,7 +78,7 @@ export interface NodeStatus {
   readonly swarm: RelayStatus | undefined
   /** Servers of the mesh that it knows of, itself included. */
   readonly members: number
-  /** Collections of fixed size that are at least 80 % full; docs/bounds.md says what happens then. */
+  /** Collections of fixed size that are at least 80 % full; docs/internals/bounds.md says what happens then. */
   readonly nearlyFull: readonly Fullness[]
   /** The partitions that it hosts. */
   readonly partitions: readonly PartitionStatus[]

@@ -5,7 +5,7 @@ import type { Run } from '../run/run.js'
  * calls `run.fail` with the number of the invariant when the promise is broken.
  */
 export interface Checker {
-  /** Numbers of the invariants (docs/invariants.md) that it may report. */
+  /** Numbers of the invariants (docs/internals/invariants.md) that it may report. */
   readonly invariants: readonly string[]
   /** Called every `OBSERVE_EVERY_MS` of virtual time while anything may fail, and after healing. */
   observe?(): void

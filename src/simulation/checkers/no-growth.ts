@@ -4,7 +4,7 @@ import { guestsOf, takesNewNames } from '../run/guests.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** Whether a server folds its former replicas (decision 37). If so, unfolded former replicas do not excuse growth. */
+/** Whether a server folds its former replicas (docs/internals/garbage-collection.md). If so, unfolded former replicas do not excuse growth. */
 const FOLDS_FORMER_REPLICAS = true
 
 /** A mesh counts as young until its guests have had this many lives. */

@@ -36,7 +36,7 @@ export function oneGroup(run: Run): Checker {
     const server = names.indexOf(serverOfReplica(member))
     // A server without peers and without a disk cannot know that there is a group.
     const canKnow = peers[server]?.length !== 0 || belonged.has(server)
-    // Without peers it can only ask those who dial it, and they may be as new as it is (decision 47).
+    // Without peers it can only ask those who dial it, and they may be as new as it is (docs/internals/consensus.md).
     const isMisled = peers[server]?.length === 0 && hearsOnlyNewcomers(run, server)
     const hasOther = [...belongs].some(([other, atUs]) => other !== server && run.nowUs - atUs > LIMIT_US)
     if (entry === 'found' && server === founder && canKnow && !isMisled && hasOther)

@@ -163,7 +163,7 @@ export const EXPECTED = {
     inventoryMoved: 'must occur',
   } satisfies Record<string, Expectation>,
 
-  /** Comparisons made for an invariant (docs/invariants.md). Those that a run looks for everywhere have no line. */
+  /** Comparisons made for an invariant (docs/internals/invariants.md). Those that a run looks for everywhere have no line. */
   check: {
     Y1: 'must occur',
     Y2: 'must occur',

@@ -3,7 +3,7 @@ import type { Run } from './run.js'
 
 /**
  * Returns a function that says whether a server joined only after the last numbers of a retired replica were fixed. Nobody could
- * ask such a server. What it holds beyond them is refused, and then dropped (decision 83).
+ * ask such a server. What it holds beyond them is refused, and then dropped (docs/internals/garbage-collection.md).
  */
 export function watchLateMembers(run: Run): (last: string, server: string) => boolean {
   const asked = new Map<string, ReadonlySet<string>>()

@@ -12,7 +12,7 @@ import { isComplete } from '../../state/partition/replica-state.js'
  * numbered them. Without numbers, writes that were acknowledged as durable are lost. Both break C1.
  *
  * The servers of the group have seen the same in both histories, and will exchange the same messages. So none of them
- * can distinguish the two. Own writes are numbered in their order (decision 2), so later ones wait behind these.
+ * can distinguish the two. Own writes are numbered in their order (docs/internals/durability.md), so later ones wait behind these.
  *
  * In a healed mesh no server is outside of the group, so this explains nothing there.
  */

@@ -1,4 +1,4 @@
-/** A broken promise. `invariant` is its number in docs/invariants.md. */
+/** A broken promise. `invariant` is its number in docs/internals/invariants.md. */
 export interface Violation {
   readonly invariant: string
   readonly detail: string

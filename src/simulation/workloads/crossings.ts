@@ -59,7 +59,7 @@ export const crossings: Workload = {
   },
   /**
    * All items that a transfer must move arrive. Every server hosts both worlds for that: one that has dropped a world may have rights
-   * there (decision 72).
+   * there (docs/guide/worlds.md).
    */
   finish(run) {
     for (const [line] of LINES.entries()) run.transfers.rates.set(idOf(line), FINAL_RATE)

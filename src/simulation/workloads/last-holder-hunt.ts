@@ -50,7 +50,7 @@ export const lastHolderHunt: Workload = {
         return original.call(this, peer)
       }
     })
-    // Without the wait, half of a write to several pages of grants could stay: see docs/limits.md.
+    // Without the wait, half of a write to several pages of grants could stay: see docs/reference/limits.md.
     const waits = run.options.listedGrants < USUAL_GRANTS
     run.override(CatchUps.prototype, 'holds', (original) => {
       return function (this: CatchUps, peer, delta, bytes) {

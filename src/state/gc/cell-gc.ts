@@ -6,7 +6,7 @@ import { markToValue } from '../partition/watermark-pruner.js'
 import { GcWatermark } from './gc-watermark.js'
 
 /**
- * Frees the cells of items that are gone everywhere (decision 65): the pure part, without a clock. All progress is read
+ * Frees the cells of items that are gone everywhere (docs/internals/garbage-collection.md): the pure part, without a clock. All progress is read
  * from the cells, so a restarted server continues where it was.
  */
 export class CellGc {

@@ -10,7 +10,7 @@ import { formerReplicas } from './rights-reclaimer.js'
 const CELLS_PER_SWEEP = 2_000
 
 /**
- * Removes the own counter cells that say nothing any more (decision 65). One write says that all counter cells up to a
+ * Removes the own counter cells that say nothing any more (docs/internals/garbage-collection.md). One write says that all counter cells up to a
  * number are gone. So a server that was away, or was put back, needs no list of them. Those that still say something
  * are written again before. The sweep goes only so far that these are not more than those that go.
  */

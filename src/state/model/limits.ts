@@ -20,7 +20,7 @@ export const MAX_BATCH_WRITES = MAX_BATCH_CHANGES + 1
 export const MAX_PASSES = 2
 /**
  * Most bytes that the main cell of a counter takes on the wire: long names, totals of 1,024 bits, 64 grants, and passes.
- * Decision 61 has the sum.
+ * docs/internals/replication.md has the sum.
  */
 export const MAX_COUNTER_BYTES = 19 * 1024
 /** The same for a counter whose write also changes pages of grants: a full page, and up to 600 new receivers. */

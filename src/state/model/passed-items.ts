@@ -4,7 +4,7 @@ import type { Quantity } from './rights.js'
 
 /**
  * One server has put items in, and another one has taken them out. Then two cells are left: one with +10, the other with
- * −10. Neither can go alone. So the items move from one cell to the other, until both are zero (decision 65).
+ * −10. Neither can go alone. So the items move from one cell to the other, until both are zero (docs/internals/garbage-collection.md).
  *
  * The *giver* is the replica that has granted the rights. In one write it removes items and grant from its totals, and
  * lists them as *passed*. They still count, and the receiver still has the rights. When every known server holds that

@@ -7,7 +7,7 @@ import type { Partition } from './partition.js'
 /**
  * A retirement ends when its successor finds no cell that names the retired server. A grant that the successor had not
  * seen may come later, and nobody holds these rights any more. So the replica that has granted them takes them back
- * (invariant F4, decision 95). Every write of an own cell does that; this class finds the cells that need one.
+ * (invariant F4, docs/internals/garbage-collection.md). Every write of an own cell does that; this class finds the cells that need one.
  */
 export class RetiredGrants {
   private pass: IterableIterator<EntryRow | undefined> | undefined

@@ -4,7 +4,7 @@ import type { CounterValue } from '../model/cell.js'
 
 /**
  * Hashes for the checksum that servers compare per replica. They detect defects and bit rot, not attackers, so
- * 32-bit multiplicative mixing (MurmurHash3's finalizer) does. They are part of the protocol: see docs/protocol.md.
+ * 32-bit multiplicative mixing (MurmurHash3's finalizer) does. They are part of the protocol: see docs/reference/protocol.md.
  */
 export function hashNumber(seed: number, value: number): number {
   // The common case, a small integer, without a division; the result is the same.

@@ -47,7 +47,7 @@ export interface StoreMigratorOptions {
 }
 
 /**
- * Keeps this server in the latest home that it knows (decision 86). A move freezes the source, and names one mover. The mover
+ * Keeps this server in the latest home that it knows (docs/internals/consensus.md). A move freezes the source, and names one mover. The mover
  * journals the copy, and only then announces the new home in a cell. All other servers follow the cell.
  */
 export class StoreMigrator {

@@ -70,8 +70,8 @@ t.test('users: who they are, and what they may do', { skip }, async (t) => {
   t.teardown(() => admin.disconnect())
   const user = (name: string, ...rights: string[]) =>
     admin.call('ACL', 'SETUSER', name, 'on', `>${SECRET}`, ...rights)
-  // The rights that docs/guide/redis.md lists.
-  const guide = await readFile(new URL('../../../../docs/guide/redis.md', import.meta.url), 'utf8')
+  // The rights that docs/guide/backends.md lists.
+  const guide = await readFile(new URL('../../../../docs/guide/backends.md', import.meta.url), 'utf8')
   const listed = /^ACL SETUSER silo on >… (.*)$/m.exec(guide)![1]!.split(' ')
   await user('silo', ...listed)
   await user('scriptless', ...listed, '-@scripting')

@@ -18,7 +18,7 @@ const DEFAULT_URL = 'mariadb://root@127.0.0.1:3306/silo'
 
 /**
  * Keeps the cells, the strong keys and the messages of a mesh in MariaDB 10.6 or newer. It needs the packages `kysely` and `mysql2`.
- * A session has up to four connections. docs/guide/sql.md says how durable what is, and who can alter it.
+ * A session has up to four connections. docs/guide/backends.md says how durable what is, and who can alter it.
  */
 export class MariaBackend implements Backend {
   /** For logs. */

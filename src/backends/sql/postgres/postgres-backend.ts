@@ -18,7 +18,7 @@ const DEFAULT_URL = 'postgres://127.0.0.1:5432'
 
 /**
  * Keeps the cells, the strong keys and the messages of a mesh in PostgreSQL 13 or newer. It needs the packages `kysely` and `pg`. A
- * session has up to five connections. docs/guide/sql.md says how durable what is, and who can alter it.
+ * session has up to five connections. docs/guide/backends.md says how durable what is, and who can alter it.
  */
 export class PostgresBackend implements Backend {
   /** For logs. */

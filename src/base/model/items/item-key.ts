@@ -13,7 +13,7 @@ import { definitionHash, hashOfDefinition, LARGE_KEY_ENDING, MAX_ITEM_BYTES } fr
  *     minecraft:diamond
  *     minecraft:diamond_sword{damage:5,unbreakable:{}}
  *
- * so that equal items are one counter on every server. docs/items.md says which texts mean the same item. The key is that
+ * so that equal items are one counter on every server. docs/guide/items.md says which texts mean the same item. The key is that
  * text, or for a long one the id and a hash of the data: see large-item.ts.
  */
 export interface ItemKey {

@@ -38,7 +38,7 @@ export interface ArrivalPorts {
  * What a server does with items in transit: a pure state machine. Changes and time come in, writes go out through its ports.
  *
  * The rights to the items name their receiver. Only the server that has the rights puts the items into the target, or passes the
- * rights on when it does not host that world. So nobody has to agree on who is next (decision 78).
+ * rights on when it does not host that world. So nobody has to agree on who is next (docs/guide/worlds.md).
  */
 export class Arrivals {
   private readonly candidates: Candidates

@@ -7,7 +7,7 @@ import { isComplete, type ReplicaState } from '../../../state/partition/replica-
 
 /**
  * All rights that a donor has granted to a replica, as its writes up to `known` count them. A later write may have
- * passed the items to the receiver (decision 65). Then the donor's cell lists them as passed, and its totals do not
+ * passed the items to the receiver (docs/internals/garbage-collection.md). Then the donor's cell lists them as passed, and its totals do not
  * include them. A request that was made before still does.
  */
 export function grantedInAll(

@@ -41,7 +41,7 @@ export interface CatchUpActions {
 }
 
 /**
- * Keeps the pieces of a catch-up back until the last one is here (invariant D7, decision 90). A piece lacks the cells that
+ * Keeps the pieces of a catch-up back until the last one is here (invariant D7, docs/internals/replication.md). A piece lacks the cells that
  * later writes have overwritten, so it may hold half of a batch. If its sender were lost for good, that half would stay.
  * Pieces that wait are not journalled, acknowledged or sent on. Message and tick in, merges out; no time, no IO.
  */

@@ -28,7 +28,7 @@ export type RetirementStep =
   | { readonly do: 'report-again' }
 
 /**
- * Servers that are gone for good, as the strong store has them, and what follows for one of the others (decision 83). Pure. All
+ * Servers that are gone for good, as the strong store has them, and what follows for one of the others (docs/internals/garbage-collection.md). Pure. All
  * servers read the same entries. Who acts writes only if they have not changed (invariants F6, F7).
  */
 export class Retiring {
