@@ -5,16 +5,16 @@ import { canonicalItemId, endOfItemId } from '../../base/model/items/item-id.js'
 import { canonicalItemKey, type ItemKey } from '../../base/model/items/item-key.js'
 
 /**
- * How many items. A number or a bigint counts them, or the smallest unit of money. A text is a decimal number, like '12.34',
- * for an item that has a scale (option `itemScales`).
+ * A quantity of items. A number or a bigint counts items, or the smallest unit of a currency. A string is a decimal
+ * number such as '12.34', and is accepted only for items that have a scale (option `itemScales`).
  */
 export type Amount = number | bigint | string
 
 /** How items are named and counted on this server. */
 export interface ItemSettings {
-  /** Of item ids without one. */
+  /** The namespace given to item ids that have none. */
   readonly itemNamespace: string
-  /** Decimals of an item's amounts, by id. */
+  /** The number of decimal places in an item's amounts, by item id. */
   readonly itemScales: ReadonlyMap<string, number>
 }
 
@@ -26,7 +26,7 @@ export function itemSettings(itemNamespace: string, scales: Readonly<Record<stri
   return { itemNamespace, itemScales: new Map(entries) }
 }
 
-/** The amount as a count. @throws InvalidArgumentError */
+/** Converts an amount to a whole number of the item's smallest unit. @throws InvalidArgumentError */
 export function countOf(settings: ItemSettings, item: string | ItemKey, amount: Amount): number | bigint {
   if (typeof amount !== 'string') return checkAmount(amount)
   const key = canonicalItemKey(item, settings.itemNamespace)

@@ -15,13 +15,13 @@ import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import { type Amount, countOf, type ItemSettings } from './amounts.js'
 import { bringDefinition, storedKey } from './stored-key.js'
 
-/** One part of a batch: exactly one of `deposit` and `withdraw`. */
+/** One write in a batch. Exactly one of `deposit` and `withdraw` must be set. */
 export interface BatchWrite {
   /** The item, as a canonical key or as an object of id and components. */
   readonly item: string | ItemKey
-  /** How many to add; above 0. */
+  /** The amount to add, which must be positive. */
   readonly deposit?: Amount
-  /** How many to take; above 0. */
+  /** The amount to take, which must be positive. */
   readonly withdraw?: Amount
   /** Id of another storage in the same partition; default: the storage whose `batch` was called. */
   readonly storage?: string
@@ -29,17 +29,17 @@ export interface BatchWrite {
 
 /** Options of `Storage.batch()`. */
 export interface BatchOptions extends OperationOptions {
-  /** Change nothing; only throw what the batch would throw now. Default false. */
+  /** Performs a dry run: nothing changes, but the call throws whatever the batch would throw now. Default false. */
   readonly simulate?: boolean
 }
 
-/** Where a batch is made. */
+/** The partition and storage in which a batch runs. */
 export interface BatchPlace extends ItemSettings {
   readonly partition: Partition
-  /** Which of its entries are one item. */
+  /** Groups the partition's entries that belong to one item, for example after a rename. */
   readonly entries: ItemEntries
   readonly world: string | undefined
-  /** Of writes that name none. */
+  /** The storage used by writes that do not name one. */
   readonly storage: string
 }
 
@@ -51,7 +51,8 @@ interface Change {
 }
 
 /**
- * Checks a batch against this server's rights: all of it is backed, or none of it happens.
+ * Checks a batch against this server's rights and returns its writes. If any withdrawal is not backed, the whole
+ * batch is refused.
  * @throws InvalidArgumentError, InsufficientRightsError
  */
 export function prepareBatch(
@@ -60,7 +61,7 @@ export function prepareBatch(
   spendable: (entry: EntryRow) => Quantity,
 ): OwnWrite[] {
   const changes = checkBatch(at, writes, spendable)
-  // What is refused leaves no entry behind.
+  // Entries are created only after the check, so that a refused batch leaves none behind.
   const { table } = at.partition
   return changes.map(({ storage, item, deposited, withdrawn }) => ({
     entry: table.entry(table.namespace(CellKind.counter, storage), item),
@@ -69,7 +70,7 @@ export function prepareBatch(
   }))
 }
 
-/** The same without the writes. @throws as `prepareBatch` */
+/** Performs the checks of `prepareBatch` without creating entries or writes. @throws as `prepareBatch` */
 export function checkBatch(
   at: BatchPlace,
   writes: readonly BatchWrite[],
@@ -101,16 +102,19 @@ function requireRights(
   })
 }
 
-/** Says what a batch is, for its operation id. @throws InvalidArgumentError */
+/**
+ * Returns a canonical description of a batch, by which a retry of its operation id is recognised.
+ * @throws InvalidArgumentError
+ */
 export function batchContent(at: BatchPlace, writes: readonly BatchWrite[]): string {
-  // As the caller names the items: a rename does not change what the id was used for.
+  // Use the caller's item names, so that a retry still matches after an item has been renamed.
   const changes = collect(at, writes, (_, key) => key)
   return `batch ${changes.map(describeChange).sort().join(', ')}`
 }
 
 const WRITE: OptionNames<BatchWrite> = { item: true, deposit: true, withdraw: true, storage: true }
 
-/** One change per item, however often the batch names it. */
+/** Combines the writes into one change per storage and item. */
 function collect(
   at: BatchPlace,
   writes: readonly BatchWrite[],

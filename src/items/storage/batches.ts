@@ -15,7 +15,7 @@ import { operationsOf } from './ledger-recorder.js'
 import { Receipt } from './receipt.js'
 import type { StorageParts } from './storage-parts.js'
 
-/** Makes the batches of one storage, or says what would become of them. */
+/** Executes or dry-runs the batches of one storage. */
 export class Batches implements TransactionPorts {
   constructor(
     readonly place: BatchPlace,
@@ -37,7 +37,7 @@ export class Batches implements TransactionPorts {
     }
   }
 
-  /** What a transaction that has changed nothing returns. */
+  /** Returns the receipt for a transaction that changed nothing. */
   writeNothing(): Receipt {
     return Receipt.ofNothing(this.parts.host)
   }

@@ -1,18 +1,18 @@
 import { onAbort } from '../../base/util/abort.js'
 
 /**
- * Latest-value streams: what changed since the reader last looked, each key once, with its value at the time
- * of reading. A reader that falls behind therefore costs at most one entry a key, never a growing queue.
+ * A stream that conflates changes: it yields each key that changed since the last read once, with the value at the
+ * time of reading. A slow reader therefore costs at most one entry per key, and no queue can grow.
  */
 export class ChangeStream<Key, Value> implements AsyncIterableIterator<Value> {
   private readonly changed = new Set<Key>()
-  /** Readers that wait, in the order in which they came. */
+  /** Wakes the blocked readers, in arrival order. */
   private readonly waiting: (() => void)[] = []
   private ended = false
   private readonly unlisten: () => void
 
   constructor(
-    /** Undefined: the reader has not asked for this key. */
+    /** Returns the key's current value, or undefined if the reader's filter excludes the key. */
     private readonly read: (key: Key) => Value | undefined,
     private readonly onEnd: (stream: ChangeStream<Key, Value>) => void,
     signal: AbortSignal | undefined,

@@ -9,31 +9,32 @@ import type { Partition } from '../../state/partition/partition.js'
 
 /** Longest operation id. */
 export const MAX_OPERATION_ID_LENGTH = 128
-/** A longer description of an operation, as of a batch, is replaced by its hash. That of one item always fits. */
+/** Longer operation descriptions, such as a batch's, are replaced by a hash. A single-item operation always fits. */
 const MAX_CONTENT_LENGTH = 1_536
 /** The content of an operation that a checkpoint has undone. */
 const UNDONE = ''
 
-/** A call that the application named, so that a repetition takes no effect. */
+/** A call that carries an operation id, which makes retries idempotent. */
 interface NamedWrite {
   readonly storage: string
   readonly operationId: string
-  /** Says what the operation is. */
+  /** A description of the operation, compared on retry to detect reuse of the id. */
   readonly content: string
 }
 
 /** What was done under an operation id. */
 export interface OperationRecord {
-  /** Id of the withdrawal that it made, '' for anything else. */
+  /** The id of the withdrawal that the operation made, or '' for other operations. */
   readonly withdrawalId: string
-  /** It is on its way to the journal; otherwise it is durable here. */
+  /** True while the operation is on its way to the journal, false once it is durable on this server. */
   readonly isPending: boolean
 }
 
 /**
- * Operation ids that have taken effect, as cells. One batch contains the cell and what the operation did: after a crash
- * either both are there or neither. Every server that has the cell recognises the id. A retry at the same server is
- * always recognised. A cell is kept for `retentionMs` of the running time of the server that took the operation.
+ * Stores the operation ids that have taken effect (idempotency keys) as replicated cells. The cell is written in the
+ * same batch as the operation, so a crash keeps both or neither. A retry is always recognised by the original
+ * server, and by any other server that has received the cell. The cell is kept for `retentionMs`, measured in the
+ * running time of the server that accepted the operation.
  */
 export class IdempotencyStore {
   constructor(
@@ -43,8 +44,8 @@ export class IdempotencyStore {
   ) {}
 
   /**
-   * What an earlier call with this id did; undefined when there was none.
-   * @throws InvalidArgumentError for a malformed id; ConflictError when the id was used for something else
+   * Returns what an earlier call with this id did, or undefined if there was no such call.
+   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation
    */
   find({ storage, operationId, content }: NamedWrite): OperationRecord | undefined {
     requireOperationId(operationId)
@@ -54,7 +55,7 @@ export class IdempotencyStore {
     const pending = own.pendingObject(entry)
     const value = pending ?? this.remembered(entry)
     if (!value || value[1] === UNDONE) return undefined
-    // Records of earlier versions have a long content in full.
+    // Records written by earlier versions hold long descriptions in full, without hashing.
     if (value[1] !== content && value[1] !== shortened(content)) {
       throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
     }
@@ -68,16 +69,17 @@ export class IdempotencyStore {
       if (!this.partition.isForgotten(cell))
         values.set(this.partition.replicaAt(table.replicaOf(cell)), table.objectValue(cell))
     }
-    // What this server has undone itself, a former replica of it may still have as done.
+    // Prefer the current replica's cell: it may have undone an operation that a former incarnation still records as
+    // done.
     return values.get(ownReplica.replica) ?? values.values().next().value
   }
 
-  /** The write that makes an id free again, to go into one batch with what undoes its operation. */
+  /** Returns the write that releases an id for reuse. It belongs in the batch that undoes the operation. */
   undone(storage: string, operationId: string): OwnWrite {
     return this.write({ storage, operationId, content: UNDONE }, '')
   }
 
-  /** The write that records an operation, to go into one batch with it. */
+  /** Returns the write that records an operation. It belongs in the same batch as the operation. */
   write({ storage, operationId, content }: NamedWrite, withdrawalId: string): OwnWrite {
     const { table } = this.partition
     const entry = table.entry(table.namespace(CellKind.operation, storage), operationId)

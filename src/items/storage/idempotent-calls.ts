@@ -8,15 +8,15 @@ import type { IdempotencyStore } from './idempotency-store.js'
 import { Receipt } from './receipt.js'
 import type { StorageHost } from './storage-host.js'
 
-/** One call of an operation: the id its caller gave it, and what it does, which is to be the same at a retry. */
+/** A call's operation id, with a description of the call that must be identical on retry. */
 export interface NamedCall {
   readonly operationId: string
   readonly content: string
 }
 
-/** The operations of a storage to which callers gave ids: each takes effect once. */
+/** Ensures that each operation id on a storage takes effect only once. */
 export class IdempotentCalls {
-  /** Ids of withdrawals that wait for rights: nothing says yet that they were made. */
+  /** The operation ids of withdrawals that are waiting for rights, and therefore have no record yet. */
   private readonly underWay = new Set<string>()
 
   constructor(
@@ -28,16 +28,16 @@ export class IdempotentCalls {
   ) {}
 
   /**
-   * A receipt of the earlier call with this id; undefined when there was none.
-   * @throws InvalidArgumentError for a malformed id; ConflictError when the id was used for something else, or by a
-   * call that is not done
+   * Returns a receipt for the earlier call with this id, or undefined if there was none.
+   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation, or
+   * by a call that is still in progress
    */
   receipt(call: NamedCall | undefined, quantity: number | bigint): Receipt | undefined {
     const known = call && this.find(call)
     return known && new Receipt(this.host, this.groupOf(known.isPending), quantity)
   }
 
-  /** Likewise the withdrawal that the earlier call made, in its present state. @throws as `receipt` */
+  /** Returns the withdrawal made by the earlier call with this id, in its current state. @throws as `receipt` */
   withdrawal(call: NamedCall | undefined, quantity: number | bigint): Withdrawal | undefined {
     const known = call && this.find(call)
     if (!known) return undefined
@@ -46,14 +46,14 @@ export class IdempotentCalls {
   }
 
   /**
-   * The write that goes into one batch with what the call does. Made only when that is certain to happen: it takes a
-   * row of the table.
+   * Returns the write that records the call, to be batched with the call's own writes. It allocates a table row, so
+   * call it only once the operation is certain to happen.
    */
   record({ operationId, content }: NamedCall, withdrawalId = ''): OwnWrite {
     return this.log.write({ storage: this.storage, operationId, content }, withdrawalId)
   }
 
-  /** Keeps others from taking up the id while this call waits. */
+  /** Reserves the operation id while `work` runs, so that a concurrent call cannot use it. */
   async alone<Result>(call: NamedCall | undefined, work: () => Promise<Result>): Promise<Result> {
     if (call === undefined) return work()
     this.underWay.add(call.operationId)
@@ -69,7 +69,7 @@ export class IdempotentCalls {
     return this.log.find({ storage: this.storage, operationId, content })
   }
 
-  /** The group commit of something that was written before: under way, or long durable. */
+  /** Returns a write group for an earlier write: the current group if it is pending, otherwise a completed one. */
   private groupOf(isPending: boolean): WriteGroup {
     if (isPending) return this.host.groupOf(this.partition)
     const { replica, known } = this.partition.ownReplica
@@ -80,7 +80,7 @@ export class IdempotentCalls {
   }
 }
 
-/** The same content for every kind of call, since a retry may ask for it in another way. */
+/** Describes a withdrawal independently of the method that made it, because a retry may use another method. */
 export function withdrawCall(
   operationId: string | undefined,
   quantity: number | bigint,

@@ -12,32 +12,35 @@ import {
   matchesUnderAnyName,
 } from '../../structure/registry/item-patterns.js'
 
-/** Which items of a storage are meant. All conditions hold together; without any, all items are. */
+/** Selects items of a storage. An item must meet every condition given; an empty filter selects all items. */
 export interface ItemFilter {
   /** The item's canonical key begins with this text, like `minecraft:` or `minecraft:diamond_`. */
   readonly prefix?: string
-  /** Item keys, and patterns of item ids with `*` for any characters, as in a transfer. One of them fits. */
+  /** Item keys, or item id patterns with `*` as a wildcard, as in a transfer. At least one must match. */
   readonly items?: readonly ItemPattern[]
-  /** Names of components that the item has, whatever their values: `['enchantments']`. */
+  /** Components that the item must have, whatever their values: `['enchantments']`. */
   readonly has?: readonly string[]
-  /** Components that the item has with exactly these values: `{ damage: 5 }`. */
+  /** Components that the item must have with exactly these values: `{ damage: 5 }`. */
   readonly components?: ItemCompound
 }
 
-/** Whether an item is meant, by its canonical key. */
+/** A compiled filter, which tests an item by its canonical key. */
 export interface ItemTest {
   readonly matches: (key: string) => boolean
-  /** The data of items is read: that takes some microseconds for each. */
+  /** Whether the test parses item data, which costs several microseconds per item. */
   readonly readsData: boolean
 }
 
 export const ITEM_FILTER: OptionNames<ItemFilter> = { prefix: true, items: true, has: true, components: true }
 
 const MAX_NAMES = 64
-/** A name that a key contains as it is. */
+/** Matches component names that appear verbatim in a key, which allows a substring test before parsing. */
 const PLAIN_NAME = /^[\w.:/-]+$/
 
-/** Undefined when all items are meant. `definitionOf` finds the data of large ones. @throws InvalidArgumentError */
+/**
+ * Compiles a filter, or returns undefined if it selects every item. `definitionOf` looks up the data of large items.
+ * @throws InvalidArgumentError
+ */
 export function itemTest(
   filter: ItemFilter,
   namespace: string,
@@ -68,7 +71,7 @@ function dataTest(
   const isList = Array.isArray(has) && has.length <= MAX_NAMES
   if (!isList || !has.every((name) => typeof name === 'string' && name !== ''))
     throw new InvalidArgumentError(`has: a list of up to ${MAX_NAMES} names of components expected`)
-  // As texts, in which equal values are equal.
+  // Values are compared in their canonical text form.
   const wanted = new Map<string, string | undefined>()
   for (const name of has) wanted.set(shortName(name), undefined)
   printCompound(components)
@@ -87,7 +90,7 @@ function hasData(key: string, wanted: ReadonlyMap<string, string | undefined>): 
   try {
     components = parseItemKey(key).components
   } catch {
-    // Of a later version of this program, which knows more notations.
+    // The key was written by a later version, in a notation that this version cannot parse.
     return false
   }
   for (const [name, text] of wanted) {

@@ -12,7 +12,7 @@ import type { ItemQuantity } from './storage-host.js'
 export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions> {
   /** 'key' (default): by canonical key. 'quantity': the largest quantity first. */
   readonly sort?: 'key' | 'quantity'
-  /** The other way round. Default false. */
+  /** Reverses the sort order. Default false. */
   readonly reverse?: boolean
 }
 
@@ -20,13 +20,13 @@ export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions>
 export interface ItemPage {
   /** At most `limit` items, as they are now. */
   readonly entries: readonly ItemQuantity[]
-  /** Pass it as `after` to get the next page. Undefined: this is the last one. */
+  /** The cursor to pass as `after` to get the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
 type Freshness = { readonly [Name in keyof ReadOptions]?: ReadOptions[Name] | undefined }
 
-/** What decides the place of an item in an order. */
+/** The fields by which items are sorted. */
 export interface ItemPlace {
   readonly key: string
   readonly quantity: Quantity
@@ -47,10 +47,12 @@ const ITEM_QUERY: OptionNames<ItemQuery> = {
 }
 const SORTS: readonly unknown[] = ['key', 'quantity']
 
-/** Items that are looked at in one turn of the event loop: well below a millisecond, also when their data is read. */
+/**
+ * Items scanned per turn of the event loop. A turn stays well below a millisecond, even when item data is parsed.
+ */
 const ITEMS_A_TURN = 500
 const READ_ITEMS_A_TURN = 50
-/** The same for items of a page, each of which is sorted and described. */
+/** Items of a page that are sorted and described per turn of the event loop. */
 export const LISTED_A_TURN = 50
 
 /** @throws InvalidArgumentError */
@@ -69,7 +71,7 @@ export function checkItemQuery(query: ItemQuery) {
   }
 }
 
-/** The options that a read at a level takes. @throws InvalidArgumentError */
+/** Extracts and validates the options for a read at a consistency level. @throws InvalidArgumentError */
 export function freshness({ level = 'LOCAL', timeoutMs, signal }: Freshness): ReadOptions {
   const options = { level, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) }
   checkReadOptions(options)
@@ -77,8 +79,8 @@ export function freshness({ level = 'LOCAL', timeoutMs, signal }: Freshness): Re
 }
 
 /**
- * The first places in an order behind `after`, at most `count`. It looks at each item once and keeps only what it
- * returns, so a million items are never sorted. `pause` gives other work its turn.
+ * Returns the first `count` items that sort after `after`. It makes a single pass with a bounded heap, so a million
+ * items are never sorted in full. `pause` yields to the event loop.
  */
 export async function firstPlaces(
   items: Iterable<ItemPlace>,
@@ -90,10 +92,10 @@ export async function firstPlaces(
   test: ItemTest | undefined,
   pause: () => Promise<void>,
 ): Promise<ItemPlace[]> {
-  /** The last one in the order is on top. */
+  /** The item that sorts last is at the top of the heap. */
   const kept = new Heap<ItemPlace>((left, right) => order(left, right) > 0)
   const aTurn = test?.readsData ? READ_ITEMS_A_TURN : ITEMS_A_TURN
-  /** An item may be met twice. */
+  /** The keys in the heap, tracked because the scan may meet an item twice. */
   const keys = new Set<string>()
   const take = () => {
     const last = kept.pop()
@@ -128,7 +130,7 @@ function orderOf(sort: 'key' | 'quantity', reverse: boolean): Order {
   }
 }
 
-/** Says where the next page begins, whatever has changed by then. */
+/** Encodes a keyset cursor, which marks the start of the next page even if the storage changes in between. */
 export function cursorOf({ key, quantity }: ItemPlace): string {
   return Buffer.from(JSON.stringify([String(quantity), key])).toString('base64url')
 }
@@ -138,7 +140,7 @@ function readCursor(text: string): ItemPlace {
     const [quantity, key] = JSON.parse(Buffer.from(text, 'base64url').toString())
     if (typeof key === 'string') return { key, quantity: narrowQuantity(BigInt(quantity)) }
   } catch {
-    // Said below.
+    // Fall through to the error below.
   }
   throw new InvalidArgumentError('after: the `next` of the page before expected')
 }

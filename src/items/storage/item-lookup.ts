@@ -12,8 +12,8 @@ export class ItemLookup {
   constructor(private readonly place: BatchPlace) {}
 
   /**
-   * The entry of a text that is a key here and was used lately: the shortest way. Undefined says nothing. So it is always
-   * while some item has another name or lacks its text.
+   * The fast path: returns the entry of a recently used canonical key. Undefined means only that the caller must use
+   * `find`, which is always the case while any item has a second name or a missing definition.
    */
   plain(item: string | ItemKey): EntryRow | undefined {
     const { entries, partition } = this.place
@@ -22,7 +22,7 @@ export class ItemLookup {
     return this.known?.entries.peek(item)
   }
 
-  /** Undefined when this storage never held the item, under any of its names. */
+  /** Returns the item's entry, or undefined if this storage never held the item under any of its names. */
   find(item: string | ItemKey): EntryRow | undefined {
     const { namespace } = this
     if (!namespace) return undefined
@@ -32,7 +32,7 @@ export class ItemLookup {
     return known ?? entries.find(namespace, this.presentKey(item))
   }
 
-  /** The entry of an item, made when it is new. @throws InvalidArgumentError, DefinitionMissingError */
+  /** Returns the item's entry, creating it if necessary. @throws InvalidArgumentError, DefinitionMissingError */
   enter(given: string | ItemKey): EntryRow {
     const { itemNamespace, partition, storage } = this.place
     const { definitions, table } = partition
@@ -44,17 +44,17 @@ export class ItemLookup {
     return known ?? table.entry(table.namespace(CellKind.counter, storage), key)
   }
 
-  /** The key under which the item counts. */
+  /** Returns the key under which the item is counted after all renames. */
   presentKey(item: string | ItemKey): string {
     return this.place.entries.presentKey(this.place.storage, this.key(item))
   }
 
-  /** As the caller names it: a rename does not change what an operation id was used for. */
+  /** Returns the key without applying renames, so that a retried operation id still matches after a rename. */
   key(item: string | ItemKey): string {
     return storedKey(this.namespace?.entries, item, this.place.itemNamespace)
   }
 
-  /** Undefined until something was put into the storage: who asks about one that does not exist leaves nothing behind. */
+  /** Undefined until the first deposit, so that reading a storage that does not exist allocates nothing. */
   private get namespace(): Namespace | undefined {
     this.known ??= this.place.partition.table.findNamespace(CellKind.counter, this.place.storage)
     return this.known

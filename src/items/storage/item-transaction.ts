@@ -18,16 +18,16 @@ export interface StepOptions {
   readonly storage?: string
 }
 
-/** A moment of a transaction to which `rollBack` returns. */
+/** A point in a transaction to which `rollBack` can return. */
 export interface Savepoint {
-  /** How many items the transaction changed then. */
+  /** The number of items that the transaction had changed at that point. */
   readonly changes: number
 }
 
 interface Change {
   readonly storage: string
   readonly item: string
-  /** Put in, less taken out. */
+  /** The amount inserted minus the amount extracted. */
   readonly net: bigint
 }
 
@@ -36,19 +36,19 @@ export interface TransactionPorts {
   readonly place: BatchPlace
   /** Rights that may be spent now. */
   readonly spendable: (entry: EntryRow) => Quantity
-  /** All of it, or nothing. */
+  /** Writes one atomic batch. */
   write(writes: readonly BatchWrite[], options: OperationOptions): Receipt
   writeNothing(): Receipt
 }
 
 /**
- * Collects steps that happen together or not at all. Each step says how much of it is possible. Nothing changes before
- * `commit`, which writes all steps as one batch. A transaction is meant for one turn: `using tx = vault.transaction()`
- * takes it back unless it was committed.
+ * Collects steps that take effect atomically. Each step returns the amount that it can move, and nothing changes
+ * until `commit` writes all steps as one batch. Use a transaction within one turn of the event loop; `using tx =
+ * vault.transaction()` aborts it unless it was committed.
  */
 export class ItemTransaction implements Disposable {
   readonly #ports: TransactionPorts
-  /** By storage and item, without those that cancel each other. */
+  /** The net changes by storage and item. Changes that cancel out are removed. */
   #changes = new Map<string, Change>()
   readonly #savepoints = new WeakMap<Savepoint, ReadonlyMap<string, Change>>()
   #isOpen = true
@@ -64,8 +64,8 @@ export class ItemTransaction implements Disposable {
   }
 
   /**
-   * Takes up to `most` items, and returns how many: as many as this server has the rights to, with what the
-   * transaction has put in. 0 when there are none.
+   * Takes up to `most` items and returns the amount taken, which may be 0. The limit is this server's rights plus
+   * the transaction's own net change.
    * @throws InvalidArgumentError, also when the transaction has ended
    */
   extract(item: string | ItemKey, most: Amount, options: StepOptions = {}): bigint {
@@ -80,7 +80,8 @@ export class ItemTransaction implements Disposable {
   }
 
   /**
-   * Puts items in, and returns how many: all of them, since a storage is never full.
+   * Inserts items and returns the amount inserted. That is always the full amount, because a storage has no capacity
+   * limit.
    * @throws InvalidArgumentError, also when the transaction has ended
    */
   insert(item: string | ItemKey, amount: Amount, options: StepOptions = {}): bigint {
@@ -90,7 +91,7 @@ export class ItemTransaction implements Disposable {
     return put
   }
 
-  /** Marks this moment, for a part that may fail alone. */
+  /** Creates a savepoint, so that the steps that follow can be rolled back on their own. */
   savepoint(): Savepoint {
     this.#requireOpen()
     const savepoint = Object.freeze({ changes: this.#changes.size })
@@ -98,7 +99,7 @@ export class ItemTransaction implements Disposable {
     return savepoint
   }
 
-  /** Takes back all steps since the savepoint. @throws InvalidArgumentError for one of another transaction */
+  /** Undoes all steps since the savepoint. @throws InvalidArgumentError for a savepoint of another transaction */
   rollBack(to: Savepoint): void {
     this.#requireOpen()
     const changes = this.#savepoints.get(to)
@@ -107,9 +108,9 @@ export class ItemTransaction implements Disposable {
   }
 
   /**
-   * Writes all steps as one batch. The receipt says how far it has got, as that of `Storage.batch()`.
-   * @throws what `batch` throws: nothing has changed, and the transaction is still open. InsufficientRightsError: others
-   * have taken the items since `extract`.
+   * Writes all steps as one batch and returns its receipt, as `Storage.batch()` does.
+   * @throws whatever `batch` throws, in which case nothing has changed and the transaction stays open.
+   * InsufficientRightsError means that the items were taken by someone else after `extract`.
    */
   commit(options: OperationOptions = {}): Receipt {
     this.#requireOpen()
@@ -121,7 +122,7 @@ export class ItemTransaction implements Disposable {
     return receipt
   }
 
-  /** Ends the transaction: nothing has changed. No effect when it has ended. */
+  /** Ends the transaction and discards its steps. It does nothing if the transaction has already ended. */
   abort(): void {
     this.#isOpen = false
     this.#changes.clear()

@@ -26,10 +26,10 @@ export interface ChangeOptions extends ItemFilter {
   readonly signal?: AbortSignal
 }
 
-/** What a storage shows of its items: some or all, in an order, or as they change. */
+/** The read side of a storage: iteration, filters, sorted pages and change streams. */
 export class ItemView {
   readonly #parts: StorageParts
-  /** By key: when a slow reader looks, the item may be gone, and its row another one's. */
+  /** Streams track item keys rather than rows, because a row may be reused before a slow reader gets to it. */
   readonly #streams = new Set<ChangeStream<string, QuantityChange>>()
   #hasEnded = false
 
@@ -37,7 +37,7 @@ export class ItemView {
     this.#parts = parts
   }
 
-  /** Whether somebody waits for changes. */
+  /** Whether any change stream is open. */
   get isWatched(): boolean {
     return this.#streams.size > 0
   }
@@ -51,7 +51,7 @@ export class ItemView {
     const { partition, withdrawals } = this.#parts
     const { entries } = withdrawals
     for (const entry of this.#namespace?.entries.values() ?? []) {
-      // A former name: the item comes under its present one.
+      // Skip entries under former names, because the item is reported under its current name.
       if (entries.current(entry) !== entry || entries.total(entry) <= 0 || !partition.isShown(entry)) continue
       const item = partition.table.keyOf(entry)
       if (!matches || matches(item)) yield this.#describe(item, entry)
@@ -70,7 +70,7 @@ export class ItemView {
     const { host, partition } = this.#parts
     if (read.level !== 'LOCAL') await host.read(partition, read, () => undefined)
     const pause = () => nextTurn(host.environment.scheduler)
-    // One more than is wanted: whether anything follows.
+    // Fetch one extra item to learn whether another page follows.
     const places = await firstPlaces(this.#places(), { order, after, count: limit + 1 }, test, pause)
     const entries: ItemQuantity[] = []
     for (const { key } of places.slice(0, limit)) {
@@ -85,7 +85,7 @@ export class ItemView {
     const { partition, withdrawals } = this.#parts
     const { entries } = withdrawals
     for (const entry of this.#namespace?.entries.fromTheEnd() ?? []) {
-      // Under a former name too: the entry of the present one may be made only now.
+      // Former names are scanned too, because the entry for the current name may be created only by this lookup.
       const current = entries.current(entry)
       const quantity = entries.total(current)
       if (quantity > 0 && partition.isShown(current)) yield { key: partition.table.keyOf(current), quantity }

@@ -12,20 +12,20 @@ import { countOf } from './amounts.js'
 import type { BatchPlace, BatchWrite } from './batch.js'
 import { MoveSums, type SummedMove } from './move-sums.js'
 
-/** Who does something: part of the options of every write. */
+/** Attributes a write to an actor. Every write accepts this option. */
 export interface ByOption {
-  /** Who, for the ledger: up to 128 characters like `player:steve`. */
+  /** The actor to record in the ledger: up to 128 characters, such as `player:steve`. */
   readonly by?: string
 }
 
-/** What a caller says of an operation. */
+/** The options by which a caller identifies an operation and its actor. */
 export interface Attribution {
   readonly by?: string | undefined
   readonly operationId?: string | undefined
   readonly scope?: ScopeOption['scope'] | undefined
 }
 
-/** What is to be written down of an operation on one item. */
+/** The ledger's view of an operation on one item. */
 export interface Operation {
   readonly type: 'deposit' | 'withdraw'
   readonly storage: string
@@ -40,17 +40,17 @@ export interface Made {
   readonly kind: 'backed' | 'provisional'
 }
 
-/** Lines, and moves of transfers, whose group commit is under way; beyond it they are counted and not kept. */
+/** The most lines and transfer moves that may wait for their group commit. Any more are counted as missed. */
 export const MAX_LINES_UNDER_WAY = 65_536
-/** Moves are added up; so often it is looked whether a sum is to be written down. */
+/** How often to check whether a sum of transfer moves is due for the ledger. */
 const SUMS_EVERY_MS = 1_000
-/** Provisional withdrawals of which it is remembered who made them. */
+/** The most provisional withdrawals whose actor is remembered for the settlement line. */
 const MAX_ACTORS_REMEMBERED = 10_000
 
 /**
- * Writes into the ledger what this server does. A line waits until the group commit that carries its operation is
- * durable (invariant G1), so what is written down has happened; after a crash the last ones may be missing, never
- * wrong.
+ * Records this server's operations in the ledger. A line is held back until the group commit that carries its
+ * operation is durable (invariant G1). After a crash the last lines may therefore be missing, but no line describes
+ * an operation that did not happen.
  */
 export class LedgerRecorder {
   private readonly underWay = new Map<WriteGroup, LedgerLine[]>()
@@ -75,7 +75,7 @@ export class LedgerRecorder {
     this.wait(group, this.line(operation, who, { outcome: 'durable', withdrawalId, kind }))
   }
 
-  /** Several at once, all or none. */
+  /** Records the operations of one atomic batch under a common group number. */
   madeTogether(operations: readonly Operation[], who: Attribution | undefined, group: WriteGroup): void {
     const number = ++this.lastGroup
     for (const operation of operations) {
@@ -85,8 +85,8 @@ export class LedgerRecorder {
   }
 
   /**
-   * A running transfer has moved items. The first move of a kind of item is written down at once, and those that follow are
-   * added up (`MoveSums`).
+   * Records a move made by a transfer. The first move of each kind of item is recorded immediately, and later ones
+   * are aggregated by `MoveSums`.
    */
   moved(move: Move, group: WriteGroup): void {
     if (this.linesUnderWay >= MAX_LINES_UNDER_WAY) {
@@ -110,12 +110,12 @@ export class LedgerRecorder {
     )
   }
 
-  /** Writes down all moves that are durable and were only added up so far. */
+  /** Flushes the durable moves that have only been aggregated so far. */
   writeSums(): void {
     this.writeMoves(this.sums.all())
   }
 
-  /** Nothing has happened. What is no operation at all (a malformed item, amount, option) is not written down. */
+  /** Records a refused operation. Calls with a malformed item, amount or option are not recorded. */
   refused(operations: readonly Operation[], who: Attribution | undefined, error: unknown): void {
     if (!(error instanceof SiloMeshError) || error instanceof InvalidArgumentError) return
     const group = operations.length > 1 ? ++this.lastGroup : 0
@@ -123,7 +123,7 @@ export class LedgerRecorder {
       this.ledger.record(this.line(operation, who, { outcome: 'refused', code: error.code, group }))
   }
 
-  /** A provisional withdrawal has gone on; durable already. */
+  /** Records a state change of a provisional withdrawal. The change is already durable. */
   settled({ id, storage, item, amount, state }: WithdrawalCase, world: string | undefined): void {
     if (state !== 'confirmed' && state !== 'compensated' && state !== 'kept' && state !== 'parked') return
     const by = this.actors.get(id)
@@ -151,10 +151,10 @@ export class LedgerRecorder {
     })
   }
 
-  /** Both sides of each, as one group; of a hand-over the side that this server did. */
+  /** Records both sides of each move as one group. For a hand-over, it records only this server's side. */
   private writeMoves(moves: readonly SummedMove[]): void {
     for (const { amount, half, item, source, sourceWorld, target, targetWorld, transferId } of moves) {
-      // Items in transit are added up over all transfers that send them there.
+      // Items in transit are summed across transfers, so their moves have no transfer id.
       const who = { by: transferId === '' ? 'transfer' : `transfer:${transferId}` }
       const group = half === undefined ? ++this.lastGroup : 0
       const taken = { type: 'withdraw', storage: source, world: sourceWorld, item, amount } as const
@@ -228,7 +228,7 @@ export class LedgerRecorder {
   }
 }
 
-/** The operations of a batch, for the ledger. None when it is malformed: then it is refused as no operation at all. */
+/** Returns the ledger operations of a batch, or none for a malformed batch, which is not recorded. */
 export function operationsOf(at: BatchPlace, writes: readonly BatchWrite[]): Operation[] {
   try {
     return writes.map(({ item, deposit, withdraw, storage = at.storage }) => {

@@ -1,12 +1,12 @@
 import { TokenBucket } from '../../base/util/token-bucket.js'
 import type { Move } from '../transfers/core/transfer-run.js'
 
-/** Moves of one kind of item by one transfer are added up for so long, and longer when there are too many sums. */
+/** How long a transfer's moves of one item are aggregated. The interval stretches when many sums are due. */
 export const SUM_INTERVAL_US = 60_000_000
-/** Sums that are written down in a second, whatever moves; and at once, after a rest. Each takes two lines. */
+/** The sustained rate and the burst size at which sums are written to the ledger. Each sum takes two lines. */
 export const SUMS_PER_SECOND = 1
 const SUMS_AT_ONCE = 1_000
-/** Sums that are kept; beyond it the oldest is written down early. */
+/** The most sums kept in memory. Beyond this limit the oldest is written early. */
 export const MAX_MOVE_SUMS = 16_384
 
 /** Moves of one transfer and one kind of item, added up. */
@@ -21,12 +21,12 @@ interface Sum {
 }
 
 /**
- * Adds up what transfers move, so that a ledger records it at a bounded cost. It returns the first move at once. It
- * then returns all that follow as one sum, when their interval is over. No move is lost: what has not been returned yet
- * is in a sum.
+ * Aggregates transfer moves so that recording them in the ledger has a bounded cost. The first move is returned
+ * immediately, and later ones are returned as one sum at the end of the interval. No move is dropped: each has
+ * either been returned or is part of a sum.
  */
 export class MoveSums {
-  /** By transfer and item; the oldest first, and so the first that is due. */
+  /** The sums by transfer and item, in insertion order, which is also the order in which they fall due. */
   private readonly sums = new Map<string, Sum>()
   private readonly budget: TokenBucket
 
@@ -38,7 +38,7 @@ export class MoveSums {
     return this.sums.size
   }
 
-  /** Returns what is to be written down now. */
+  /** Adds a move and returns the moves to record now. */
   add(move: Move, nowUs: number): SummedMove[] {
     const { half, item, source, sourceWorld, target, targetWorld, transferId } = move
     const key = JSON.stringify([transferId, source, sourceWorld, target, targetWorld, item, half])
@@ -55,7 +55,7 @@ export class MoveSums {
     return this.sums.size > MAX_MOVE_SUMS ? [...told, ...this.takeOldest()] : told
   }
 
-  /** Takes the sums whose interval is over, as many as may be written down by now. */
+  /** Removes and returns the sums whose interval has ended, as far as the rate limit allows. */
   due(nowUs: number): SummedMove[] {
     const due: SummedMove[] = []
     for (const [key, { amount, dueUs, move }] of this.sums) {
@@ -63,7 +63,7 @@ export class MoveSums {
       due.push(...this.takeOldest())
       if (amount === 0n) continue
       this.budget.take(1)
-      // What follows is the next sum. Only after an interval without any move is a move returned at once again.
+      // Start the next sum. A move is returned immediately again only after a whole interval without moves.
       this.sums.set(key, { move, amount: 0n, dueUs: nowUs + SUM_INTERVAL_US })
     }
     return due

@@ -3,12 +3,15 @@ import { INSPECT, inspected } from '../../base/util/inspection.js'
 import { WriteGroup } from '../../durable/commit/write-group.js'
 import type { ReachOptions } from '../levels/levels.js'
 
-/** How a node finds out what has become of a write. */
+/** The part of a node that tracks how far a write has replicated. */
 export interface ReceiptHost {
   reached(group: WriteGroup, level: ConsistencyLevel, options: ReachOptions): Promise<void>
 }
 
-/** Returned for every write. The write has been applied on this server; the receipt says how far it has got since. */
+/**
+ * Returned by every write. The write has already been applied on this server; the receipt tracks its durability and
+ * replication.
+ */
 export class Receipt {
   readonly #host: ReceiptHost
   readonly #group: WriteGroup
@@ -21,7 +24,7 @@ export class Receipt {
     this.#quantity = quantity
   }
 
-  /** @internal Nothing was written, so there is nothing to wait for. */
+  /** @internal Returns a receipt that is already durable, for a call that wrote nothing. */
   static ofNothing(host: ReceiptHost): Receipt {
     const group = new WriteGroup()
     group.durable.reach(undefined)
@@ -39,19 +42,20 @@ export class Receipt {
   }
 
   /**
-   * Resolves when the write survives a crash of this server. With durability 'memory' it resolves when the write may
-   * be sent.
-   * @throws DiskFullError while the disk is full: the node tries again, so the write may become durable later.
-   * JournalFailedError, NotRunningError: it may be lost with a crash of this server.
+   * Resolves once the write would survive a crash of this server. With durability 'memory', it resolves once the
+   * write may be sent to peers.
+   * @throws DiskFullError while the disk is full. The node keeps retrying, so the write may still become durable.
+   * @throws JournalFailedError, NotRunningError: the write may be lost if this server crashes.
    */
   get durable(): Promise<void> {
     return this.#group.durable.wait()
   }
 
   /**
-   * Resolves when enough servers hold the write for the level; `timeoutMs` defaults to 5,000. In every case the write
-   * remains.
-   * @throws LevelNotReachedError, which says how many servers hold it; AbortedError; and as `durable`
+   * Resolves once enough servers hold the write to satisfy `level`. `timeoutMs` defaults to 5,000. A rejection does
+   * not undo the write.
+   * @throws LevelNotReachedError, which says how many servers hold the write; AbortedError; and whatever `durable`
+   * throws
    */
   reached(level: ConsistencyLevel, options: ReachOptions = {}): Promise<void> {
     return this.#host.reached(this.#group, level, options)

@@ -9,7 +9,7 @@ import type { ReceiptHost } from './receipt.js'
 export interface QuantityChange {
   /** Id of the storage. */
   readonly storage: string
-  /** Canonical item key. That of a large item has a hash: `MeshNode.item` gives its text. */
+  /** The canonical item key. A large item's key contains a hash, which `MeshNode.item` resolves to the full text. */
   readonly item: string
   /** How many are visible here now. */
   readonly quantity: bigint
@@ -17,26 +17,26 @@ export interface QuantityChange {
 
 /** An item and how many of it are visible here. */
 export interface ItemQuantity {
-  /** Canonical item key. That of a large item has a hash: `MeshNode.item` gives its text. */
+  /** The canonical item key. A large item's key contains a hash, which `MeshNode.item` resolves to the full text. */
   readonly item: string
-  /** How many; above 0. */
+  /** The visible quantity, which is always positive. */
   readonly quantity: bigint
-  /** How many of them can be had now: see `Storage.attainable`. */
+  /** The part of the quantity that can be withdrawn now; see `Storage.attainable`. */
   readonly attainable: bigint
 }
 
-/** What a storage asks of its node. */
+/** The services that a storage needs from its node. */
 export interface StorageHost extends ReceiptHost {
   readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
-  /** `requireWritable` would not throw. */
+  /** True if `requireWritable` would not throw. */
   readonly isWritable: boolean
   /** @throws NotRunningError, DiskFullError, JournalFailedError when no write can be taken. */
   requireWritable(): void
   groupOf(partition: Partition): WriteGroup
   /** Calls `take` when the state of the partition is as fresh as asked. */
   read<Value>(partition: Partition, options: ReadOptions, take: () => Value): Promise<Value>
-  /** A new id, later than all before: of two withdrawals the lower id wins a conflict. */
+  /** Returns a withdrawal id greater than all earlier ones. By default the lower id wins a conflict. */
   withdrawalId(): string
-  /** An entry of any storage has been written here. */
+  /** Notifies the node of a local write to an entry, which may belong to any storage. */
   changedHere(partition: Partition, entry: EntryRow): void
 }

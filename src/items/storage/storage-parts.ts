@@ -6,22 +6,25 @@ import type { IdempotencyStore } from './idempotency-store.js'
 import type { LedgerRecorder } from './ledger-recorder.js'
 import type { StorageHost } from './storage-host.js'
 
-/** What a storage is made from. */
+/** The dependencies of a storage. */
 export interface StorageParts {
   readonly id: string
-  /** The world whose partition it lives in; undefined: the shared one. */
+  /** The world whose partition holds the storage, or undefined for the shared partition. */
   readonly world: string | undefined
   readonly partition: Partition
   readonly host: StorageHost
   readonly withdrawals: WithdrawalDriver
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
-  /** Takes up the operations that name scopes. */
+  /** Records the operations that carry a checkpoint scope. */
   readonly checkpoints: CheckpointLog
-  /** Durability 'sync': calls that are awaited resolve only when the journal holds what they have written. */
+  /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
-  /** Called when a watcher begins or ends. The node must hold a watched storage, because the application need not. */
+  /**
+   * Called when a change stream opens or closes. The node must keep a watched storage alive, because the application
+   * may hold no reference to it.
+   */
   readonly onWatched: (isWatched: boolean) => void
 }

@@ -35,7 +35,7 @@ import type { StorageParts } from './storage-parts.js'
 export class Storage {
   /** Name of the storage, unique in its partition. */
   readonly id: string
-  /** The world whose partition holds it. Undefined: the partition that all servers share. */
+  /** The world whose partition holds the storage, or undefined for the partition that all servers share. */
   readonly world: string | undefined
   readonly #partition: Partition
   readonly #host: StorageHost
@@ -68,13 +68,13 @@ export class Storage {
   }
 
   /**
-   * Adds items: at once, and without asking other servers. They see the items when the write is durable here. With an
-   * `operationId`, a second call with the same id adds nothing and returns a receipt of the first.
+   * Adds items immediately, without coordinating with other servers. The write is replicated once it is durable
+   * here. With an `operationId`, a repeated call adds nothing and returns a receipt for the first.
    * @throws InvalidArgumentError, NotRunningError, DiskFullError, JournalFailedError, or ConflictError when the
    * operation id belongs to another operation. Nothing was added.
    */
   deposit(item: string | ItemKey, amount: Amount, options?: OperationOptions): Receipt {
-    // What happens nearly always, in few steps: the compiler then makes one piece of it and the caller.
+    // The common case is kept short so that V8 can inline it into the caller.
     const known = options === undefined && this.#host.isWritable ? this.#lookup.plain(item) : undefined
     if (known === undefined || typeof amount !== 'number') return this.#depositWith(item, amount, options)
     const quantity = checkAmount(amount)
@@ -108,9 +108,11 @@ export class Storage {
   }
 
   /**
-   * Takes items if this server has the rights to them. Such a withdrawal is final: nothing takes it back. Returns
-   * undefined, and takes nothing, when this server lacks rights; `withdraw` may still succeed then.
-   * With an `operationId`, a second call with the same id returns the withdrawal of the first and takes nothing.
+   * Takes items if this server holds the escrow rights to them. Such a withdrawal is final and is never compensated.
+   * If this server lacks the rights, the call takes nothing and returns undefined; `withdraw` may still succeed by
+   * borrowing them.
+   *
+   * With an `operationId`, a repeated call takes nothing and returns the first call's withdrawal.
    * @throws InvalidArgumentError, ConflictError, NotRunningError, DiskFullError, JournalFailedError. Nothing was
    * taken.
    */
@@ -186,7 +188,7 @@ export class Storage {
     if (level === 'STRONG' && withdrawal.kind === 'provisional')
       throw new ConflictError(`operation ${options.operationId} was made before, and is not backed`)
     const leftMs = Math.max(0, untilMs - clock.monotonicMs())
-    // What is backed is final: a majority is all that STRONG adds.
+    // A backed withdrawal is already final, so STRONG only adds replication to a majority.
     await withdrawal.reached(level === 'STRONG' ? 'QUORUM' : level, {
       timeoutMs: leftMs,
       ...(signal && { signal }),
@@ -234,9 +236,9 @@ export class Storage {
   }
 
   /**
-   * Makes several deposits and withdrawals, or none of them: up to 256 changed items, one in two storages counts twice.
-   * They may concern several storages of one partition. All servers and the journal see them as one write. This server must
-   * have the rights to all withdrawn items; `withdraw` in mode 'backed' borrows rights.
+   * Applies several deposits and withdrawals atomically: all servers and the journal see them as one write. A batch
+   * may span the storages of one partition and change up to 256 items, where an item in two storages counts twice.
+   * This server must already hold the rights to every withdrawn item; `withdraw` in mode 'backed' borrows rights.
    * @throws InvalidArgumentError, InsufficientRightsError, ConflictError, NotRunningError, DiskFullError,
    * JournalFailedError. Nothing was changed.
    */
@@ -245,8 +247,8 @@ export class Storage {
   }
 
   /**
-   * Begins a transaction: steps that take and put items, and happen together or not at all. Use it within one turn:
-   * `using tx = vault.transaction()`. See `ItemTransaction`.
+   * Begins a transaction, whose inserts and extractions take effect atomically. Use it within one turn of the event
+   * loop: `using tx = vault.transaction()`. See `ItemTransaction`.
    */
   transaction(): ItemTransaction {
     return new ItemTransaction(this.#batches)
@@ -287,7 +289,7 @@ export class Storage {
   }
 
   /**
-   * How many items are visible here: what this server has seen of all servers' writes. Never negative, and 0 for an
+   * Returns the quantity according to the writes that this server has seen. It is never negative, and is 0 for an
    * unknown item.
    */
   quantity(item: string | ItemKey): bigint {
@@ -295,14 +297,18 @@ export class Storage {
     return entry === undefined ? 0n : this.#view.visible(entry)
   }
 
-  /** How many of `quantity` can be had now: fewer while a former run of a server, ended by a crash, holds rights to them. */
+  /**
+   * Returns how much of `quantity` can be withdrawn now. It is less than `quantity` while rights are still held by a
+   * server's former incarnation, for example after a crash.
+   */
   attainable(item: string | ItemKey): bigint {
     return this.#withdrawals.attainable(this.#lookup.find(item))
   }
 
   /**
-   * What each server has put in and taken out, as a value to keep and to merge with later or older ones. It lacks own writes
-   * until they are `durable`, and what an item that was renamed still has under its former name.
+   * Returns the item's CRDT counter: what each server has deposited and withdrawn, as a value that can be stored and
+   * merged with older or newer copies. It excludes local writes that are not yet `durable`, and amounts that a
+   * renamed item still has under its former name.
    * @throws InvalidArgumentError
    */
   counter(item: string | ItemKey): CrdtCounter {
@@ -327,16 +333,18 @@ export class Storage {
   }
 
   /**
-   * All items with a visible quantity, or those that a filter names, in no particular order. It walks the live state and
-   * makes no copy. @throws InvalidArgumentError
+   * Iterates over the items that have a visible quantity and match the filter, in no particular order. It walks the
+   * live state and makes no copy.
+   * @throws InvalidArgumentError
    */
   items(filter: ItemFilter = {}): IterableIterator<ItemQuantity> {
     return this.#view.items(filter)
   }
 
   /**
-   * A page of the items, by key or by quantity. The next page begins where this one ends, whatever changes between them.
-   * Each page looks at every kind of item once, and other work goes on meanwhile. docs/guide/items.md says what that costs.
+   * Returns a page of items, sorted by key or by quantity. The next page begins where this one ends, even if the
+   * storage changes in between. Each page scans every kind of item once, yielding to the event loop as it goes;
+   * docs/guide/items.md gives the cost.
    * @throws InvalidArgumentError, and with a `level` as `read`
    */
   list(query: ItemQuery = {}): Promise<ItemPage> {
@@ -369,7 +377,7 @@ export class Storage {
     return new Receipt(this.#host, group, quantity)
   }
 
-  /** As the host requires it; what is refused is written down. */
+  /** Throws if the node cannot accept writes, and records the refusal in the ledger. */
   #requireWritable(
     type: Operation['type'],
     item: string | ItemKey,
@@ -393,7 +401,7 @@ export class Storage {
   }
 }
 
-/** For durability 'sync'. @throws OutcomeUnknownError */
+/** Waits for a withdrawal to reach the journal, as durability 'sync' requires. @throws OutcomeUnknownError */
 export async function whenDurable(withdrawal: Withdrawal): Promise<void> {
   try {
     await withdrawal.durable

@@ -12,8 +12,8 @@ import type { Definitions } from '../../state/partition/definitions.js'
 import type { EntryIndex } from '../../state/table/entry-index.js'
 
 /**
- * The key under which a storage counts an item. A text that the storage knows is a key already. A storage may hold an
- * item under the key of an earlier version, and not under today's: then that one goes on.
+ * Returns the key under which a storage counts an item. A string that the storage already uses as a key is returned
+ * unchanged. If the storage holds the item only under the key notation of an earlier version, that key stays in use.
  * @throws InvalidArgumentError
  */
 export function storedKey(
@@ -31,8 +31,8 @@ export function storedKey(
 }
 
 /**
- * To be called before a write under that key: the text of a large item has to be here. An item of which only the key is
- * given must be known.
+ * Stores the definition of a large item, which must be present before any write under its key. If the caller gave
+ * only the key, the definition must already be known.
  * @throws DefinitionMissingError
  */
 export function bringDefinition(definitions: Definitions, key: string, item: string | ItemKey): void {
@@ -40,13 +40,13 @@ export function bringDefinition(definitions: Definitions, key: string, item: str
   if (hash !== undefined && !definitions.has(hash)) definitions.keep(prepareItem(item))
 }
 
-/** What may be the key under which a storage knows the item, without a look at its text. */
+/** Returns a candidate for the item's stored key without parsing the item. */
 export function givenKey(item: string | ItemKey): string | undefined {
   if (item instanceof PreparedItem) return item.key
   return typeof item === 'string' && item.length <= MAX_ITEM_KEY_LENGTH ? item : undefined
 }
 
-/** A long text takes time to read: it is read here, and not again for the same call. */
+/** Parses a long item text up front, so that one call does not pay for parsing it several times. */
 export function readOnce(item: string | ItemKey, namespace?: string): string | ItemKey {
   return typeof item === 'string' && item.length > MAX_ITEM_KEY_LENGTH ? prepareItem(item, namespace) : item
 }

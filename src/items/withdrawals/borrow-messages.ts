@@ -29,7 +29,10 @@ export function asksToTuple(
   return [MessageType.borrow, partition, from, list, to]
 }
 
-/** The replica that is asked: the targets are totals of what that one has granted. @throws FrameError */
+/**
+ * Returns the donor replica that a request addresses. Its targets are totals granted by that replica.
+ * @throws FrameError
+ */
 export function askedReplica(tuple: WireTuple): ReplicaId {
   return expectString(expectTuple(tuple, 5, 'borrow')[4], MAX_REPLICA_LENGTH, 'borrow.to')
 }

@@ -10,7 +10,7 @@ import type { Settlement, WithdrawRequest } from './core/settlement.js'
 import { rightsHolders } from './rights-holders.js'
 
 /**
- * What a withdrawal would be, without making it.
+ * Predicts whether a withdrawal would be backed or provisional, without making it.
  * @throws InsufficientQuantityError, InsufficientRightsError
  */
 export function dryRun(

@@ -13,30 +13,30 @@ export interface HandOverOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly environment: Pick<Environment, 'clock' | 'probe' | 'scheduler'>
   readonly logger: Logger
-  /** Own withdrawals that are not decided yet. */
+  /** Lists this server's undecided withdrawals. */
   readonly openWithdrawals: () => readonly WithdrawalCase[]
   /** Linked replicas that may get rights in a partition, the best first. */
   readonly receivers: (partition: Partition) => readonly ReplicaId[]
-  /** A linked server has yet to say as whom it writes: it may become a receiver. */
+  /** Whether a linked server has yet to announce its replica, and so may still become a receiver. */
   readonly areMoreExpected: () => boolean
-  /** Whether the journal of that server holds a write of this one. */
+  /** Whether the given server's journal holds the given write of this server. */
   readonly isHeld: (server: string, position: WritePosition) => boolean
   readonly groupOf: (partition: Partition) => WriteGroup
 }
 
 /** How long a server that leaves waits for its debts to be covered. */
 export const SETTLE_BEFORE_LEAVING_MS = 2_000
-/** How long it waits until a server that it has just met has introduced itself. */
+/** How long a leaving server waits for a newly linked peer to announce its replica. */
 const MEET_MS = 2_000
-/** How long it waits until those that get its rights hold them. */
+/** How long a leaving server waits for the receivers to acknowledge its grants. */
 const HAND_OVER_MS = 5_000
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
 
 /**
- * What a server does with its rights before it leaves for good: nobody could use them any more. Its debts are settled
- * first, as far as others can cover them in time. Then it grants all that is left to a server that stays.
+ * Hands over a server's rights before it leaves for good, because they would otherwise be stranded. The server first
+ * settles its debts, as far as peers can cover them in time, and then grants the rest to a server that stays.
  */
 export class HandOver {
   /** Whether the last pass over the items found none with rights. */
@@ -45,18 +45,18 @@ export class HandOver {
   constructor(private readonly options: HandOverOptions) {}
 
   /**
-   * Whether anybody is linked who could take rights over. A server that runs for a moment only may be linked before the
-   * other one's member cell has arrived.
+   * Whether any linked server can receive rights. It waits briefly, because a short-lived server may be linked
+   * before the peer's member cell has arrived.
    */
   async findsReceivers(): Promise<boolean> {
     await this.until(() => this.hasReceivers() || !this.options.areMoreExpected(), MEET_MS)
     return this.hasReceivers()
   }
 
-  /** To be called while withdrawals are still being settled. The log names what stays open. */
+  /** Waits for open withdrawals to settle, and logs those that do not. Settlement must still be running. */
   async settleDebts(): Promise<void> {
     const { logger, openWithdrawals } = this.options
-    // Parked ones wait for a person, and without a link nothing can be borrowed.
+    // Waiting is pointless for parked withdrawals, which need an operator, and without a peer to borrow from.
     const isDone = () => !this.hasReceivers() || openWithdrawals().every(({ state }) => state === 'parked')
     await this.until(isDone, SETTLE_BEFORE_LEAVING_MS)
     if (openWithdrawals().length === 0) return
@@ -67,8 +67,8 @@ export class HandOver {
   }
 
   /**
-   * To be called after the last withdrawal. Ends when the receivers hold the rights, or the time is over. Returns whether
-   * nothing is left here.
+   * Grants all rights away, and must be called after the last withdrawal. It resolves when the receivers hold the
+   * grants or the time is up, with true if this server has no rights left.
    */
   async giveRights(): Promise<boolean> {
     const { environment, partitions, receivers } = this.options
@@ -86,16 +86,16 @@ export class HandOver {
 
   private async giveAll(untilMs: number): Promise<boolean> {
     const { environment, isHeld, logger } = this.options
-    // What this server had asked for may still arrive meanwhile.
+    // Repeat, because rights that this server requested earlier may still arrive.
     for (let given = await this.give(untilMs); given.length > 0; given = await this.give(untilMs)) {
-      // One that leaves as well answers no more.
+      // A receiver that is leaving too will never acknowledge.
       const isDone = () =>
         given.every(([server, position]) => isHeld(server, position) || this.isGone(server))
       const isInTime = await this.until(isDone, untilMs - environment.clock.monotonicMs())
       const servers = given.filter((one) => !isHeld(...one)).map(([server]) => server)
       if (servers.length > 0) logger.warn({ servers }, 'not known to hold the rights that they were given')
       if (isInTime) continue
-      // What came during the wait goes out with the last writes, without an answer.
+      // Rights that arrived during the wait go out with the final writes, unacknowledged.
       await this.give(untilMs)
       return false
     }
@@ -113,7 +113,7 @@ export class HandOver {
     return !replicas.some((replica) => serverOfReplica(replica) === server)
   }
 
-  /** Gives away all that is here: to whom, and with which write. */
+  /** Grants away all local rights, and returns each receiver with the write that it must acknowledge. */
   private async give(untilMs: number): Promise<[server: string, position: WritePosition][]> {
     const { environment, groupOf, partitions } = this.options
     const given: [server: string, position: WritePosition][] = []
@@ -129,7 +129,7 @@ export class HandOver {
         },
         () => undefined,
       )
-      // A disk that takes nothing must not keep the process alive.
+      // The wait is bounded so that a stalled disk cannot keep the process alive.
       await this.until(() => position !== undefined, untilMs - environment.clock.monotonicMs())
       if (position) for (const server of servers) given.push([server, position])
     }
@@ -175,7 +175,7 @@ export class HandOver {
     })
   }
 
-  /** Looks again and again; false when the time is over. */
+  /** Polls `isDone`, and returns false on timeout. */
   private async until(isDone: () => boolean, forMs: number): Promise<boolean> {
     const { clock, scheduler } = this.options.environment
     const untilMs = clock.monotonicMs() + forMs

@@ -2,7 +2,7 @@ import type { Probe } from '../../base/ports/probe.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { SettlementReports } from './core/effects.js'
 
-/** Reports of the settlement core of one partition as events of the node. */
+/** Forwards the reports of one partition's settlement core to the node's probe. */
 export function reportSettlement(probe: Probe, partition: Partition): SettlementReports {
   const { name } = partition
   const self = () => partition.ownReplica.replica

@@ -9,16 +9,16 @@ import type { ByOption } from '../storage/ledger-recorder.js'
 
 /** Options of every write. */
 export interface OperationOptions extends ByOption, ScopeOption {
-  /**
-   * Names the operation, so that it takes effect once: a retry with the same id, also after a restart,
-   * changes nothing.
-   */
+  /** An idempotency key. A retry with the same id changes nothing, even after a restart. */
   readonly operationId?: string
 }
 
 /** Options of `Storage.withdraw()`. */
 export interface WithdrawOptions extends ByOption, ScopeOption {
-  /** Default 'optimistic'; with level STRONG 'backed'. */
+  /**
+   * What to do when this server lacks the rights: take the items provisionally ('optimistic') or borrow the rights
+   * first ('backed'). The default is 'optimistic', or 'backed' with level STRONG.
+   */
   readonly mode?: 'optimistic' | 'backed'
   /**
    * When to resolve. LOCAL, EVENTUAL: this server's journal holds the withdrawal. QUORUM: the journals of a
@@ -32,12 +32,9 @@ export interface WithdrawOptions extends ByOption, ScopeOption {
   readonly timeoutMs?: number
   /** Ends the wait; the call rejects with AbortedError. */
   readonly signal?: AbortSignal
-  /** Take nothing; only say what would happen. Default false. */
+  /** Performs a dry run, which takes nothing and reports what would happen. Default false. */
   readonly simulate?: boolean
-  /**
-   * Names the withdrawal, so that it takes effect once: a retry with the same id, also after a restart, takes
-   * nothing.
-   */
+  /** An idempotency key. A retry with the same id takes nothing, even after a restart. */
   readonly operationId?: string
 }
 

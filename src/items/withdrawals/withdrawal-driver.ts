@@ -33,17 +33,17 @@ import { reportSettlement } from './report-settlement.js'
 /** How a provisional withdrawal ended. */
 export type Settled = ProvisionalOutcome
 
-/** A withdrawal that was made, and what is still open about it. */
+/** A withdrawal that was made, with the milestones that it has yet to reach. */
 export interface MadeWithdrawal {
   readonly id: string
   readonly kind: 'backed' | 'provisional'
-  /** The group commit that carries it; absent in a simulation. */
+  /** The group commit that carries the withdrawal. */
   readonly group: WriteGroup
-  /** Reached at once when backed. */
+  /** Already reached for a backed withdrawal. */
   readonly settled: Milestone<Settled>
 }
 
-/** Between two looks at timeouts, repeated requests and reserves. */
+/** The interval at which timeouts, retries and reserves are checked. */
 const TICK_MS = 100
 /** Items settled in one turn of the event loop. */
 const ITEMS_PER_TURN = 64
@@ -63,12 +63,12 @@ export class WithdrawalDriver {
     this.settlement = this.settle()
   }
 
-  /** Which entries are one item. */
+  /** Groups the entries that belong to one item. */
   get entries(): ItemEntries {
     return this.options.entries
   }
 
-  /** Also goes on after `pause`. */
+  /** Starts the driver, or resumes it after `pause`. */
   start(): void {
     this.paused = false
     this.timer?.cancel()
@@ -77,8 +77,8 @@ export class WithdrawalDriver {
   }
 
   /**
-   * Settles nothing more for now: this server gives its rights away. Nobody waits for rights any more. What was decided
-   * before is still reported, and open requests for rights still count.
+   * Suspends settlement while this server gives its rights away, and rejects the withdrawals that wait for rights.
+   * Earlier decisions are still reported, and outstanding requests for rights stay valid.
    */
   pause(): void {
     this.paused = true
@@ -95,7 +95,7 @@ export class WithdrawalDriver {
     for (const milestone of this.milestones.values()) milestone.fail(error, true)
   }
 
-  /** This server writes as another replica now; what it had under way is read from the cells again. */
+  /** Rebuilds the settlement core from the cells after this server has taken a new incarnation. */
   changeIncarnation(): void {
     // The last merge may have shown how withdrawals were settled.
     this.carryOut()
@@ -122,22 +122,22 @@ export class WithdrawalDriver {
     return this.settlement.tryWithdraw(entry, amount, alsoWrite)
   }
 
-  /** Own rights that no withdrawal under way waits for. */
+  /** Returns the local rights that no waiting withdrawal needs. */
   available(entry: EntryRow): Quantity {
     return this.settlement.available(entry)
   }
 
-  /** So many wait here for rights, in no hurry, and say so again: rights move here in the background. */
+  /** Declares a standing, non-urgent demand, for which rights are borrowed in the background. */
   wanted(entry: EntryRow, amount: Quantity): void {
     this.settlement.wanted(entry, amount, this.nowMs())
   }
 
-  /** So many were taken out within the own rights: more of it will be wanted. */
+  /** Counts a backed withdrawal that was written elsewhere as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.settlement.took(entry, amount)
   }
 
-  /** The present state of an own withdrawal that was made before; 'backed' when it never was provisional. */
+  /** Returns the current state of an earlier withdrawal. One that has no provisional cell is reported as backed. */
   recall(storage: string, id: string): Pick<MadeWithdrawal, 'id' | 'kind' | 'settled'> {
     const known = this.settlement.withdrawal(storage, id)
     if (!known) return { id, kind: 'backed', settled: reached('confirmed') }
@@ -191,12 +191,12 @@ export class WithdrawalDriver {
     })
   }
 
-  /** What a withdrawal would be, without making it. @throws InsufficientQuantityError, InsufficientRightsError */
+  /** Predicts a withdrawal's kind without making it. @throws InsufficientQuantityError, InsufficientRightsError */
   dryRun(place: ItemPlace, amount: Quantity, mode: WithdrawRequest['mode']): MadeWithdrawal['kind'] {
     return dryRun(this.options.partition, this.settlement, place, amount, mode)
   }
 
-  /** How much can be had: the quantity less the rights that nobody can give at present. */
+  /** Returns the quantity minus the rights stranded on superseded replicas. */
   attainable(entry: EntryRow | undefined): bigint {
     return entry === undefined ? 0n : BigInt(this.settlement.attainable(entry))
   }
@@ -222,7 +222,7 @@ export class WithdrawalDriver {
     return this.settlement.index.undecided(entry)
   }
 
-  /** Own withdrawals that are not decided. */
+  /** Returns this server's undecided withdrawals. */
   open(): ProvisionalWithdrawal[] {
     return [...this.settlement.index.unfinished()].filter(({ state }) => isUndecided(state))
   }
@@ -288,10 +288,10 @@ export class WithdrawalDriver {
     return { id, kind, settled, group: this.options.groupOf(this.options.partition) }
   }
 
-  /** Effects follow the own writes made before them, and only once these are durable. */
+  /** Performs the core's effects. All but the urgent ones wait until the preceding local writes are durable. */
   private carryOut(): void {
     const { groupOf, partition } = this.options
-    // Renewals have no effect that anybody waits for, yet are to be written.
+    // Renewals produce no effect, but their writes still need a group commit.
     if (partition.own.openGeneration.length > 0) groupOf(partition)
     const effects = this.settlement.takeEffects()
     if (effects.length === 0) return
@@ -300,7 +300,7 @@ export class WithdrawalDriver {
     for (const effect of urgent) this.perform(effect)
     if (others.length === 0) return
     const group = groupOf(partition)
-    // A full disk takes the writes in the end, and the effects must follow then (invariant W11).
+    // Wait out a full disk: the writes will be committed eventually, and the effects must follow (invariant W11).
     group.durable.waitOut().then(
       () => {
         for (const effect of others) this.perform(effect)
@@ -352,8 +352,8 @@ export class WithdrawalDriver {
     if (!outcome) return
     milestone?.reach(outcome)
     this.options.onSettled({ ...withdrawal, state: outcome })
-    // Peers may report one that the application has acknowledged before a restore, or in a copy of this server. They may do
-    // so piece by piece: then the latest state counts.
+    // After a restore, or in a copy of this server, peers may deliver a compensation that the application has
+    // already acknowledged. Its states can arrive one at a time, so check the latest.
     const isOpen = this.settlement.withdrawal(storage, id)?.state !== 'acknowledged'
     if (state === 'compensated' && isOpen) this.options.onCompensated(withdrawal)
   }
@@ -383,7 +383,9 @@ export class WithdrawalDriver {
     return this.options.partition.ownReplica.replica
   }
 
-  /** Neither timeouts and rates nor the time for which outcomes are kept follow a clock that is set. */
+  /**
+   * Uses running time, so that setting the wall clock affects neither timeouts, rates nor the retention of outcomes.
+   */
   private nowMs(): number {
     return this.options.runningTime.nowMs()
   }
@@ -397,7 +399,7 @@ function reached(settled: Settled): Milestone<Settled> {
 
 export interface WithdrawalDriverOptions {
   readonly partition: Partition
-  /** Of the partition: which of its entries are one item. */
+  /** Groups the partition's entries that belong to one item. */
   readonly entries: ItemEntries
   readonly environment: Environment
   readonly runningTime: RunningTime
@@ -406,7 +408,7 @@ export interface WithdrawalDriverOptions {
   readonly groupOf: (partition: Partition) => WriteGroup
   /** Sends a message to the server of a replica, if it is linked; it may get lost. */
   readonly send: (replica: ReplicaId, message: Uint8Array) => void
-  /** A withdrawal of this server has been taken back. */
+  /** Called when a withdrawal of this server has been compensated. */
   readonly onCompensated: (withdrawal: ProvisionalWithdrawal) => void
   readonly onParked: (withdrawal: ProvisionalWithdrawal) => void
   readonly onSettled: (withdrawal: ProvisionalWithdrawal) => void

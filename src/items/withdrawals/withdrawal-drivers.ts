@@ -27,26 +27,26 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   readonly runningTime: RunningTime
   readonly resolver: ConflictResolver
   readonly emitter: WithdrawalEmitter
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
   readonly conditions: (partition: Partition) => SettlementConditions
   readonly names: ItemNames
   /** Sends to a server, if it is linked. */
   readonly send: (server: string, message: Uint8Array) => void
-  /** Whether own writes reach the journal: only then may rights move. */
+  /** Whether local writes can reach the journal, without which rights must not move. */
   readonly canWrite: () => boolean
-  /** Own writes get numbers, so that they can leave this server. */
+  /** Whether local writes are being numbered, which a grant needs in order to replicate. */
   readonly canGiveRights: () => boolean
 }
 
-/** The withdrawals of all partitions: one settlement each. */
+/** Manages one `WithdrawalDriver` per hosted partition. */
 export class WithdrawalDrivers {
   private readonly byPartition = new Map<Partition, WithdrawalDriver>()
   private isRunning = false
   private reachable: ReadonlySet<ReplicaId> = new Set()
   /**
-   * Another server asks for rights of this one in a partition that is not hosted here. It knows the writes of this server
-   * there up to `known`.
+   * Called when a peer asks this server for rights in a partition that is not hosted here. The peer has seen this
+   * server's writes in that partition up to `known`.
    */
   askedElsewhere: (partition: string, known: number) => void = () => undefined
 
@@ -55,12 +55,12 @@ export class WithdrawalDrivers {
       this.byPartition.set(partition, this.create(partition))
   }
 
-  /** Of a partition that is not hosted any more: one that does nothing by itself. */
+  /** Returns the partition's driver. A partition that is no longer hosted gets one that is never started. */
   of(partition: Partition): WithdrawalDriver {
     return this.byPartition.get(partition) ?? this.create(partition)
   }
 
-  /** This server hosts the partition from now on, or goes on with it after `leave`. */
+  /** Starts settling a newly hosted partition, or resumes after `leave`. */
   host(partition: Partition): void {
     const withdrawals = this.of(partition)
     this.byPartition.set(partition, withdrawals)
@@ -69,8 +69,8 @@ export class WithdrawalDrivers {
   }
 
   /**
-   * This server is about to give up the partition: others take over its rights there, as when it leaves for good. Returns
-   * whether they have them all. `mayReceive`: servers that will not give it up as well.
+   * Hands this server's rights in a partition to other servers before it stops hosting the partition, and returns
+   * whether they received all of them. `mayReceive` selects the servers that will keep hosting it.
    */
   async leave(partition: Partition, mayReceive: (server: string) => boolean): Promise<boolean> {
     const withdrawals = this.of(partition)
@@ -86,7 +86,7 @@ export class WithdrawalDrivers {
     return handOver.giveRights()
   }
 
-  /** It is not hosted here any more. */
+  /** Stops and drops the driver of a partition that is no longer hosted. */
   forget(partition: Partition): void {
     this.byPartition.get(partition)?.stop()
     this.byPartition.delete(partition)
@@ -97,7 +97,7 @@ export class WithdrawalDrivers {
     for (const withdrawals of this.byPartition.values()) withdrawals.start()
   }
 
-  /** A server that leaves for good has others take over what it has, and waits for that, not for long. */
+  /** Stops all drivers. A server that leaves for good first hands over its rights, within a bounded time. */
   async stop(isLeaving: boolean): Promise<void> {
     this.isRunning = false
     const { canGiveRights } = this.options
@@ -144,12 +144,12 @@ export class WithdrawalDrivers {
     return this.all().flatMap((withdrawals) => withdrawals.unacknowledged().map(this.describe))
   }
 
-  /** For a listener that has just come. */
+  /** Replays the unacknowledged compensations to a newly registered listener. */
   reportAgain(listener: (withdrawal: WithdrawalCase) => void): void {
     const open = this.compensations()
     if (open.length === 0) return
     this.options.environment.scheduler.soon(() => {
-      // Peers may have said since that another process with this name has got the acknowledgement.
+      // Peers may have reported meanwhile that another process with this server's name got the acknowledgement.
       const left = new Set(this.compensations().map(({ id }) => id))
       for (const withdrawal of open.filter(({ id }) => left.has(id))) {
         try {
@@ -165,7 +165,7 @@ export class WithdrawalDrivers {
     return this.all().some((withdrawals) => withdrawals.acknowledge(id))
   }
 
-  /** Own withdrawals that are not decided. */
+  /** Returns this server's undecided withdrawals. */
   open(): WithdrawalCase[] {
     return this.all().flatMap((withdrawals) => withdrawals.open().map(this.describe))
   }
@@ -178,7 +178,7 @@ export class WithdrawalDrivers {
     return this.all().some((withdrawals) => withdrawals.decide(id, decision))
   }
 
-  /** With the name that the item has now: the application may have to take it from a player. */
+  /** Describes a withdrawal under the item's current name, which the application needs to take it from a player. */
   private readonly describe = (withdrawal: ProvisionalWithdrawal): WithdrawalCase =>
     describeCase({ ...withdrawal, item: this.options.names.current(withdrawal.item) })
 

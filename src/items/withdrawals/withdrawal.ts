@@ -5,7 +5,7 @@ import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js
 import { Receipt, type ReceiptHost } from '../storage/receipt.js'
 import type { MadeWithdrawal, Settled } from './withdrawal-driver.js'
 
-/** A withdrawal that was made. It is backed, and final, or provisional until it is settled. */
+/** The result of a withdrawal. A backed withdrawal is final, while a provisional one is settled later. */
 export class Withdrawal extends Receipt {
   readonly #made: Pick<MadeWithdrawal, 'id' | 'kind' | 'settled'> | undefined
   readonly #foreseen: MadeWithdrawal['kind'] | undefined
@@ -46,10 +46,12 @@ export class Withdrawal extends Receipt {
   }
 
   /**
-   * Resolves when the withdrawal is decided. 'confirmed': it is final (at once when backed). 'compensated': the items
-   * are back in the storage, so take them from the player. 'kept': it lost a conflict, and a person kept it.
-   * @throws NotRunningError when the node stops first. The next start reports a compensation again, by the event
-   * `compensated`.
+   * Resolves with the outcome of the withdrawal:
+   * - 'confirmed': the withdrawal is final. A backed withdrawal resolves to this immediately.
+   * - 'compensated': the items are back in the storage, so take them from the player.
+   * - 'kept': the withdrawal lost a conflict, but an operator let it stand.
+   * @throws NotRunningError if the node stops first. After the next start, the `compensated` event reports any
+   * compensation.
    */
   get settled(): Promise<Settled> {
     return this.#made ? this.#made.settled.wait() : Promise.resolve('confirmed')
@@ -73,7 +75,7 @@ export interface WithdrawalCase {
   readonly item: string
   /** How many items. */
   readonly amount: bigint
-  /** Wall time of its server, in milliseconds since the Unix epoch. */
+  /** When the withdrawal was made, by its server's wall clock, in milliseconds since the Unix epoch. */
   readonly madeAtMs: number
   /** Its present state; see `ProvisionalState`. */
   readonly state: ProvisionalWithdrawal['state']

@@ -5,26 +5,28 @@ import { CHUNK_ROWS } from '../../../state/table/chunks.js'
 import { Float64Column } from '../../../state/table/column.js'
 import { ItemState } from './item-state.js'
 
-/** Items looked at in one tick for reserves and upkeep: bounds the background traffic and the time it takes. */
+/** Items visited per tick to refill reserves and drop idle state. This bounds background traffic and tick time. */
 const SWEEP_PER_TICK = 512
-/** Items whose demand is taken over in one tick; the others go on adding up until it is their turn. */
+/** Items whose demand estimate is updated per tick. The others keep accumulating until their turn. */
 const DEMANDS_PER_TICK = 512
-/** With so many items active the demand for further ones is not followed: rights come to them when they are short. */
+/** Beyond this many active items, demand for further items is not tracked. They borrow only when they run short. */
 const MAX_FOLLOWED = 65_536
 
-/** The items of a partition for which something is under way, or of which this server takes out. */
+/** Tracks the items of a partition that have requests in progress or were recently withdrawn on this server. */
 export class ActiveItems {
   private readonly states = new Map<EntryRow, ItemState>()
-  /** What was taken out since its demand was last taken over, by entry; a backed withdrawal pays no more than this. */
+  /**
+   * The amount withdrawn per entry since its demand was last updated. This is a backed withdrawal's only overhead.
+   */
   private readonly taken = new Float64Column<EntryRow>()
-  /** Entries with something in `taken`, each once: those that come, and those whose turn it is. */
+  /** The entries with a nonzero amount in `taken`, each listed once. `coming` fills while `due` is drained. */
   private coming: EntryRow[] = []
   private due: EntryRow[] = []
   private sweep: IterableIterator<[EntryRow, ItemState]> | undefined
 
   constructor(private readonly partition: Partition) {}
 
-  /** Items with state: those that are idle are removed. */
+  /** The number of tracked items. Idle items are removed. */
   get size(): number {
     return this.states.size
   }
@@ -37,7 +39,7 @@ export class ActiveItems {
     return this.states.has(entry)
   }
 
-  /** Made when there is none. */
+  /** Returns the item's state, creating it if necessary. */
   of(entry: EntryRow, nowMs: number): ItemState {
     let state = this.states.get(entry)
     if (!state) {
@@ -47,7 +49,7 @@ export class ActiveItems {
     return state
   }
 
-  /** So many were taken out; counts as demand from the next tick on. */
+  /** Records a withdrawal, which counts as demand from the next tick on. */
   took(entry: EntryRow, amount: Quantity): void {
     const { taken } = this
     while (taken.length <= entry) taken.push(0)
@@ -56,7 +58,7 @@ export class ActiveItems {
     taken.set(entry, before + Number(amount))
   }
 
-  /** Takes over demand. */
+  /** Moves the accumulated withdrawals into the demand estimates. */
   tick(nowMs: number): void {
     for (let count = 0; count < DEMANDS_PER_TICK; count++) {
       if (this.due.length === 0) {
@@ -70,7 +72,7 @@ export class ActiveItems {
       const amount = this.taken.get(entry)
       this.taken.set(entry, 0)
       const isFollowed = this.states.has(entry) || this.states.size < MAX_FOLLOWED
-      // Its row may belong to another item soon.
+      // A garbage-collected entry must not be tracked, because its row may be reused for another item.
       if (isFollowed && !this.isFreed(entry)) this.of(entry, nowMs).demand.add(amount, nowMs)
     }
   }
@@ -80,14 +82,14 @@ export class ActiveItems {
     return table.isUnused(entry) && table.total(entry) === 0 && !this.states.has(entry)
   }
 
-  /** Follows a table that has given back rows. */
+  /** Shrinks `taken` after the table has released rows. */
   private shrink(): void {
     const { length } = this.partition.table.entryPosition
     const kept = Math.ceil(length / CHUNK_ROWS) * CHUNK_ROWS
     if (this.taken.length > kept) this.taken.truncate(kept)
   }
 
-  /** Goes over the items, a bounded number per call in turn; one for which `visit` returns false is forgotten. */
+  /** Visits a bounded number of items per call, round-robin, and drops those for which `visit` returns false. */
   visitSome(visit: (entry: EntryRow, state: ItemState) => boolean): void {
     this.sweep ??= this.states.entries()
     for (let count = 0; count < SWEEP_PER_TICK; count++) {

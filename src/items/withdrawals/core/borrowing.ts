@@ -6,25 +6,25 @@ import type { Partition } from '../../../state/partition/partition.js'
 import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
 
-/** A request without an answer counts as lost after this. */
+/** An unanswered request is considered lost after this time. */
 export const BORROW_TIMEOUT_MS = 2_000
 /**
- * A donor that gave less than asked is left alone for as long. Reserves can wait, and where all are short, asking
- * again and again would be all that happens; but a donor that gave some (half of what it could spare) has more, and
- * what it gives halves each time.
+ * How long to back off from a donor that granted less than it was asked for. Reserves use the long pause: they are
+ * not urgent, and when every server is short, retries would be pure overhead. A donor that granted something gets
+ * the short pause, because it gave only half of its surplus and still has more.
  */
 const DONOR_PAUSE_MS = { debt: 500, reserve: 5_000 } as const
 
 interface OpenAsk {
   readonly target: Quantity
-  /** What the donor had granted in all when it was asked. */
+  /** The donor's cumulative grant at the time of the request. */
   readonly before: Quantity
-  /** The donor's writes that both totals include. */
+  /** The sequence number up to which both totals include the donor's writes. */
   readonly known: number
   readonly untilMs: number
 }
 
-/** What one item asks of others for one purpose: who was asked, for how much, until when. */
+/** Tracks the outstanding requests for rights to one item for one purpose (debt or reserve). */
 export class Borrowing {
   private readonly asked = new Map<ReplicaId, OpenAsk>()
   private readonly pausedUntilMs = new Map<ReplicaId, number>()
@@ -40,7 +40,7 @@ export class Borrowing {
     return this.asked.size === 0 && this.pausedUntilMs.size === 0
   }
 
-  /** Asks the richest reachable holders for what is missing, less what earlier requests may still bring. */
+  /** Asks the richest reachable holders for `need`, minus what outstanding requests may still deliver. */
   ask(need: Quantity, reachable: ReadonlySet<ReplicaId>, nowMs: number, effects: EffectQueue): void {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
@@ -52,23 +52,23 @@ export class Borrowing {
       this.asked.set(donor, { target, before, known, untilMs: nowMs + BORROW_TIMEOUT_MS })
       effects.ask(donor, { ...this.place, target, purpose: this.purpose, known })
       missing = subtractQuantities(missing, amount)
-      // A reserve is a convenience: one donor at a time.
+      // A reserve is only an optimisation, so one donor at a time is enough.
       if (missing <= 0 || this.purpose === 'reserve') return
     }
   }
 
-  /** A donor has answered with the total that it has granted. When that is less than asked, others may be asked now. */
+  /** Handles a donor's answer. If its cumulative grant falls short of the target, other donors may be asked now. */
   answered(donor: ReplicaId, { target, total }: BorrowAnswer, nowMs: number): void {
     const ask = this.asked.get(donor)
     if (!ask || total >= ask.target) return
-    // A grant may overtake its answer. That answer then meets the next request, and is no refusal of it.
+    // A grant can overtake its answer, which then arrives during the next request and must not count as a refusal.
     if (target !== undefined && target < ask.target) return
     this.asked.delete(donor)
     const purpose = total > ask.before ? 'debt' : this.purpose
     this.pausedUntilMs.set(donor, nowMs + DONOR_PAUSE_MS[purpose])
   }
 
-  /** Forgets what has arrived or timed out. */
+  /** Drops the requests that were fulfilled or timed out, and the pauses that have ended. */
   expire(nowMs: number): void {
     for (const [donor, { known, target, untilMs }] of this.asked) {
       if (untilMs <= nowMs || this.grantedBy(donor, known) >= target) this.asked.delete(donor)

@@ -11,9 +11,9 @@ import type { ProvisionalIndex } from './provisional-index.js'
 import type { SettlementConditions } from './settlement-conditions.js'
 
 /**
- * What this server owes for an item, as its present replica and as its former incarnations. Nobody else could ever
- * settle the open withdrawals of those (invariant W6). It takes over a former debt by granting its own rights to the
- * former replica. That replica can write no more, so what is granted there is spent at once.
+ * Computes what this server owes for an item, both as its current replica and for its former incarnations, whose
+ * open withdrawals no other server can settle (invariant W6). The server covers a former debt by granting its own
+ * rights to the former replica. That replica can no longer write, so the grant can only pay off the debt.
  */
 export class Debts {
   constructor(
@@ -23,13 +23,13 @@ export class Debts {
     private readonly conditions: SettlementConditions,
   ) {}
 
-  /** Rights that may be spent or given: none while own writes may be missing here (invariant W7). */
+  /** Returns the rights that may be spent or granted: none while local writes may be missing (invariant W7). */
   spendable(entry: EntryRow): Quantity {
     const rights = this.partition.own.rights(entry)
     return this.conditions.isCertain() ? rights : lesser(rights, 0)
   }
 
-  /** Own undecided withdrawals by who made them, those that may be settled now, lowest ids first. */
+  /** Returns the undecided withdrawals that this server may settle now, grouped by replica and sorted by id. */
   undecided(entry: EntryRow): Map<ReplicaId, ProvisionalWithdrawal[]> {
     const byMaker = new Map<ReplicaId, ProvisionalWithdrawal[]>()
     for (const withdrawal of this.index.undecided(entry)) {
@@ -49,7 +49,7 @@ export class Debts {
     return this.index.isOwn(withdrawal) && this.conditions.knowsFormer()
   }
 
-  /** Rights that a replica of this server lacks, grants under way to it included. */
+  /** Returns the debt of one of this server's replicas, after counting the grants to it that are still pending. */
   of(entry: EntryRow, maker: ReplicaId): Quantity {
     const { own, table } = this.partition
     if (maker === this.self) return notNegative(-own.rights(entry))
@@ -58,7 +58,7 @@ export class Debts {
     return notNegative(-addQuantities(held, underWay))
   }
 
-  /** Rights to be borrowed: negative is a surplus. */
+  /** Returns the rights that must be borrowed. A negative result is a surplus. */
   missing(entry: EntryRow): Quantity {
     let missing = this.owed(entry)
     if (!this.index.hasUndecided(entry)) return missing
@@ -68,7 +68,7 @@ export class Debts {
     return missing
   }
 
-  /** What the own replica lacks, as far as that is certain; negative is a surplus. */
+  /** Returns the part of the current replica's debt that is certain. A negative result is a surplus. */
   private owed(entry: EntryRow): Quantity {
     const missing: Quantity = -this.partition.own.rights(entry)
     if (missing <= 0 || this.conditions.knowsGrants()) return missing
@@ -78,7 +78,7 @@ export class Debts {
     return lesser(missing, explained)
   }
 
-  /** The same under all names of the item: a surplus under one of the former names counts once it has been moved. */
+  /** Sums `missing` over all names of the item. A surplus under a former name counts only once it has been moved. */
   missingInAll(entry: EntryRow): Quantity {
     let missing = this.missing(entry)
     for (const former of this.entries.former(entry))
@@ -87,8 +87,8 @@ export class Debts {
   }
 
   /**
-   * Own rights to the item under its former names go to the present one. Withdrawals that are still open under a former
-   * name are settled there, so what is owed for them comes from the present one.
+   * Moves this server's rights from the item's former names to its current name. Withdrawals that are still open
+   * under a former name are settled under that name, so the rights that they lack move the other way.
    */
   gather(entry: EntryRow): void {
     for (const former of this.entries.former(entry)) {
@@ -98,7 +98,7 @@ export class Debts {
     }
   }
 
-  /** One batch: nobody ever sees the items twice, or not at all. */
+  /** Moves rights in one batch, so that no server sees the items under both names or under neither. */
   private move(from: EntryRow, to: EntryRow, amount: Quantity): void {
     if (amount <= 0) return
     this.partition.own.batch([
@@ -107,7 +107,7 @@ export class Debts {
     ])
   }
 
-  /** Hands rights that are here to former replicas that lack them. */
+  /** Grants this replica's rights to former incarnations that are in debt. */
   coverFormer(entry: EntryRow): void {
     const { own } = this.partition
     for (const maker of this.undecided(entry).keys()) {
@@ -117,7 +117,9 @@ export class Debts {
     }
   }
 
-  /** The change of the counter that gives `amount` back to the one who lacks it; undefined: it cannot be written. */
+  /**
+   * Returns the counter write that credits `amount` to the replica in debt, or undefined if it cannot be written.
+   */
   repay(
     entry: EntryRow,
     maker: ReplicaId,
@@ -131,18 +133,18 @@ export class Debts {
     return this.partition.own.canGrant(maker) ? { ...write, granted: [maker, lacking] } : undefined
   }
 
-  /** How much of the item can be had: rights that nobody can give any more are not among it. */
+  /** Returns the quantity that can be withdrawn, which excludes rights stranded on superseded replicas. */
   attainable(entry: EntryRow): Quantity {
     const { conditions, entries } = this
     return notNegative(attainable(entries.total(entry), entries.rightsOf(entry), conditions))
   }
 
-  /** Undecided withdrawals of the item by anyone, under all its names. */
+  /** Returns the item's undecided withdrawals from all servers and under all of its names. */
   open(entry: EntryRow): ProvisionalWithdrawal[] {
     return [entry, ...this.entries.former(entry)].flatMap((each) => this.index.undecided(each))
   }
 
-  /** How much more was taken than can be had, as far as that is certain (invariant W4). */
+  /** Returns the amount by which the item is provably overdrawn (invariant W4). */
   overdraw(entry: EntryRow): Quantity {
     const { conditions, entries } = this
     const open = this.open(entry)

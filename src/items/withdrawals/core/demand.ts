@@ -1,52 +1,52 @@
 import type { Quantity } from '../../../state/model/rights.js'
 
-/** Rights worth this long a demand are held in reserve, so that withdrawals meanwhile are backed. */
+/** The reserve covers this much time at the current withdrawal rate, so that upcoming withdrawals are backed. */
 const RESERVE_MS = 10_000
 /**
- * Demand that has not come again for so long counts as none, however large it was. With a longer time, a server that
+ * Demand drops to zero after this long without a withdrawal, however large it was. With a longer time, a server that
  * withdrew a million items would keep the last rights from others for minutes. With a shorter time, an item that is
- * wanted every few seconds would never have its rights at hand.
+ * withdrawn every few seconds would never have rights in reserve.
  */
 export const FORGOTTEN_AFTER_MS = 30_000
-/** Demand is forgotten with this time constant. */
+/** The time constant of the exponential decay. */
 const MEMORY_MS = 10_000
 
 /**
- * How much of one item is withdrawn here, as an exponentially weighted rate. What it yields moves rights, never
- * items, so doubles are exact enough.
+ * Estimates the local withdrawal rate of one item as an exponentially weighted moving average. The estimate only
+ * decides where rights are held and never changes a quantity, so floating point is precise enough.
  */
 export class Demand {
   private perMs = 0
   private atMs: number
-  /** When it last came. */
+  /** The time of the most recent demand. */
   private lastMs = Number.NEGATIVE_INFINITY
 
   constructor(nowMs: number) {
     this.atMs = nowMs
   }
 
-  /** So many more were wanted. */
+  /** Adds `amount` to the demand. */
   add(amount: Quantity, nowMs: number): void {
     this.decay(nowMs)
     this.perMs += Number(amount) / MEMORY_MS
     this.lastMs = this.atMs
   }
 
-  /** So many are wanted, perhaps the same ones as before: they make up a reserve once, however often this is said. */
+  /** Raises the reserve to at least `amount`. Unlike `add`, repeated calls do not accumulate. */
   keep(amount: Quantity, nowMs: number): void {
     this.decay(nowMs)
     this.perMs = Math.max(this.perMs, Number(amount) / RESERVE_MS)
     this.lastMs = this.atMs
   }
 
-  /** Rights that should be at hand. */
+  /** Returns the rights that this server should hold in reserve. */
   reserve(nowMs: number): Quantity {
     this.decay(nowMs)
     const reserve = Math.ceil(this.perMs * RESERVE_MS)
     return Number.isSafeInteger(reserve) ? reserve : BigInt(reserve)
   }
 
-  /** Not wanted any more. */
+  /** Whether the demand has dropped to zero. */
   isIdle(nowMs: number): boolean {
     this.decay(nowMs)
     return this.perMs === 0

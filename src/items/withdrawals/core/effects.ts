@@ -9,22 +9,25 @@ export interface ItemPlace {
 }
 
 /**
- * One request for rights. `target` is a total: all that the donor should ever have granted to the asker. So a request
- * that is repeated, reordered or answered before a crash grants once.
+ * A request for rights. `target` is the cumulative total that the donor should have granted to the requester. This
+ * makes requests idempotent: one that is repeated, reordered or answered before a crash grants only once.
  */
 export interface BorrowAsk extends ItemPlace {
   readonly target: Quantity
-  /** A debt gets all there is; a reserve gets half of what its donor does not need itself. */
+  /** For a debt the donor gives all it has. For a reserve it gives half of what it does not need itself. */
   readonly purpose: 'debt' | 'reserve'
-  /** The donor's writes that the total includes. Absent: all (from a version that passes no items). */
+  /**
+   * The sequence number up to which the target includes the donor's writes. Versions that never zero cells omit it,
+   * which means all writes.
+   */
   readonly known?: number
 }
 
-/** The donor's answer: the total ever granted, which may stay below the target when it has no more. */
+/** The donor's answer: its cumulative grant, which stays below the target if it has no more to give. */
 export interface BorrowAnswer extends ItemPlace {
   readonly purpose: BorrowAsk['purpose']
   readonly total: Quantity
-  /** The target of the request that this answers. Absent: from a version that does not repeat it. */
+  /** The target of the request being answered. Older versions omit it. */
   readonly target?: Quantity
 }
 
@@ -36,10 +39,10 @@ export interface BorrowAnswer extends ItemPlace {
 export type Effect =
   | { readonly type: 'borrow'; readonly to: ReplicaId; readonly asks: readonly BorrowAsk[] }
   | { readonly type: 'answer'; readonly to: ReplicaId; readonly answers: readonly BorrowAnswer[] }
-  /** Its cell says so already. `compensated` is reported again after a restart until it is acknowledged. */
+  /** The cell already has the new state. `compensated` is reported again after each restart until acknowledged. */
   | { readonly type: 'settled'; readonly withdrawal: ProvisionalWithdrawal }
   | { readonly type: 'parked'; readonly withdrawal: ProvisionalWithdrawal }
-  /** A waiting `backed` withdrawal has been made, or ended without one. */
+  /** A `backed` withdrawal that was waiting for rights has succeeded or been refused. */
   | { readonly type: 'withdrawn'; readonly id: string }
   | { readonly type: 'refused'; readonly id: string; readonly shortage: Shortage }
 
@@ -53,18 +56,18 @@ export interface Shortage {
 /** Asks or answers in one effect, so that one message carries them. */
 export const MAX_ASKS_PER_EFFECT = 256
 
-/** Reports of what settlement does, for observers. Nothing depends on them. */
+/** Notifications for observers such as the simulator. The protocol does not depend on them. */
 export interface SettlementReports {
   /** This server asks a donor for rights. */
   requested?(to: ReplicaId, ask: BorrowAsk): void
   /** This server was asked for `wanted` more rights than it had granted before, and grants `granted`. */
   granted?(to: ReplicaId, place: ItemPlace, wanted: Quantity, granted: Quantity): void
   received?(from: ReplicaId, answer: BorrowAnswer): void
-  /** A withdrawal is about to be brought into the state `after`; its cells are still as before. */
+  /** A withdrawal is about to enter the state `after`. Its cells have not changed yet. */
   decided?(withdrawal: ProvisionalWithdrawal, after: ProvisionalState): void
 }
 
-/** Effects in the order in which they arose; those for one peer are put together. */
+/** Queues effects in order, and combines the requests and the answers for each peer. */
 export class EffectQueue {
   constructor(private readonly reports: SettlementReports = {}) {}
 
@@ -113,5 +116,8 @@ function parts<Element>(all: readonly Element[]): Element[][] {
   return cut
 }
 
-/** Effects that need not wait for the journal: nobody elsewhere relies on them, and a receipt says when it is durable. */
+/**
+ * The effects that need not wait for the journal. No other server relies on them, and callers learn of durability
+ * from their receipt.
+ */
 export const URGENT_EFFECTS: ReadonlySet<Effect['type']> = new Set(['borrow', 'refused', 'withdrawn'])

@@ -6,9 +6,10 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { isComplete, type ReplicaState } from '../../../state/partition/replica-state.js'
 
 /**
- * All rights that a donor has granted to a replica, as its writes up to `known` count them. A later write may have
- * passed the items to the receiver (docs/internals/garbage-collection.md). Then the donor's cell lists them as passed, and its totals do not
- * include them. A request that was made before still does.
+ * Returns a donor's cumulative grant to a replica as of the donor's writes up to `known`. A later write may have
+ * zeroed the donor's cell by passing the items to the receiver (docs/internals/garbage-collection.md). The cell then
+ * lists them as passed and omits them from its totals. A request made earlier still counts them, so they are added
+ * back here.
  */
 export function grantedInAll(
   { own, ownReplica, table }: Partition,
@@ -26,7 +27,7 @@ export function grantedInAll(
   return sum
 }
 
-/** The donor's writes that its cell of the entry shows here. */
+/** Returns the sequence number up to which the local copy of the donor's cell reflects the donor's writes. */
 export function shownHere({ table }: Partition, entry: EntryRow, donor: ReplicaState): number {
   if (isComplete(donor)) return donor.known
   const row = table.findCell(entry, donor.index)

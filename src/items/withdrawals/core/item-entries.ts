@@ -16,30 +16,31 @@ import type { Namespace } from '../../../state/table/namespace.js'
 const NONE: readonly EntryRow[] = []
 
 /**
- * The entries of an item: that of its present name, and those of its former names. Until every server has moved what it
- * holds to the present name, their sums together are what there is.
+ * Treats the entries under an item's current and former names as one item. Until every server has moved its holdings
+ * to the current name, the quantity is the sum over all of these entries.
  *
- * Renames give items other names, and so did an earlier version: it named the components of the game in full. A storage
- * goes on with such a key. When another server has meanwhile used today's key, that one is the present name.
+ * An item gets a second name from a rename, or from the key notation of an earlier version, which spelled out the
+ * game's component names in full. A storage keeps using such an old key until some server writes under the current
+ * notation, which then becomes the current name.
  */
 export class ItemEntries {
   private pass: IterableIterator<EntryRow> | undefined
-  /** How many entries there were when the last pass began. */
+  /** The number of entries when the last scan began. */
   private seen = -1
   private hasFormerNotation = false
 
   constructor(
     private readonly partition: Partition,
-    /** What items are called since they were renamed. */
+    /** Maps renamed items to their current names. */
     readonly names: ItemNames,
   ) {}
 
-  /** Every entry is an item of its own. */
+  /** True if no item has a second name, so that each entry is a separate item. */
   get arePlain(): boolean {
     return this.names.isEmpty && !this.hasFormerNotation
   }
 
-  /** The key under which a storage counts an item, by any key of it. */
+  /** Maps any key of an item to the key under which the storage currently counts it. */
   presentKey(storage: string, key: string): string {
     if (!this.hasFormerNotation) return this.names.current(key)
     const namespace = this.partition.table.findNamespace(CellKind.counter, storage)
@@ -52,7 +53,7 @@ export class ItemEntries {
     return noted !== present && entries?.has(noted) ? noted : present
   }
 
-  /** The entry of an item by its present key; undefined when there is none under any name. */
+  /** Looks an item up by its current key. Returns undefined if it has no entry under any name. */
   find(namespace: Namespace, key: string): EntryRow | undefined {
     const found = namespace.entries.get(key)
     if (found !== undefined || this.arePlain) return found
@@ -60,7 +61,7 @@ export class ItemEntries {
     return isHeld ? this.partition.table.entry(namespace, key) : undefined
   }
 
-  /** The entry under which the item counts now: this one, unless the item has another name. */
+  /** Returns the entry for the item's current name, which is `entry` itself unless the item was renamed. */
   current(entry: EntryRow): EntryRow {
     if (this.arePlain) return entry
     const { table } = this.partition
@@ -109,16 +110,16 @@ export class ItemEntries {
   }
 
   /**
-   * Whether the sums of several entries fit together. While a replica's cells are still coming in, what it has moved may
-   * be missing under both names.
+   * Whether the totals of several entries can be added up. While a replica's cells are still arriving, an amount
+   * that it moved may be missing under both names.
    */
   get areComparable(): boolean {
     return this.partition.replicas().every(isComplete)
   }
 
   /**
-   * Moves on by `limit` entries and returns those under former names to which this server has rights or debts. While there
-   * are such names it goes over all entries again and again, so nothing has to remember how far the moves have come.
+   * Scans the next `limit` entries and returns those under former names where this server has rights or debts. The
+   * scan repeats for as long as former names exist, so the progress of the moves need not be stored.
    */
   step(limit: number): EntryRow[] {
     const { own, table } = this.partition

@@ -13,13 +13,16 @@ export interface WaitingWithdrawal {
   readonly alsoWrite: AlsoWrite | undefined
 }
 
-/** What is under way for one item besides its cells. Nothing in it must survive a crash. */
+/** The volatile settlement state of one item. None of it needs to survive a crash. */
 export class ItemState {
   readonly demand: Demand
   readonly waiting: WaitingWithdrawal[] = []
   /** Since when an explained overdraw has been visible. */
   overdrawnSinceMs: number | undefined
-  /** By purpose, so that a refused reserve does not delay a debt. Most items never borrow. */
+  /**
+   * Debts and reserves borrow separately, so that a refused reserve does not delay a debt. Both are created lazily,
+   * because most items never borrow.
+   */
   private debt: Borrowing | undefined
   private reserve: Borrowing | undefined
 
@@ -47,7 +50,7 @@ export class ItemState {
     this.reserve?.expire(nowMs)
   }
 
-  /** Nothing is under way, and little enough is wanted. */
+  /** Whether the state can be dropped, because nothing is in progress and the demand has decayed. */
   isIdle(nowMs: number): boolean {
     const isBorrowing = this.debt?.isIdle === false || this.reserve?.isIdle === false
     if (isBorrowing || this.waiting.length > 0 || this.overdrawnSinceMs !== undefined) return false

@@ -6,12 +6,12 @@ import { type ConflictContext, type ConflictResolver, lowerIdResolver } from './
 import type { SettlementConditions } from './settlement-conditions.js'
 
 /**
- * How much more was withdrawn than can be had. The result is 0 unless both are true:
- * - The quantity, less the rights that nobody can give any more, is negative.
- * - For every replica j with negative rights(j), j's own undecided withdrawals explain them.
+ * Returns the amount by which an item is provably overdrawn. The result is 0 unless both of these hold:
+ * - The quantity, minus the rights stranded on superseded replicas, is negative.
+ * - Every replica with negative rights has enough undecided withdrawals of its own to explain them.
  *
- * Where they do not, the deposit or grant behind j's spending is still on its way here. Nobody may be compensated for
- * that (invariant W4).
+ * If a replica's debt is unexplained, the deposit or grant that backed its spending has not arrived here yet, and no
+ * withdrawal may be compensated on that account (invariant W4).
  */
 export function visibleOverdraw(
   total: Quantity,
@@ -32,7 +32,7 @@ export function visibleOverdraw(
   return -left
 }
 
-/** The quantity less the rights that nobody can give any more. */
+/** Returns the quantity minus the rights stranded on superseded replicas. */
 export function attainable(
   total: Quantity,
   rights: ReadonlyMap<ReplicaId, Quantity>,
@@ -46,8 +46,8 @@ export function attainable(
 }
 
 /**
- * Who must give back so that the overdraw is gone: the fewest from the end of the resolver's order. The same on
- * every server that sees the same withdrawals and asks the same resolver.
+ * Chooses the withdrawals to compensate: as few from the end of the resolver's order as remove the overdraw. All
+ * servers that see the same withdrawals and use the same resolver make the same choice.
  */
 export function chooseLosers(
   undecided: readonly ProvisionalWithdrawal[],
@@ -80,7 +80,7 @@ function winner(
     const chosen = resolver.resolve(left, right, context)
     if (chosen === left || chosen === right) return chosen
   } catch {
-    // A resolver that throws has no say; see ConflictResolver.
+    // If the resolver throws, the order of ids decides; see ConflictResolver.
   }
   return lowerIdResolver.resolve(left, right, context)
 }

@@ -13,7 +13,7 @@ import {
   readProvisional,
 } from '../../../state/partition/provisional.js'
 
-/** Cells that are written again at once. */
+/** The most cells renewed per call. */
 const RENEWALS_AT_ONCE = 64
 
 interface Known {
@@ -22,8 +22,9 @@ interface Known {
 }
 
 /**
- * The provisional withdrawals of a partition by item, read from their cells. It has the undecided ones of all servers.
- * Of this server's own, in any incarnation, it also has those that the application has not acknowledged yet.
+ * Indexes a partition's provisional withdrawals by item, built from their cells. It holds the undecided withdrawals
+ * of all servers. For this server, in any incarnation, it also holds those that the application has not
+ * acknowledged.
  */
 export class ProvisionalIndex {
   private readonly byItem = new Map<EntryRow, Map<string, ProvisionalWithdrawal>>()
@@ -41,24 +42,24 @@ export class ProvisionalIndex {
     return [...(this.byItem.get(item)?.values() ?? [])].map((withdrawal) => this.asHeld(item, withdrawal))
   }
 
-  /** Whether there are any: asked at each change of the item. */
+  /** A cheap test for undecided withdrawals, called on every change of the item. */
   hasUndecided(item: EntryRow): boolean {
     return this.byItem.has(item)
   }
 
-  /** Own withdrawals that are not done with. */
+  /** Iterates over this server's withdrawals that are undecided or not yet acknowledged. */
   *unfinished(): IterableIterator<ProvisionalWithdrawal> {
     for (const { withdrawal } of this.own.values()) yield withdrawal
   }
 
-  /** An own one that is not done with. Undefined also when another server has taken it over. */
+  /** Finds an unfinished withdrawal of this server. Returns undefined if another server has taken it over. */
   find(id: string): ProvisionalWithdrawal | undefined {
     const withdrawal = this.own.get(id)?.withdrawal
     const held = withdrawal && this.asHeld(this.itemEntry(withdrawal), withdrawal)
     return held && this.isOwn(held) ? held : undefined
   }
 
-  /** Once its maker has been folded the debt is the successor's, and so is the withdrawal that explains it. */
+  /** Attributes a folded replica's withdrawal to its successor, which has inherited the debt. */
   private asHeld(item: EntryRow, withdrawal: ProvisionalWithdrawal): ProvisionalWithdrawal {
     const { folds } = this.partition
     if (folds.isEmpty) return withdrawal
@@ -66,7 +67,7 @@ export class ProvisionalIndex {
     return replica === withdrawal.replica ? withdrawal : { ...withdrawal, replica }
   }
 
-  /** The withdrawal as its cells say, of any server; undefined when there is none of that id. @throws FrameError */
+  /** Reads any server's withdrawal from its cells, or returns undefined for an unknown id. @throws FrameError */
   lookup(storage: string, id: string): ProvisionalWithdrawal | undefined {
     const { table } = this.partition
     const entry = table.findNamespace(CellKind.provisional, storage)?.entries.get(id)
@@ -82,7 +83,7 @@ export class ProvisionalIndex {
     return this.byItem.keys()
   }
 
-  /** Reads a provisional entry again after a change; undefined when it makes no sense here. */
+  /** Re-indexes a provisional entry after a change. Returns undefined if the entry holds no readable withdrawal. */
   read(entry: EntryRow): { item: EntryRow; withdrawal: ProvisionalWithdrawal } | undefined {
     try {
       const found = readProvisional(this.partition, entry)
@@ -92,23 +93,23 @@ export class ProvisionalIndex {
       this.keep(item, withdrawal, expiresAtMs)
       return { item, withdrawal }
     } catch (error) {
-      // A cell of a later version: it explains nothing here, so nobody is compensated on its account.
+      // A later version wrote this cell. Ignoring it leaves the debt unexplained, so nobody is compensated for it.
       if (error instanceof FrameError) return undefined
       throw error
     }
   }
 
-  /** The write that makes or changes an own withdrawal; it counts from now on. */
+  /** Returns the write that creates or updates a withdrawal of this server, and updates the index immediately. */
   write(withdrawal: ProvisionalWithdrawal, nowMs: number): OwnWrite {
     const { table } = this.partition
     const entry = table.entry(table.namespace(CellKind.provisional, withdrawal.storage), withdrawal.id)
-    // Never earlier than before: see Partition.removeExpired.
+    // The expiry time must never move backwards; see Partition.removeExpired.
     const expiresAtMs = Math.max(nowMs + PROVISIONAL_KEPT_MS, this.own.get(withdrawal.id)?.expiresAtMs ?? 0)
     this.keep(this.itemEntry(withdrawal), withdrawal, expiresAtMs)
     return { entry, object: provisionalToValue(withdrawal, expiresAtMs, this.self) }
   }
 
-  /** Writes for some own withdrawals whose cells would expire although they are not done with. */
+  /** Returns writes that extend the life of unfinished local withdrawals whose cells would otherwise expire. */
   renewals(nowMs: number): OwnWrite[] {
     const writes: OwnWrite[] = []
     for (const { withdrawal, expiresAtMs } of this.own.values()) {
@@ -123,7 +124,7 @@ export class ProvisionalIndex {
     return replica === this.self || serverOfReplica(replica) === serverOfReplica(this.self)
   }
 
-  /** Its newest state is not durable here yet. */
+  /** Whether the withdrawal's latest state has yet to become durable on this server. */
   isUnderWay({ storage, id }: ProvisionalWithdrawal): boolean {
     const { table, own } = this.partition
     const entry = table.findNamespace(CellKind.provisional, storage)?.entries.get(id)

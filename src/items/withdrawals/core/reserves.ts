@@ -4,7 +4,10 @@ import { notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { BorrowAsk, EffectQueue } from './effects.js'
 import type { ItemState } from './item-state.js'
 
-/** How much is left for another server that asks: of all rights here, or of those that nothing here waits for. */
+/**
+ * Returns how much this server can grant. A debt may take all of its rights, while a reserve gets half of what local
+ * waiters and the local reserve do not need.
+ */
 export function spareRights(
   purpose: BorrowAsk['purpose'],
   held: { readonly rights: Quantity; readonly available: Quantity; readonly reserve: Quantity },
@@ -12,7 +15,7 @@ export function spareRights(
   const { rights, available, reserve } = held
   if (purpose === 'debt' || rights <= 0) return rights
   const spare = subtractQuantities(available, reserve)
-  // Half, rounded up: the last one may go where it is wanted.
+  // Round up, so that the last item can also move to where it is wanted.
   return spare <= 0 ? 0 : half(spare)
 }
 
@@ -25,9 +28,10 @@ export function fillReserve(
   effects: EffectQueue,
 ): void {
   const reserve = state.demand.reserve(nowMs)
-  // A debt is asked for by itself, and is no reason to go without a reserve until the next one.
+  // A debt has its own request, and must not keep the reserve from being refilled.
   const atHand = notNegative(rights)
-  // Below half only, and donors keep their own reserve: two busy servers do not play ping-pong.
+  // Refill only below half of the reserve. Donors also keep their own reserve, so rights do not bounce between two
+  // busy servers.
   if (addQuantities(atHand, atHand) >= reserve) return
   state.borrowing('reserve').ask(subtractQuantities(reserve, atHand), reachable, nowMs, effects)
 }

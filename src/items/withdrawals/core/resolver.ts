@@ -13,12 +13,12 @@ export interface ConflictContext {
 }
 
 /**
- * Decides which of two withdrawals is confirmed when there are not enough items for both. Every server asks its own
- * resolver. If one throws, answers otherwise than the others, or returns something else, the order of ids decides in
- * time. So a resolver can delay a settlement, but cannot prevent it.
+ * Decides which of two withdrawals is confirmed when there are not enough items for both. Every server consults its
+ * own resolver. If a resolver throws, disagrees with the others or returns neither argument, the lower id eventually
+ * wins. A resolver can therefore delay a settlement but cannot prevent it.
  */
 export interface ConflictResolver {
-  /** Returns the one of the two that wins. Both orders must give the same winner: each server asks in its own. */
+  /** Returns the winner. The result must not depend on argument order, which differs between servers. */
   resolve(
     local: ProvisionalWithdrawal,
     remote: ProvisionalWithdrawal,
@@ -67,7 +67,7 @@ export function manualResolver(order: ConflictResolver = lowerIdResolver): Confl
   return { resolve: order.resolve.bind(order), requiresManualResolution: () => true }
 }
 
-/** Whether a loser waits for a person; a resolver that throws, or says neither yes nor no, says no. */
+/** Whether a losing withdrawal needs manual resolution. An exception or any result but `true` means no. */
 export function requiresPerson(
   resolver: ConflictResolver,
   loser: ProvisionalWithdrawal,

@@ -10,7 +10,7 @@ import type { AlsoWrite } from './withdraw-request.js'
 /** Backed withdrawals waiting for rights, per partition. */
 export const MAX_WAITING = 10_000
 
-/** Backed withdrawals that wait for rights: made in their order as the rights come, or refused when their time is over. */
+/** Queues backed withdrawals that wait for rights. They run in FIFO order as rights arrive, or time out. */
 export class RightsWaitQueue {
   /** Items with waiting withdrawals. */
   private readonly waited = new Set<EntryRow>()
@@ -32,14 +32,14 @@ export class RightsWaitQueue {
     this.count += 1
   }
 
-  /** How many of the item they want together. */
+  /** Returns the total amount of the item that the waiting withdrawals need. */
   sum(entry: EntryRow): Quantity {
     let sum: Quantity = 0
     for (const { amount } of this.items.get(entry)?.waiting ?? []) sum = addQuantities(sum, amount)
     return sum
   }
 
-  /** Makes those that the own rights cover by now. */
+  /** Executes the waiting withdrawals that this server's rights now cover. */
   make(entry: EntryRow, takeOut: (amount: Quantity, alsoWrite: AlsoWrite | undefined) => void): void {
     const waiting = this.items.get(entry)?.waiting
     while (waiting && waiting.length > 0 && this.partition.own.rights(entry) >= waiting[0]!.amount) {
@@ -50,7 +50,7 @@ export class RightsWaitQueue {
     }
   }
 
-  /** The item has another name now, for which they go on waiting. */
+  /** Moves the waiting withdrawals of a renamed item to its new entry. */
   rename(from: EntryRow, to: EntryRow, nowMs: number): void {
     const waiting = this.items.get(from)?.waiting.splice(0) ?? []
     if (waiting.length === 0) return
@@ -58,14 +58,14 @@ export class RightsWaitQueue {
     this.waited.add(to)
   }
 
-  /** They are gone without an outcome. */
+  /** Drops all waiting withdrawals without producing effects. */
   cancel(): void {
     for (const entry of this.waited) this.items.get(entry)!.waiting.length = 0
     this.waited.clear()
     this.count = 0
   }
 
-  /** Refuses those whose time is over. Returns the items with others. */
+  /** Refuses the withdrawals that have timed out, and returns the items that still have waiters. */
   refuseLate(nowMs: number, shortageOf: (entry: EntryRow) => Shortage): EntryRow[] {
     for (const entry of this.waited) {
       const { waiting } = this.items.get(entry)!

@@ -1,28 +1,35 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 
-/** What settling needs to know of servers in addition to the cells. Asked each time; a change counts a tick later. */
+/**
+ * The facts about servers that settlement needs in addition to the cells. They are queried on every use, and a
+ * change takes effect by the next tick.
+ */
 export interface SettlementConditions {
   /**
-   * No write of this replica can be missing here. A server that has just restarted may run on an older copy of its
-   * state. Rights that it sees may have been spent, and withdrawals that it sees as open may be settled.
+   * Whether this server is sure to have all of its own replica's writes. After a restart it may be running on an
+   * older copy of its state, in which rights that look unspent were spent and withdrawals that look open were
+   * settled.
    */
   isCertain(): boolean
-  /** Whatever former incarnations of this server wrote, and any server knows of, is here. */
+  /** Whether this server holds every write of its former incarnations that any server knows of. */
   knowsFormer(): boolean
-  /** Its server writes as another replica now: rights that it still has are out of reach. */
+  /**
+   * Whether the replica's server now writes as another incarnation, which strands the replica's remaining rights.
+   */
   isSuperseded(replica: ReplicaId): boolean
   /**
-   * No linked server knows of a rename that is unknown here. What looks overdrawn may have been moved to another name.
+   * Whether this server knows every rename that its linked peers know. Otherwise an item that looks overdrawn may
+   * just have moved to another name.
    */
   knowsNames(): boolean
   /**
-   * What others had granted to this server is here. One that hosts a world again begins with its own cells. Without the
-   * grants of others it seems to owe what it had borrowed.
+   * Whether this server holds the grants that others have made to it. A server that hosts a world again starts with
+   * only its own cells, and appears to owe everything it borrowed until those grants arrive.
    */
   knowsGrants(): boolean
 }
 
-/** Nothing was ever lost and nobody ever came back as another one. */
+/** The conditions of a mesh in which no server has lost state or changed incarnation. */
 export const ALL_CERTAIN: SettlementConditions = {
   isCertain: () => true,
   knowsFormer: () => true,

@@ -1,3 +1,17 @@
+/**
+ * Withdrawals use escrow (O'Neil, "The Escrow Transactional Method") in its replicated form, the bounded counter
+ * (Balegas et al., "Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants").
+ *
+ * An item's quantity is divided into rights, each held by one replica. A deposit creates rights on the depositing
+ * replica, and a grant moves rights to another. A withdrawal within the local rights is *backed*: it needs no
+ * coordination and can never overdraw. A replica that runs short borrows from the richest reachable holders, and
+ * keeps a reserve that follows its recent demand.
+ *
+ * *Provisional* withdrawals are an addition to that scheme. They take the items first and leave the replica in debt.
+ * The withdrawal is confirmed once borrowed rights cover the debt, and compensated if the item turns out to be
+ * overdrawn. docs/internals/withdrawals.md describes the protocol.
+ */
+
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
@@ -35,7 +49,7 @@ export type { WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
 /** After so long a conflict is decided by the order of ids, whatever resolvers say. */
 export const RESOLVER_PATIENCE_MS = 10_000
-/** Entries that are looked at in one tick for what is left under former names. */
+/** Entries scanned per tick for rights that remain under an item's former names. */
 const NAMES_PER_TICK = 1_024
 
 /**
@@ -126,12 +140,12 @@ export class Settlement {
     return this.debts.spendable(entry)
   }
 
-  /** How much can be had: the quantity less the rights that nobody can give at present. */
+  /** Returns the quantity minus the rights stranded on superseded replicas. */
   attainable(entry: EntryRow): Quantity {
     return this.debts.attainable(entry)
   }
 
-  /** A merge has changed this entry. Only takes note, for `run`. */
+  /** Notes that a merge has changed this entry. The work is deferred to `run`. */
   changed(entry: EntryRow): void {
     const { kind } = this.partition.table.namespaceOf(entry)
     if (kind === CellKind.provisional) {
@@ -163,7 +177,7 @@ export class Settlement {
     return false
   }
 
-  /** Timeouts, repeated requests, reserves. */
+  /** Handles timeouts, retries requests and refills reserves. */
   tick(nowMs: number): void {
     if (this.conditions.isCertain()) this.renew(nowMs)
     for (const entry of this.index.items()) this.dirty.add(entry)
@@ -183,7 +197,7 @@ export class Settlement {
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
     const held = { rights: this.spendable(entry), available: this.available(entry), reserve }
     const amount = lesser(wanted, spareRights(ask.purpose, held))
-    // Of older requests nobody can say any more what was passed since.
+    // For a request from before the stable point, the record of what was passed since then may be gone.
     const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.stableUpTo
     if (mayGrant) own.grant(entry, from, amount)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
@@ -198,7 +212,7 @@ export class Settlement {
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }
 
-  /** The replicas that requests reach at present. */
+  /** Sets the replicas that can currently be asked for rights. */
   setReachable(replicas: ReadonlySet<ReplicaId>): void {
     this.reachable = replicas
     for (const entry of this.index.items()) this.dirty.add(entry)
@@ -214,12 +228,14 @@ export class Settlement {
     return subtractQuantities(this.spendable(entry), this.waiting.sum(entry))
   }
 
-  /** So many wait here for rights, in no hurry, and say so again: attracts rights as withdrawals do. */
+  /**
+   * Declares a standing, non-urgent demand, which attracts rights as withdrawals do. The caller keeps repeating it.
+   */
   wanted(entry: EntryRow, amount: Quantity, nowMs: number): void {
     this.items.of(entry, nowMs).demand.keep(amount, nowMs)
   }
 
-  /** So many were taken out within the own rights by a batch of somebody else's. */
+  /** Counts a backed withdrawal that was written outside this class, such as a transfer's move, as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.items.took(entry, amount)
   }
@@ -229,12 +245,12 @@ export class Settlement {
     return this.index.isOwn(withdrawal)
   }
 
-  /** Own withdrawals that wait for a person. */
+  /** Returns this server's withdrawals that await manual resolution. */
   parked(): ProvisionalWithdrawal[] {
     return [...this.index.unfinished()].filter(({ state }) => state === 'parked')
   }
 
-  /** Compensated for good, and the application has not said yet that it knows. */
+  /** Returns the durable compensations that the application has not acknowledged yet. */
   unacknowledged(): ProvisionalWithdrawal[] {
     return [...this.index.unfinished()].filter(
       (withdrawal) => withdrawal.state === 'compensated' && !this.index.isUnderWay(withdrawal),
@@ -251,8 +267,9 @@ export class Settlement {
   }
 
   /**
-   * A person decides a parked case: 'compensate' takes it back; 'keep' lets it stand and writes off, as a
-   * deposit, what is missing for it. 'not-yet': own writes may be missing here. 'unknown': no such case is parked.
+   * Resolves a parked withdrawal manually. 'compensate' reverses it. 'keep' lets it stand and writes off the
+   * shortfall as a deposit. Returns 'not-yet' while local writes may be missing, and 'unknown' if no such withdrawal
+   * is parked.
    */
   decide(id: string, decision: 'compensate' | 'keep', nowMs: number): 'decided' | 'not-yet' | 'unknown' {
     const withdrawal = this.index.find(id)
@@ -282,14 +299,16 @@ export class Settlement {
     return this.effects.take()
   }
 
-  /** An event has only changed state; here is decided what follows from it. */
+  /**
+   * Decides what follows from an item's current state. Event handlers only update state and leave decisions to this.
+   */
   private evaluate(changed: EntryRow, nowMs: number): void {
     if (!this.conditions.isCertain()) return
     const entry = this.entries.current(changed)
     if (entry !== changed) this.waiting.rename(changed, entry, nowMs)
     this.confirmCovered(entry, nowMs)
     this.compensateLosers(entry, nowMs)
-    // What a compensation gave back may cover others.
+    // The rights returned by a compensation may cover other withdrawals.
     this.confirmCovered(entry, nowMs)
     this.waiting.make(entry, (amount, alsoWrite) => this.takeOut(entry, amount, alsoWrite))
     this.borrow(entry, nowMs)
@@ -302,7 +321,7 @@ export class Settlement {
     this.confirmIn(entry, nowMs)
   }
 
-  /** Lowest ids first. */
+  /** Confirms the covered withdrawals of one entry, lowest id first. */
   private confirmIn(entry: EntryRow, nowMs: number): void {
     if (!this.index.hasUndecided(entry)) return
     this.debts.coverFormer(entry)
@@ -375,7 +394,7 @@ export class Settlement {
     for (const { entry, object } of renewals) this.partition.own.setObject(entry, object!)
   }
 
-  /** Asks for reserves, forgets what is idle. */
+  /** Refills reserves and drops the state of idle items. */
   private sweepItems(nowMs: number): void {
     this.items.visitSome((entry, state) => {
       state.expire(nowMs)
@@ -386,7 +405,7 @@ export class Settlement {
     })
   }
 
-  /** Under this name or the present one. */
+  /** Whether settlement tracks the item under this entry's name or under its current name. */
   private concernsAny(entry: EntryRow): boolean {
     if (this.concerns(entry)) return true
     const current = this.entries.current(entry)

@@ -3,7 +3,7 @@ import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
 import type { ItemPlace } from './effects.js'
 
-/** Makes what is written in one batch with a withdrawal, once that is made; a refused one leaves nothing behind. */
+/** Builds an extra write for the withdrawal's batch. It runs only on success, so a refusal leaves nothing behind. */
 export type AlsoWrite = () => OwnWrite
 
 export interface WithdrawRequest extends ItemPlace {
@@ -13,7 +13,7 @@ export interface WithdrawRequest extends ItemPlace {
   readonly mode: 'optimistic' | 'backed'
   /** Wall time, for resolvers and people. Default: the time of the call. */
   readonly madeAtMs?: number
-  /** A `backed` one waits for rights until then. */
+  /** The deadline until which a `backed` withdrawal waits for rights. */
   readonly untilMs: number
   readonly alsoWrite?: AlsoWrite
 }
