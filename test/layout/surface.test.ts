@@ -104,6 +104,8 @@ function errorsTable(): string {
     '',
     ...rowsOf(libraryErrors()),
     '',
+    'A `JoinRefusedError` is retryable when its `reason` is `no-quorum`, `busy` or `unreachable`.',
+    '',
     '## Errors of the command line',
     '',
     'The `silo-mesh` program can also report these errors, which the library does not export.',
@@ -150,8 +152,8 @@ t.test('an error says at run time what the table says', async (t) => {
         ) => baseErrors.SiloMeshError
       >
     )[name]!
-    // Some take a message first, others an object of facts.
-    const first = { holders: [], toString: () => 'a' }
+    // Constructors take a message, an object of facts or, for a refused join, the reason.
+    const first = name === 'JoinRefusedError' ? 'used-up' : { holders: [], toString: () => 'a' }
     const error = new Class(first, 1, 'c', 'd')
     t.match(error, { name, code, retryable, indeterminate })
     t.ok(error.message.length > 0)
