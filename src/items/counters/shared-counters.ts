@@ -8,8 +8,8 @@ import { Receipt } from '../storage/receipt.js'
 import type { StorageHost } from '../storage/storage-host.js'
 
 /**
- * Counters that every server adds to without asking others. Each is two entries of counter cells: one for what was added, one for
- * what was subtracted. Both only grow, so nobody needs rights, and their difference may be negative.
+ * PN-counters that every server updates without coordination. Each consists of two grow-only entries, one for
+ * additions and one for subtractions. No rights are needed, and the difference may be negative.
  */
 export class SharedCounters {
   constructor(
@@ -18,8 +18,9 @@ export class SharedCounters {
   ) {}
 
   /**
-   * Adds `delta` and gives the sum that this server sees; 0 reads.
-   * @throws InvalidArgumentError beyond 2^511, NotRunningError, DiskFullError, JournalFailedError: nothing has changed
+   * Adds `delta` and returns the value that this server sees. A delta of 0 is a read.
+   * @throws InvalidArgumentError beyond 2^511, NotRunningError, DiskFullError, JournalFailedError: nothing has
+   * changed
    */
   add(key: string, delta: bigint): { readonly value: bigint; readonly receipt: Receipt } {
     const { host, partition } = this
@@ -45,7 +46,7 @@ export class SharedCounters {
   }
 }
 
-/** Neither may be taken for the key of an item, of a large one, or of a page of grants. */
+/** The affixes keep counter keys distinct from the keys of items, large items and grant pages. */
 function added(key: string): string {
   return `=${key}+`
 }

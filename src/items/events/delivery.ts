@@ -9,44 +9,44 @@ import { nextTurn } from '../../base/util/next-turn.js'
 
 /** Events that may wait for one subscriber. Beyond that they are dropped, and STORAGE_SYNC_FULL follows. */
 export const MAX_EVENTS_WAITING = 10_000
-/** Bytes of their payloads. */
+/** The limit on the total payload size of the waiting events. */
 export const MAX_EVENT_BYTES_WAITING = 16 * 1024 * 1024
-/** Events given to one subscriber in a row: then the game has its turn. */
+/** Events delivered to one subscriber before yielding to the event loop. */
 const EVENTS_PER_TURN = 100
-/** Time before an event is given again to a subscriber that wants it until it has handled it. It doubles. */
+/** The exponential backoff for redelivery to a named subscriber whose handler failed. */
 const FIRST_RETRY_MS = 500
 const LAST_RETRY_MS = 60_000
 
 export interface DeliveryOptions {
   readonly scheduler: Scheduler
   readonly logger: Logger
-  /** The event that says that others are missing. */
+  /** Creates the STORAGE_SYNC_FULL event, which signals that events were dropped. */
   readonly missed: () => SyncEvent
-  /** For a subscriber that wants an event until it has handled it: one that fails is given again. */
+  /** Set for at-least-once delivery, where an event is redelivered until the subscriber handles it. */
   readonly kept?: KeptEvents
 }
 
-/** Events that the state still has, so that they need not wait here. */
+/** The events that the replicated state still holds, and that therefore need not be queued in memory. */
 export interface KeptEvents {
   has(event: SyncEvent): boolean
   /** The subscriber has handled this one. */
   handled(event: SyncEvent): void
-  /** All that it has not handled, in their order. */
+  /** Returns all retained events that the subscriber has not handled, in order. */
   others(): readonly SyncEvent[]
 }
 
-/** Gives events to one subscriber, one at a time. Whatever it does concerns nobody else. */
+/** Delivers events to one subscriber, one at a time. A slow or failing subscriber does not affect any other. */
 export class Delivery {
   private waiting: SyncEvent[] = []
   private bytes = 0
   private isRunning = false
-  /** Kept events did not fit: they are read when there is space. */
+  /** The queue overflowed, so retained events must be read back from the state when there is room. */
   private isBehind = false
-  /** Others did not fit. */
+  /** The queue overflowed and dropped events that the state does not retain. */
   private hasLost = false
 
   constructor(
-    /** Undefined: events wait for one. */
+    /** Undefined while no subscriber is attached, in which case events are queued. */
     private subscriber: SyncSubscriber | undefined,
     private readonly options: DeliveryOptions,
   ) {}
@@ -59,7 +59,7 @@ export class Delivery {
     return this.waiting.length === 0 && !this.isBehind
   }
 
-  /** Whether the state still has all that was not handled. */
+  /** Whether every unhandled event can be read back from the state. */
   get isKept(): boolean {
     const { kept } = this.options
     return !this.hasLost && this.waiting.every((event) => kept?.has(event))
@@ -89,7 +89,7 @@ export class Delivery {
     this.start()
   }
 
-  /** Reads what was kept, as much as may wait. */
+  /** Refills the queue from the retained events, up to its limit. */
   catchUp(): void {
     const { kept, missed } = this.options
     this.isBehind = false
@@ -110,7 +110,7 @@ export class Delivery {
     this.start()
   }
 
-  /** What waits goes on waiting. */
+  /** Detaches the subscriber and keeps the queue. */
   detach(): void {
     this.subscriber = undefined
   }
@@ -143,7 +143,7 @@ export class Delivery {
   private start(): void {
     if (this.isRunning || !this.subscriber || this.isIdle) return
     this.isRunning = true
-    // Never at once: the state may be in the middle of a merge, and the subscriber may write.
+    // Never deliver synchronously, because a merge may be in progress and the subscriber may write.
     this.options.scheduler.soon(() => void this.run())
   }
 
@@ -161,7 +161,7 @@ export class Delivery {
         continue
       }
       retryMs = FIRST_RETRY_MS
-      // Otherwise it was dropped meanwhile.
+      // An overflow may have cleared the queue while the handler ran.
       if (this.waiting[0] === event) {
         this.waiting.shift()
         this.bytes -= event.payload.length

@@ -16,17 +16,19 @@ import {
 import { Delivery, type DeliveryOptions } from './delivery.js'
 import { HandledUpTo } from './published-events.js'
 
-/** Subscribers with a name on one server. For a new one, the one that has been away longest goes. */
+/** The most named subscribers per server. At the limit, a new name evicts the one that has been absent longest. */
 export const MAX_SUBSCRIBER_NAMES = 64
 /** A name that nobody has used for so long, in running time of the server, is forgotten. */
 export const SUBSCRIBER_KEPT_MS = 7 * 24 * 60 * 60 * 1000
-/** Positions are journalled so long after they have moved: a crash repeats what was handled meanwhile. */
+/**
+ * The delay before a changed position is journalled. After a crash, events handled in this window are redelivered.
+ */
 const WRITE_DELAY_MS = 100
 
 /** How long a stopping node waits for subscribers with a name. */
 const STOP_PATIENCE_MS = 1_000
 
-/** Without control characters and half characters. */
+/** Matches names without control characters or lone surrogates. */
 const NAME = /^[^\p{Cc}\p{Surrogate}]+$/u
 
 export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 'scheduler'> {
@@ -36,7 +38,7 @@ export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 
   readonly retentionMs: number
 }
 
-/** One name. Its events wait while nobody listens under it. */
+/** A durable subscription. Its events are queued while no listener is attached. */
 export interface NamedSubscriber {
   readonly name: string
   filter: EventFilter
@@ -47,8 +49,9 @@ export interface NamedSubscriber {
 }
 
 /**
- * Subscribers that want what they miss while they are away. The journal has how far each has come. After a restart the
- * published events that are still kept come again. What cannot come again shows as STORAGE_SYNC_FULL.
+ * Durable subscriptions, which also receive the events that they miss while absent. The journal records each one's
+ * position. After a restart, the published events that are still retained are redelivered, and anything that cannot
+ * be redelivered is signalled by STORAGE_SYNC_FULL.
  */
 export class NamedSubscribers {
   private readonly byName = new Map<string, NamedSubscriber>()
@@ -57,7 +60,7 @@ export class NamedSubscribers {
 
   constructor(private readonly options: NamedSubscribersOptions) {}
 
-  /** Those of the journal, with the events that they have missed. */
+  /** Restores the subscribers recorded in the journal and queues the events that they missed. */
   revive(): NamedSubscriber[] {
     for (const record of this.options.durableState.subscribers.all()) {
       if (this.isExpired(record)) this.journal(this.options.durableState.subscribers.delete(record.name))
@@ -75,13 +78,15 @@ export class NamedSubscribers {
     if (isLate || (!isComplete && asksForPassingEvents(filter)))
       subscriber.delivery.push(this.options.missed())
     subscriber.delivery.catchUp()
-    // From now on a crash may lose events that nobody keeps.
+    // Mark the record as incomplete, because from now on a crash may lose events that are not retained.
     this.write(subscriber, false)
   }
 
   /**
-   * The subscriber of that name, made if need be: then it gets what comes from now on. `outdated`: whom to forget for it.
-   * @throws InvalidArgumentError; ConflictError when somebody listens under it; OverloadedError when all names are in use
+   * Returns the subscriber with this name. A new one starts at the current position, and `outdated` lists the
+   * subscribers that the caller must forget to make room for it.
+   * @throws InvalidArgumentError; ConflictError if the name already has a listener; OverloadedError if all names are
+   * in use
    */
   of(name: string, filter: EventFilter): { subscriber: NamedSubscriber; outdated: NamedSubscriber[] } {
     if (typeof name !== 'string' || name.length > MAX_SUBSCRIBER_NAME_LENGTH || !NAME.test(name))
@@ -96,7 +101,7 @@ export class NamedSubscribers {
     const subscriber =
       known ?? this.create(name, filter, HandledUpTo.now(partitions.byName), runningTime.nowMs())
     if (JSON.stringify(subscriber.filter) !== JSON.stringify(filter)) {
-      // Nobody has collected what only the new filter lets pass.
+      // Events that match only the new filter were never queued.
       subscriber.delivery.push(this.options.missed())
       subscriber.filter = filter
     }
@@ -104,13 +109,13 @@ export class NamedSubscribers {
     return { subscriber, outdated }
   }
 
-  /** It listens, or has just stopped. */
+  /** Records that a listener has just attached or detached. */
   used(subscriber: NamedSubscriber): void {
     subscriber.usedMs = this.options.durableState.runningTime.nowMs()
     this.hasMoved(subscriber)
   }
 
-  /** Whose place a new name needs: those that have expired, and of too many the one that was away longest. */
+  /** Returns the subscribers to evict for a new name: the expired ones and, at the limit, the one absent longest. */
   private outdated(): NamedSubscriber[] {
     const away = [...this.byName.values()].filter(({ delivery }) => !delivery.isAttached)
     away.sort((left, right) => left.usedMs - right.usedMs)
@@ -127,7 +132,7 @@ export class NamedSubscribers {
     this.journal(this.options.durableState.subscribers.delete(subscriber.name))
   }
 
-  /** The node stops, and nothing arrives any more. Subscribers have a moment for what waits. */
+  /** Gives subscribers a moment to drain their queues as the node stops, and then journals their positions. */
   async close(): Promise<void> {
     const { clock, scheduler } = this.options.environment
     const untilMs = clock.monotonicMs() + STOP_PATIENCE_MS
@@ -177,13 +182,13 @@ export class NamedSubscribers {
 
   private write({ delivery, filter, handled, name, usedMs }: NamedSubscriber, isComplete: boolean): void {
     const { durableState, environment } = this.options
-    // As if it had been away for ever, until it has learned that events are missing.
+    // A time of 0 makes a restart signal the gap again, until the subscriber has received STORAGE_SYNC_FULL.
     const wallMs = delivery.isMissing ? 0 : Math.max(0, Math.floor(environment.clock.wallMs()))
     const record = { name, filter, usedMs, wallMs, isComplete, handled: handled.rows() }
     this.journal(durableState.subscribers.put(record))
   }
 
-  /** What a full disk does not take is written with the next move; until then events may come again. */
+  /** If the disk is full, the position is written with its next change. Until then a crash may redeliver events. */
   private journal(records: readonly Uint8Array[]): void {
     try {
       this.options.durableState.append(records)

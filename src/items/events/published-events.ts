@@ -10,13 +10,13 @@ import { eventFromValue } from '../shared/event-log.js'
 type Partitions = ReadonlyMap<string, Partition>
 
 /**
- * How far a subscriber has handled the published events: of each replica in each partition up to a number. That is enough,
- * since these events come in their order.
+ * A subscriber's position in the published events: a version vector per partition. That suffices because each
+ * replica's events are delivered in order.
  */
 export class HandledUpTo {
-  /** By partition. */
+  /** The version vectors, by partition. */
   private readonly numbers = new Map<string, Map<ReplicaId, number>>()
-  /** Of each partition the last own event that had no number when it was handled. */
+  /** For each partition, the last local event that was handled before it had a sequence number. */
   private readonly unnumbered = new Map<string, string>()
 
   constructor(
@@ -26,7 +26,7 @@ export class HandledUpTo {
     for (const [partition, replica, number] of rows) this.set(partition, replica, number)
   }
 
-  /** Everything that is here by now counts as handled. */
+  /** Returns a position at which every event currently in the state counts as handled. */
   static now(partitions: Partitions): HandledUpTo {
     const handled = new HandledUpTo(partitions, [])
     for (const partition of partitions.values()) {
@@ -61,7 +61,7 @@ export class HandledUpTo {
     return { entry, partition }
   }
 
-  /** For the journal. Replicas that are gone have no events any more. */
+  /** Returns the position in journal form, without the replicas that are gone and so have no events left. */
   rows(): HandledEvents[] {
     for (const [name, eventId] of [...this.unnumbered]) {
       this.unnumbered.delete(name)
@@ -104,7 +104,7 @@ export class HandledUpTo {
   }
 }
 
-/** Undefined for events of a later version. */
+/** Returns undefined for an event written by a later version. */
 function readEvent(...given: Parameters<typeof eventFromValue>): SyncEvent | undefined {
   try {
     return eventFromValue(...given)

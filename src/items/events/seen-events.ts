@@ -5,11 +5,9 @@ import type { SyncEvent } from '../../base/model/event.js'
 export const DEFAULT_SEEN_EVENTS = 1_000
 
 /**
- * Recognises events that come again, so that each takes effect once. Save it together with what the events have changed, in one
- * file or transaction: then that holds after a crash, too.
- *
- * It forgets the oldest events first. What a subscriber with a name gets again after a crash is what it handled in the last
- * tenth of a second.
+ * Deduplicates redelivered events, so that each takes effect once. Save it in the same file or transaction as the
+ * events' effects, and the guarantee also holds across a crash. It forgets the oldest events first. After a crash, a
+ * named subscriber is redelivered the events that it handled in the last tenth of a second.
  */
 export class SeenEvents {
   readonly #ids: Set<string>

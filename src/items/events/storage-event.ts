@@ -4,18 +4,18 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import { nameBasedUuid } from '../../base/util/uuid.js'
 import type { StorageChange } from './core/storage-changes.js'
 
-/** What a STORAGE_DEPOSIT or a STORAGE_WITHDRAW says. `entityId` of the event is the storage. */
+/** The content of a STORAGE_DEPOSIT or STORAGE_WITHDRAW event. The event's `entityId` is the storage id. */
 export interface StorageEventContent {
   /** Key of the item, under its present id. */
   readonly item: string
   /** How many were put in or taken out. */
   readonly amount: bigint
   /**
-   * How many there are after that, by all writes that are durable and known to the server which emits the event. Below zero
-   * while deposits of others are missing there. After a STORAGE_SYNC_FULL this says what was missed.
+   * The resulting quantity, according to the durable writes known to the emitting server. It is negative while that
+   * server lacks other servers' deposits. After a STORAGE_SYNC_FULL, use it to work out what was missed.
    */
   readonly quantity: bigint
-  /** How many of these came back from withdrawals that were compensated. Always 0 for a STORAGE_WITHDRAW. */
+  /** The part of `amount` that was returned by compensated withdrawals. Always 0 for a STORAGE_WITHDRAW. */
   readonly compensated: bigint
 }
 

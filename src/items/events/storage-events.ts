@@ -16,7 +16,7 @@ export interface StorageEventsOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly names: ItemNames
   readonly deliver: (event: SyncEvent) => void
-  /** Some are missing. */
+  /** Called when changes had to be dropped. */
   readonly missed: () => void
 }
 
@@ -35,7 +35,7 @@ export class StorageEvents {
     this.hostingChanged()
   }
 
-  /** Partitions have come or gone. What is in a new one already is no deposit. */
+  /** Follows the partitions that are hosted now. The existing contents of a new partition produce no events. */
   hostingChanged(): void {
     const { isWanted } = this
     const partitions = new Set(isWanted ? this.options.partitions.values() : [])
@@ -52,7 +52,7 @@ export class StorageEvents {
     }
   }
 
-  /** Everything that is known by now becomes events at once. */
+  /** Emits events for all pending changes immediately. */
   flush(): void {
     for (const changes of this.followed.values()) changes.settle()
     this.give(this.waiting.length)

@@ -13,7 +13,7 @@ import { Delivery, type DeliveryOptions } from './delivery.js'
 import type { NamedSubscriber, NamedSubscribers } from './named-subscribers.js'
 
 export interface SubscriptionsOptions extends DeliveryOptions {
-  /** Whether anybody reads STORAGE_DEPOSIT or STORAGE_WITHDRAW from now on. */
+  /** Reports whether any reader wants STORAGE_DEPOSIT or STORAGE_WITHDRAW events. */
   readonly onStorageReaders: (isWanted: boolean) => void
   readonly named: NamedSubscribers
 }
@@ -24,17 +24,17 @@ interface Reader {
   end(): void
 }
 
-/** Who reads the events of a node: streams and subscribers, each with its filter. */
+/** Dispatches a node's events to its streams and subscribers, each through its own filter. */
 export class Subscriptions {
-  /** By the stream or the subscriber. */
+  /** The readers, keyed by their stream or subscriber object. */
   private readonly readers = new Map<object, Reader>()
-  /** Those with a name that listen now. */
+  /** The named subscribers that currently have a listener attached. */
   private readonly listening = new Map<SyncSubscriber, NamedSubscriber>()
   private hasEnded = false
 
   constructor(private readonly options: SubscriptionsOptions) {}
 
-  /** Subscribers with a name get their events from the start of the node, whenever they listen. */
+  /** Restores the named subscribers, whose events are queued from node start even if they attach later. */
   start(): void {
     for (const named of this.options.named.revive()) this.setNamed(named)
   }
@@ -43,7 +43,7 @@ export class Subscriptions {
     for (const reader of this.readers.values()) if (passesFilter(reader.filter, event)) reader.push(event)
   }
 
-  /** Events are missing that these readers should have had. */
+  /** Signals a gap to the readers whose filter satisfies `isConcerned`. */
   missed(isConcerned: (filter: EventFilter) => boolean): void {
     const event = this.options.missed()
     for (const { filter, push } of this.readers.values()) if (isConcerned(filter)) push(event)

@@ -17,7 +17,7 @@ export interface ConsistencyOptions {
   readonly readiness: Milestone<undefined>
 }
 
-/** How far writes have got and how fresh reads are, among the servers of the mesh. */
+/** Implements the consistency levels of reads and writes. */
 export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
@@ -45,12 +45,12 @@ export class Consistency {
     return this.reads.read(partition, options, take)
   }
 
-  /** Others hold more. */
+  /** Called when a peer has acknowledged more writes. */
   acknowledged(): void {
     this.waiters.check()
   }
 
-  /** This server has received more. */
+  /** Called when this server has merged more writes. */
   merged(): void {
     this.reads.check()
   }
@@ -61,7 +61,7 @@ export class Consistency {
     this.reads.check()
   }
 
-  /** No more reads; writes that were made may still reach their level. */
+  /** Refuses further reads. Writes that were already made may still reach their level. */
   stopReads(): void {
     this.stopping = true
     this.reads.stop()

@@ -15,8 +15,10 @@ import type { Partition } from '../../state/partition/partition.js'
 /** How fresh a read must be, and how long to wait for that. */
 export interface ReadOptions {
   /**
-   * LOCAL: what is here. QUORUM: at least every write that was durable on a majority of the known servers when the
-   * call was made. STRONG: at least every write that was durable on any known server.
+   * Which writes the read must include:
+   * - LOCAL: those that this server has now.
+   * - QUORUM: every write that was durable on a majority of the known servers when the call was made.
+   * - STRONG: every write that was durable on any known server when the call was made.
    */
   readonly level: ReadLevel
   /** How long to wait, in milliseconds; default 5,000. */
@@ -43,7 +45,7 @@ interface Waiting {
   readonly fail: (error: Error) => void
 }
 
-/** Reads at a consistency level: gives the pure core its callers and their patience. */
+/** Drives reads at a consistency level, adding promises, timeouts and cancellation to the pure core. */
 export class FreshReads {
   private readonly waiting = new Set<Waiting>()
 
@@ -53,8 +55,8 @@ export class FreshReads {
   ) {}
 
   /**
-   * `take` reads the state at the very moment at which it is fresh enough; a turn later it may not be any more.
-   * Rejects with ReadLevelNotReachedError, AbortedError, OverloadedError, NotRunningError.
+   * Calls `take` synchronously once the state is fresh enough, because a turn later it may no longer be. Rejects
+   * with ReadLevelNotReachedError, AbortedError, OverloadedError or NotRunningError.
    */
   read<Value>(
     partition: Partition,

@@ -23,7 +23,7 @@ export const DEFAULT_REACH_TIMEOUT_MS = 5_000
 /** Callers that may wait for a level at once. */
 export const MAX_LEVEL_WAITERS = 65_536
 
-/** Levels that need others. 'ANY': one other server, for a node about to leave. */
+/** The levels that depend on other servers. 'ANY' means one other server, and is used by a node about to leave. */
 export type AwaitedLevel = Exclude<ConsistencyLevel, 'LOCAL' | 'EVENTUAL'> | 'ANY'
 
 interface Waiter extends QueuedWaiter {
@@ -38,15 +38,15 @@ interface Waiter extends QueuedWaiter {
   disarm: () => void
 }
 
-/** Those who wait for one level of the writes of one replica in a partition. */
+/** The callers waiting for one replica's writes in one partition to reach one level. */
 interface Line extends Pick<WritePosition, 'partition' | 'replica'> {
   readonly level: AwaitedLevel
   readonly queue: WaiterQueue<Waiter>
 }
 
 /**
- * Waits until enough servers' journals hold a write. What an acknowledgement costs depends on how many it serves, and
- * not on how many wait.
+ * Waits until enough servers' journals hold a write. The cost of an acknowledgement depends on how many waiters it
+ * releases, not on how many are waiting.
  */
 export class LevelWaiters {
   private readonly waiters = new Set<Waiter>()
@@ -62,14 +62,15 @@ export class LevelWaiters {
     private readonly isReady: () => boolean,
   ) {}
 
-  /** `numbered` is where the write will be found; it may still be waiting for its number. */
+  /** Resolves when the write reaches `level`. `numbered` yields its position once it has a sequence number. */
   reach(numbered: Milestone<WritePosition>, level: AwaitedLevel, options: ReachOptions): Promise<void> {
     if (this.waiters.size >= MAX_LEVEL_WAITERS) {
       return Promise.reject(new OverloadedError(`${MAX_LEVEL_WAITERS} callers wait for a consistency level`))
     }
     const { signal, timeoutMs = DEFAULT_REACH_TIMEOUT_MS } = options
     if (signal?.aborted) return Promise.reject(aborted(level))
-    // A write may wait for its number for weeks, and callers give up after seconds.
+    // The wait must be cancellable to avoid a leak: a write may stay unnumbered for weeks, while callers time out in
+    // seconds.
     const { leave, reached } = numbered.waitUntilLeft()
     return new Promise((resolve, reject) => {
       const settle = (finish: () => void) => {

@@ -21,7 +21,7 @@ export interface EventPlace {
   readonly world: string | undefined
 }
 
-/** A published event as the value of an append-only cell that expires. Its partition says the world. */
+/** Encodes a published event as the value of an append-only, expiring cell. The partition implies the world. */
 export function eventToValue(event: SyncEvent, expiresAtMs: number): ObjectValue {
   const clock = Object.entries(event.vectorClock).map(([replica, number]) => [replica, number])
   const { type, entityType, entityId, origin, timestampMs, payload } = event
@@ -44,7 +44,7 @@ export function eventFromValue(
       'event.clock',
     )
   }
-  // Its own number was a guess when the event was made.
+  // The writer could only estimate its own sequence number when it created the event.
   vectorClock[writer] = written
   return {
     eventId,

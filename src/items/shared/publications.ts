@@ -26,7 +26,7 @@ import {
 export interface Publication {
   /** The event as all servers get it. */
   readonly event: SyncEvent
-  /** Says when it is durable here, and on how many servers. */
+  /** Tracks the event's durability and replication. */
   readonly receipt: Receipt
 }
 
@@ -47,7 +47,7 @@ export interface PublicationsOptions {
  */
 export class Publications {
   private isToldOfUnreadable = false
-  /** What the last event from here has said of its own number, by partition. */
+  /** The sequence number that the last local event estimated for itself, by partition. */
   private readonly lastNumbers = new Map<
     Partition,
     { readonly replica: ReplicaId; readonly number: number }
@@ -60,7 +60,7 @@ export class Publications {
     return this.publishAll([given])[0]!
   }
 
-  /** In this order. @throws as `publish`; then none is published */
+  /** Publishes the events in order. @throws as `publish`, in which case none is published */
   publishAll(given: readonly EventDraft[]): Publication[] {
     const partitions = given.map((draft) => {
       checkPublication(draft)
@@ -95,7 +95,7 @@ export class Publications {
   arrived(partition: Partition, entry: EntryRow): void {
     const { table } = partition
     const eventId = table.keyOf(entry)
-    // A further cell of the same event comes from another incarnation of its server: it has been delivered.
+    // A second cell of the same event comes from another incarnation of its server, and was already delivered.
     if ([...table.cellsOf(entry)].length > 1) return
     for (const cell of table.cellsOf(entry)) {
       if (partition.isForgotten(cell)) continue
@@ -113,7 +113,7 @@ export class Publications {
     }
   }
 
-  /** Once in a run: servers of a later version may publish many of them. */
+  /** Warns only once per run, because servers of a later version may publish many unreadable events. */
   private unreadable(eventId: string, error: FrameError): void {
     if (this.isToldOfUnreadable) return
     this.isToldOfUnreadable = true
@@ -129,8 +129,8 @@ export class Publications {
   }
 
   /**
-   * The number that the next write will get, as far as can be known. Other servers correct it when the event arrives. It
-   * grows from event to event, so that these are ordered here, too.
+   * Estimates the sequence number of the next write; other servers correct it on arrival. The estimate increases
+   * strictly, so that local events are ordered too.
    */
   private nextNumber(partition: Partition): number {
     const { known, replica } = partition.ownReplica
@@ -160,7 +160,7 @@ function vectorClockOf(partition: Partition, ownNumber: number): Record<string, 
   }
 }
 
-/** The name of a replica with its number, encoded, at most. */
+/** Returns an upper bound on the encoded size of one vector clock entry. */
 function clockBytes({ replica }: ReplicaState): number {
   return replica.length + 13
 }

@@ -22,8 +22,8 @@ export interface SharedStateHost extends ReceiptHost {
 }
 
 /**
- * Small values under a key that every server may set: the last writer by hybrid logical clock wins, ties by
- * replica id. For hints and settings, not for quantities.
+ * Last-writer-wins registers that every server may set, ordered by hybrid logical clock with ties broken by replica
+ * id. They suit hints and settings, but not quantities.
  */
 export class SharedState {
   private readonly clock: HybridClock
@@ -67,9 +67,9 @@ export class SharedState {
   }
 
   /**
-   * Whether a clock that was far ahead has set this value, and its server is gone and never corrected it. Such a value
-   * with a time to live would stay for as long as that clock was wrong. A server whose own clock was never set cannot
-   * judge.
+   * Detects an expiring value that was written with a clock far in the future, by a server that left without
+   * correcting it. Such a value would outlive its time to live by the clock's error. A server whose own clock was
+   * never set cannot judge this.
    */
   private isFromAhead([expiresAtMs, , , , timeToLiveMs]: ObjectValue): boolean {
     if (typeof timeToLiveMs !== 'number' || !this.time.isSet()) return false
@@ -77,8 +77,8 @@ export class SharedState {
   }
 
   /**
-   * This server's time was wrong: what it has set since with a time to live keeps what it has left of that. Others would
-   * drop the value at once, or keep it for as long as the clock was wrong.
+   * After this server's clock is corrected, rewrites the expiring values that it set with the wrong time, keeping
+   * their remaining time to live. Otherwise peers would expire them immediately or keep them too long.
    */
   private readonly shifted: ClockShift = (byMs, sinceMs) => {
     const { own, ownReplica, table } = this.shared
@@ -89,7 +89,7 @@ export class SharedState {
       const version = value && readVersion(value, ownReplica.replica)
       if (!version || version.value[0] <= beforeMs) continue
       const { wallMs, counter } = version.time
-      // Others were set before that time, by a clock that was right.
+      // Skip values that were set outside the period in which the clock was wrong.
       if (wallMs < sinceMs - MAX_CLOCK_OFFSET_MS || wallMs > beforeMs + MAX_CLOCK_AHEAD_MS) continue
       const [expiresAtMs, , , ...rest] = version.value
       own.setObject(entry, [expiresAtMs + byMs, wallMs + byMs, counter, ...rest])
@@ -98,8 +98,8 @@ export class SharedState {
   }
 
   /**
-   * A value that was seen must never win over one that is set after it was seen. One from so far in the future
-   * that the clock does not follow it is outbid by one count, for this key alone.
+   * Returns a timestamp later than `seen`, so that a new value always beats one that was observed. If `seen` is too
+   * far in the future for the clock to adopt, it is outbid by one count, for this key only.
    */
   private timeAfter(seen: HybridTimestamp | undefined): HybridTimestamp {
     if (seen) this.clock.observe(seen)

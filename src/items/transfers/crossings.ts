@@ -19,13 +19,13 @@ export interface CrossingsOptions {
 }
 
 /**
- * Moves items from one partition to another, within own rights. A crash leaves both sides or neither: they are in the journal
- * with one append.
+ * Moves items between partitions, within this server's rights. Both sides go to the journal in one append, so a
+ * crash keeps both or neither.
  */
 export class Crossings {
   constructor(private readonly options: CrossingsOptions) {}
 
-  /** From a storage to one in another partition of this server. */
+  /** Moves items to a storage in another partition that this server hosts. */
   move(from: Partition, entry: EntryRow, amount: Quantity, to: Partition, storage: string): void {
     const { table } = to
     const target = table.entry(table.namespace(CellKind.counter, storage), from.table.keyOf(entry))
@@ -33,7 +33,7 @@ export class Crossings {
     this.written(from, entry, to, target)
   }
 
-  /** Into transit, with all rights to the items for the server that is to receive them. */
+  /** Puts items in transit and grants all rights to them to the receiving server. */
   send(
     from: Partition,
     entry: EntryRow,
@@ -53,7 +53,7 @@ export class Crossings {
     this.written(from, entry, shared, target)
   }
 
-  /** Rights to items in transit go to another server that can receive them. */
+  /** Grants the rights to items in transit to another server that can deliver them. */
   passOn({ amount, entry }: Arrival, receiver: ReplicaId): void {
     const { groupOf, shared } = this.options
     shared.own.grant(entry, receiver, amount)

@@ -2,10 +2,10 @@ import type { Partition } from '../../state/partition/partition.js'
 import { Mover, type RunProgress } from './core/mover.js'
 import type { MoverPorts, Route } from './core/transfer-run.js'
 
-/** The running transfers of this server: one mover for each partition that has the source of one. */
+/** Holds this server's running transfers, with one `Mover` for each partition that contains a source. */
 export class Movers {
   private readonly movers = new Map<Partition, Mover>()
-  /** By transfer. */
+  /** The source partition of each running transfer, by transfer id. */
   private readonly running = new Map<string, Partition>()
 
   constructor(private readonly portsOf: (partition: Partition) => MoverPorts) {}
@@ -14,7 +14,7 @@ export class Movers {
     return this.running.size === 0
   }
 
-  /** Begins to run a transfer, or goes on with it as it is now. */
+  /** Starts a transfer, or updates a running one. */
   run(id: string, partition: Partition, route: Route, nowUs: number, movedBefore: bigint): void {
     if (this.running.get(id) !== partition) this.stop(id)
     let mover = this.movers.get(partition)
@@ -39,12 +39,12 @@ export class Movers {
     return this.moverOf(this.running.get(id))?.progress(id)
   }
 
-  /** The one that takes items out of this partition, if there is any. */
+  /** Returns the mover that takes items out of this partition, if any. */
   moverOf(partition: Partition | undefined): Mover | undefined {
     return partition && this.movers.get(partition)
   }
 
-  /** When there is next something to do; undefined: when something changes. */
+  /** Returns when the next step is due, or undefined if not before something changes. */
   nextUs(): number | undefined {
     let nextUs: number | undefined
     for (const mover of this.movers.values())

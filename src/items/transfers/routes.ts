@@ -23,11 +23,11 @@ export interface RoutesOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly registry: Pick<Registry, 'anchors' | 'names'>
   readonly crossings: Crossings
-  /** Another server that hosts the world and can get items there; undefined: none can be reached. */
+  /** Returns a reachable server that hosts the world and can deliver items there, if there is one. */
   readonly receiver: (world: string) => ReplicaId | undefined
 }
 
-/** Which way the items of a transfer take from this server. */
+/** Works out how a transfer's items get from this server to their target. */
 export class Routes {
   constructor(private readonly options: RoutesOptions) {}
 
@@ -75,7 +75,7 @@ export class Routes {
     return partition && this.isHere(partition) ? partition : undefined
   }
 
-  /** Another server is to receive the items: one that can be reached at the moment of the move. */
+  /** Builds a route that hands the items to another server. The receiver is chosen anew on each visit. */
   private handOver(source: Partition, route: Route, { storage, world }: StoragePlace): FoundRoute | NoRoute {
     const { crossings, receiver } = this.options
     const to = { storage, world: world! }

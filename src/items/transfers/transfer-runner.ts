@@ -24,7 +24,7 @@ export type PauseReason =
   | 'same-storage'
   /** An anchor is gone, or a later version of this program has written it. */
   | 'no-anchor'
-  /** This server does not host the world of the source, or no server that hosts that of the target can be reached. */
+  /** This server does not host the source's world, or cannot reach any server that hosts the target's world. */
   | 'no-host'
 
 /** A transfer that this server owns and runs. */
@@ -51,14 +51,14 @@ export interface TransferRunnerOptions {
   readonly environment: Pick<Environment, 'clock' | 'scheduler' | 'probe'>
   readonly registry: Registry
   readonly crossings: Crossings
-  /** False: the application runs them (`node.transfers.owned()`). */
+  /** If false, the application runs the transfers itself (`node.transfers.owned()`). */
   readonly run: boolean
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
-  /** Whether own writes are taken. */
+  /** Whether the node currently accepts writes. */
   readonly canWrite: () => boolean
   /**
-   * Whether items in transit may be sent and received. Not before the peers have returned the writes that this server may have lost:
-   * it may have received the same items before.
+   * Whether items in transit may be sent and received. This must wait until peers have returned any writes that this
+   * server lost, because it may already have delivered the same items.
    */
   readonly canHandOver: () => boolean
   /** Another server that hosts the world and can be reached. */
@@ -73,18 +73,18 @@ interface Owned {
   readonly transfer: Transfer
   readonly state: PauseReason | undefined
   readonly route: Route | undefined
-  /** Moved before it was paused. */
+  /** The items moved before the transfer was last paused or rerouted. */
   readonly movedBefore: bigint
 }
 
-/** While no writes are taken: full disk, overload. */
+/** The retry interval while the node refuses writes, because of a full disk or overload. */
 const PAUSE_MS = 1_000
-/** How often paused transfers are looked at: servers take in worlds, drop them, and come back. */
+/** How often closed routes are re-evaluated, because servers start and stop hosting worlds. */
 const REOPEN_MS = 1_000
 
 /**
- * Gives the movers their time, the transfers that this server owns, and the changes of their sources. Also receives the items
- * that other servers have sent to worlds hosted here.
+ * Drives the movers with time, the transfers that this server owns and the changes to their sources. It also
+ * delivers the items that other servers have sent to worlds hosted here.
  */
 export class TransferRunner {
   private readonly movers: Movers
@@ -93,7 +93,7 @@ export class TransferRunner {
   private readonly owned = new Map<string, Owned>()
   /** Anchor → owned transfers at it. */
   private readonly atAnchor = new Map<string, Set<string>>()
-  /** Owned ones whose way depends on who hosts which world. */
+  /** The owned transfers whose route depends on which servers host which worlds. */
   private readonly acrossWorlds = new Set<string>()
   private reopenUs = 0
   private timer: Timer | undefined
@@ -123,7 +123,9 @@ export class TransferRunner {
     })
   }
 
-  /** Once it is certain as whom this server writes. Items in transit may be waiting for it. */
+  /**
+   * Must be called once this server's replica identity is settled. Items in transit may already be waiting for it.
+   */
   start(): void {
     this.schedule()
   }
@@ -178,7 +180,7 @@ export class TransferRunner {
       leads: (item, from, to) => registry.cycles.leads(item, from, to),
       moved: (move, from, to) => {
         this.moved += BigInt(move.amount)
-        // What goes round needs no reserve here: a transfer elsewhere may lead it out of the cycle.
+        // Circling items do not count as demand, because a transfer elsewhere may need the rights to lead them out.
         if (!move.circles) withdrawals(partition).took(from, move.amount)
         this.report(partition, move)
         if (to === undefined) return
@@ -188,7 +190,7 @@ export class TransferRunner {
     }
   }
 
-  /** Items in transit to a world that is hosted here. */
+  /** Delivers items in transit to a world that is hosted here. */
   private receive({ amount, entry, item, storage, world }: Arrival): void {
     const { crossings, shared } = this.options
     const target = this.routes.partitionOf({ world })!
@@ -238,7 +240,7 @@ export class TransferRunner {
     }
   }
 
-  /** It may open another storage now. */
+  /** Reroutes the transfers at an anchor, which may now open a different storage. */
   private anchorChanged(anchor: string): void {
     for (const id of this.atAnchor.get(anchor) ?? []) this.take(this.owned.get(id)!.transfer)
   }
@@ -248,7 +250,7 @@ export class TransferRunner {
     return transfer.enabled ? this.routes.of(transfer) : 'disabled'
   }
 
-  /** Looks for another way where worlds have come or gone. */
+  /** Reroutes the transfers whose route is closed, in case the hosting of worlds has changed. */
   private reopen(nowUs: number): void {
     if (nowUs < this.reopenUs) return
     this.reopenUs = nowUs + REOPEN_MS * 1_000
@@ -266,7 +268,8 @@ export class TransferRunner {
       this.wake(nowUs + PAUSE_MS * 1_000)
       return
     }
-    // Looks at the clock: what a process that stood still has lost meanwhile is lost before it moves on.
+    // This call checks the leases, so a process that was paused drops the transfers it has lost before it moves
+    // anything.
     registry.ownership.owned()
     this.reopen(nowUs)
     this.movers.step(nowUs)

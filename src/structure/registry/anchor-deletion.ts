@@ -20,9 +20,9 @@ import {
 import { type Transfer, transferOf } from './transfer.js'
 import { NO_VALUE, put, remove } from './values.js'
 
-/** Transfers that one step of a cascading deletion removes: as many as surely fit into one transaction. */
+/** Transfers removed per step of a cascading deletion. This many always fit into one transaction. */
 export const CASCADE_BATCH = 20
-/** How many of the transfers that stand in the way are named. */
+/** The most blocking transfers that an error message names. */
 const MAX_NAMED = 10
 
 interface Parts {
@@ -32,15 +32,15 @@ interface Parts {
 }
 
 export interface Deletion extends Plan {
-  /** The anchor itself goes with it. */
+  /** Whether this step also deletes the anchor itself. */
   readonly last: boolean
 }
 
 /**
- * A deletion, or a step of one. Every transaction that makes or deletes a transfer also puts the links key of both its
- * anchors. While that key has the revision seen here, the list of transfers here is complete. So no transfer can appear
- * during the deletion.
- * @throws ConflictError when there are transfers and `cascade` is not asked for
+ * Plans a deletion, or one step of a cascading deletion. Every transaction that creates or deletes a transfer also
+ * writes the links key of both its anchors. Comparing that key's revision therefore proves that the list of
+ * transfers is complete, and that no transfer appeared during the deletion.
+ * @throws ConflictError when the anchor has transfers and `cascade` is false
  */
 export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean): Deletion {
   const { store } = parts
@@ -75,7 +75,7 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   }
 }
 
-/** Everything that there is of a transfer; its two anchors live on and learn of it. */
+/** Returns the operations that delete all keys of a transfer and touch the links keys of its two anchors. */
 export function removeTransfer({ id, from, to }: Transfer): Operation[] {
   return [
     remove(transferKey(id)),
@@ -87,14 +87,16 @@ export function removeTransfer({ id, from, to }: Transfer): Operation[] {
   ]
 }
 
-/** A transaction names each key once: what comes last about a key is what holds, so the anchor's own end does. */
+/**
+ * A transaction may name each key only once. The last operation on a key wins, which is the anchor's own deletion.
+ */
 function oncePerKey(operations: readonly Operation[]): Operation[] {
   const byKey = new Map<string, Operation>()
   for (const operation of operations) if ('key' in operation) byKey.set(operation.key, operation)
   return [...byKey.values()]
 }
 
-/** A deleted key says nothing of who deleted it: this one, put at the same revision, does. */
+/** Records who performs a deletion and when, at the same revision, because a deleted key carries no such data. */
 export function putDeletion({ serverId, environment }: Parts): Operation {
   return put(DELETION_KEY, encodeMessage([serverId, Math.floor(environment.clock.wallMs())]))
 }

@@ -8,8 +8,8 @@ import { ANCHOR_PREFIX, anchorKey, lastSegment, PLACE_PREFIX, worldPrefix } from
 import { text } from './values.js'
 
 /**
- * The anchors by their place, a tree for each world. The tree of a world is made when a search needs it, and then
- * follows the store. A world without anchors has none.
+ * A spatial index of anchors, with one octree per world. A tree is built on the first search in its world and then
+ * follows the store. Worlds without anchors have no tree.
  */
 export class AnchorPlaces {
   private readonly worlds = new Map<string, PositionTree<PlacedAnchor>>()
@@ -32,20 +32,20 @@ export class AnchorPlaces {
     tree.set(positionOf(place.key), new PlacedAnchor(this.store, place))
   }
 
-  /** Anchors have changed, where they are or otherwise. */
+  /** Invalidates the cached copies of anchors that have changed. */
   private described(change: StrongChange): void {
     if (change.kind === 'reset') return
     for (const event of change.events) {
       if (event.kind !== 'put' || this.worlds.size === 0) continue
       const placed = placeOf(event.current)
-      // One that cannot be read may be anywhere.
+      // The position of an unreadable anchor is unknown, so every tree must be rebuilt.
       if (placed === undefined) this.worlds.clear()
       else this.worlds.get(placed.world)?.get(placed.position)?.forget()
     }
   }
 
   private changed(change: StrongChange): void {
-    // What was missed is in the store: the next search reads it.
+    // Changes were missed, so the next search rebuilds its tree from the store.
     if (change.kind === 'reset') {
       this.worlds.clear()
       return
@@ -61,7 +61,7 @@ export class AnchorPlaces {
   }
 }
 
-/** The anchor at a place: read when somebody looks, and again only when it has changed. */
+/** The anchor at one position, decoded lazily and cached until it changes. */
 export class PlacedAnchor {
   private anchor: Anchor | undefined
 
@@ -71,13 +71,16 @@ export class PlacedAnchor {
     private readonly place: KeyValue,
   ) {}
 
-  /** Every place in the store has its anchor (RAFT-16). @throws FrameError when a later version wrote it */
+  /**
+   * Returns the anchor. Every position key in the store has one (RAFT-16).
+   * @throws FrameError if a later version wrote the anchor
+   */
   read(): Anchor {
     this.anchor ??= anchorOf(this.store.get(anchorKey(text(this.place.value)))!)
     return this.anchor
   }
 
-  /** It may be another one now. */
+  /** Invalidates the cached anchor. */
   forget(): void {
     this.anchor = undefined
   }

@@ -7,7 +7,7 @@ import type { AnchorPlaces } from './anchor-places.js'
 import { squaredDistance } from './core/position-tree.js'
 import { MAX_PAGE_SIZE } from './pages.js'
 
-/** Two opposite corners of a box in a world. The blocks at both belong to it. */
+/** A box in a world, given by two opposite corners. Both corner blocks are inside the box. */
 export interface WorldBox {
   /** Id of the world. */
   readonly worldId: string
@@ -19,9 +19,9 @@ export interface WorldBox {
 
 /** Which anchors count as near. */
 export interface NearestOptions {
-  /** Most anchors to return, 1 to 10,000; default 1. */
+  /** The maximum number of anchors to return, from 1 to 10,000. Default 1. */
   readonly limit?: number
-  /** Largest distance in blocks, in a straight line; default: any. */
+  /** The maximum straight-line distance in blocks. Default: unlimited. */
   readonly within?: number
 }
 

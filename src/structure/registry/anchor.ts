@@ -14,17 +14,17 @@ import { decodeEntity, decodePayload, type Entity, type StoredEntity } from './e
 import { lastSegment, storagePrefix } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
 
-/** What an anchor says. */
+/** The fields of an anchor that the application sets. */
 export interface AnchorContent {
-  /** Id of the storage that it opens. */
+  /** The id of the storage that the anchor opens. */
   readonly storage: string
   /** Whether that storage belongs to the world of the anchor. Otherwise it is one that all servers share. */
   readonly ownWorld: boolean
-  /** World of its block. */
+  /** The world that contains the anchor's block. */
   readonly world: string
-  /** Place of its block in that world. */
+  /** The position of the anchor's block in that world. */
   readonly position: Position
-  /** The application's own facts; empty by default. */
+  /** Application-defined data. Empty by default. */
   readonly metadata: Metadata
 }
 
@@ -40,7 +40,7 @@ export function checkAnchorContent(given: {
   readonly metadata?: unknown
 }): AnchorContent {
   const storage = checkStorageId(given.storage)
-  // The id of the anchor and two slashes come to it.
+  // Leave room in the key for the anchor's id and two slashes.
   if (storagePrefix(storage).length > STATE_MACHINE_LIMITS.maxKeyLength - 64) {
     throw new InvalidArgumentError('storage id: too long for an anchor, where each / and % counts as three')
   }
@@ -82,7 +82,7 @@ function anchorFrom({ entity, content }: { entity: Entity; content: WireValue | 
   })
 }
 
-/** From its key in the store. @throws FrameError */
+/** Decodes an anchor from its store entry. @throws FrameError */
 export function anchorOf({ key, modRevision, value }: StoredEntity): Anchor {
   return anchorFrom(decodeEntity(lastSegment(key), modRevision, value))
 }

@@ -39,15 +39,18 @@ export interface NewAnchor {
    * no second anchor. Default: a new UUID.
    */
   readonly id?: string
-  /** Id of the storage that it opens. */
+  /** The id of the storage that the anchor opens. */
   readonly storage: string
-  /** The storage belongs to the world of the anchor, so only the hosts of the world have it. Default false: a shared one. */
+  /**
+   * If true, the storage belongs to the anchor's world and only that world's hosts hold it. The default, false,
+   * means a shared storage.
+   */
   readonly ownWorld?: boolean
-  /** World of its block. */
+  /** The world that contains the anchor's block. */
   readonly world: string
-  /** Place of its block in that world; no other anchor may be there. */
+  /** The position of the anchor's block, which no other anchor may occupy. */
   readonly position: Position
-  /** The application's own facts; default none. */
+  /** Application-defined data. Default: none. */
   readonly metadata?: Metadata
 }
 
@@ -58,13 +61,13 @@ export type AnchorChanges = Partial<Omit<NewAnchor, 'id'>>
 export interface AnchorFilter extends PageOptions, StrongReadOptions {
   /** Only anchors in this world. */
   readonly world?: string
-  /** Only anchors that open a storage of this id, a shared one or one of a world. */
+  /** Only anchors that open a storage with this id, whether it is shared or belongs to a world. */
   readonly storage?: string
   /** Only the anchor at this place; needs `world`. */
   readonly position?: Position
 }
 
-/** Options for a change of something that exists. */
+/** Options for updating or deleting an existing entity. */
 export interface VersionOptions extends StrongOptions {
   /** The call throws ConflictError when the current `version` differs. Default: any version. */
   readonly expectedVersion?: number
@@ -83,7 +86,7 @@ export interface RegistryParts {
   readonly store: StrongStore
   readonly environment: Pick<Environment, 'clock' | 'random'>
   readonly serverId: string
-  /** That of item ids without one. */
+  /** The namespace given to item ids that have none. */
   readonly itemNamespace: string | undefined
   readonly feed: RegistryFeed
   readonly places: AnchorPlaces
@@ -193,9 +196,9 @@ export class Anchors {
   }
 
   /**
-   * Deletes an anchor. With `cascade` and many transfers this takes several steps, with the anchor in the last. After
-   * a failure some transfers may be gone; call again to continue.
-   * @throws NotFoundError, or ConflictError for another version or when transfers use the anchor
+   * Deletes an anchor. With `cascade` and many transfers, this takes several transactions and the anchor goes last.
+   * After a failure some transfers may already be gone; call again to continue.
+   * @throws NotFoundError, or ConflictError if the version differs or transfers use the anchor
    */
   async delete(id: string, options: AnchorDeletionOptions = {}): Promise<void> {
     checkEntityId(id, 'id')
@@ -213,8 +216,8 @@ export class Anchors {
   }
 
   /**
-   * Reads one anchor; undefined when there is none. Without `linearizable` it reads this server's copy, which
-   * `revision` dates.
+   * Reads one anchor, or undefined if there is none. Without `linearizable` it reads this server's copy as of
+   * `revision`.
    */
   async get(id: string, options: StrongReadOptions = {}): Promise<Anchor | undefined> {
     checkEntityId(id, 'id')
@@ -232,22 +235,20 @@ export class Anchors {
   }
 
   /**
-   * The anchor at a block, from this server's copy, synchronously. The first search in a world reads the places of all its
-   * anchors: some ten milliseconds for 20,000. Later ones cost what they find.
+   * Returns the anchor at a block, synchronously, from this server's copy. The first search in a world indexes all
+   * of its anchors, which takes tens of milliseconds for 20,000. Later searches cost in proportion to their results.
    * @throws InvalidArgumentError
    */
   at(place: WorldPosition): Anchor | undefined {
     return this.#search.at(place)
   }
 
-  /**
-   * The anchors in a box of one world, in no order; otherwise as `at`. @throws InvalidArgumentError
-   */
+  /** Returns the anchors in a box, in no particular order. It reads as `at` does. @throws InvalidArgumentError */
   inBox(box: WorldBox): Anchor[] {
     return this.#search.inBox(box)
   }
 
-  /** The anchors nearest to a block in its world, the nearest first; otherwise as `at`. @throws InvalidArgumentError */
+  /** Returns the anchors nearest to a block, nearest first. It reads as `at` does. @throws InvalidArgumentError */
   nearest(place: WorldPosition, options: NearestOptions = {}): Anchor[] {
     return this.#search.nearest(place, options)
   }
@@ -289,8 +290,8 @@ export class Anchors {
   }
 
   /**
-   * Reports changes from now on, in order. The iteration ends with `signal`, with the node, or when the loop ends.
-   * @throws OverloadedError from the iteration, when the reader lets too many changes wait
+   * Reports changes from now on, in order. The iteration ends when `signal` fires, the node stops or the loop exits.
+   * @throws OverloadedError from the iteration, if the reader falls too far behind
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<EntityChange<Anchor>> {
     requireKnownOptions('anchors.watch', options, { signal: true })

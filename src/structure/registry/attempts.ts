@@ -8,26 +8,26 @@ import type { Clock, Environment } from '../../base/ports/environment.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 
-/** How often a change is tried while others keep changing the same thing. */
+/** The most attempts at a change that keeps conflicting with concurrent writers. */
 export const MAX_ATTEMPTS = 32
 
-/** What to do, as decided from one look at the store. */
+/** A transaction planned from one reading of the store. */
 export interface Plan {
   readonly comparisons: readonly Comparison[]
   readonly operations: readonly Operation[]
 }
 
 export interface Committed {
-  /** At which it happened. */
+  /** The revision at which the change was committed. */
   readonly revision: number
 }
 
 /**
- * Looks, decides and writes, so that the writing happens only if what was seen still holds (optimistic concurrency).
+ * Runs a read-modify-write cycle with optimistic concurrency: the write succeeds only if what was read still holds.
  *
- * `prepare` reads the local store, which may be behind. It refuses a change by throwing. It returns undefined when the
- * state is already as wanted. Both count only after a barrier. An OutcomeUnknownError of the store goes to the caller:
- * trying again here could do the thing twice.
+ * `prepare` reads the local store, which may be stale. It throws to refuse the change, or returns undefined if
+ * nothing needs to change; either verdict is trusted only after a read barrier. An OutcomeUnknownError is passed to
+ * the caller, because a retry here could apply the change twice.
  * @throws what `prepare` throws; ConflictError after `MAX_ATTEMPTS`; everything that StrongStore throws
  */
 async function attempt(
@@ -62,7 +62,7 @@ async function attempt(
   throw new ConflictError(`others changed the same thing ${MAX_ATTEMPTS} times meanwhile`)
 }
 
-/** An attempt with a name: an OutcomeUnknownError says it, so that the id of a new entity is not lost with it. */
+/** Calls `attempt` and adds `what` to an OutcomeUnknownError, so that the caller learns a new entity's id. */
 export async function change(
   { store, environment }: { readonly store: StrongStore; readonly environment: Pick<Environment, 'clock'> },
   what: string,

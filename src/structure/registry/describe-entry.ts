@@ -6,8 +6,8 @@ import { ANCHOR_PREFIX, TRANSFER_PREFIX } from './keys.js'
 import { transferOf } from './transfer.js'
 
 /**
- * An entry of the strong store as a JSON object for people. Anchors and transfers have their fields, all other entries
- * have key and value. Names in snake case.
+ * Converts an entry of the strong store to readable JSON with snake_case names. Anchors and transfers show their
+ * fields, and all other entries show their key and value.
  */
 export function describeEntry(entry: KeyValue): Readonly<Record<string, unknown>> {
   try {
@@ -21,7 +21,7 @@ export function describeEntry(entry: KeyValue): Readonly<Record<string, unknown>
       return { type: 'transfer', ...authorship(entity), from, to, items, rate, enabled, metadata }
     }
   } catch (error) {
-    // Of a later version of this program: its bytes are kept.
+    // A later version wrote this entry, so fall back to its raw bytes.
     if (!(error instanceof FrameError)) throw error
   }
   const { key, value, modRevision } = entry

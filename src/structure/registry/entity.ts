@@ -6,7 +6,7 @@ import { ConflictError, FrameError, InvalidArgumentError, NotFoundError } from '
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 
-/** What an entity is read from: its key in the store. */
+/** The part of a store entry from which an entity is decoded. */
 export type StoredEntity = Pick<KeyValue, 'key' | 'modRevision' | 'value'>
 
 /** What anchors and transfers have in common. */
@@ -21,14 +21,11 @@ export interface Entity {
   readonly updatedBy: string
   /** Wall time at that server, in milliseconds since the Unix epoch. */
   readonly updatedAtMs: number
-  /**
-   * Pass it as `expectedVersion`. It grows with every change, also when an entity is deleted and created
-   * again.
-   */
+  /** The value to pass as `expectedVersion`. It grows with every change, even across deletion and re-creation. */
   readonly version: number
 }
 
-/** Of the encoded values; a reader refuses what it does not know. */
+/** The format version of encoded entities. A reader refuses versions that it does not know. */
 const FORMAT_VERSION = 1
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[1-8][0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/
 
@@ -44,7 +41,7 @@ export function checkExpectedVersion(value: unknown): void {
   throw new InvalidArgumentError('expectedVersion: the version of an entity expected')
 }
 
-/** @throws NotFoundError; ConflictError when it has another version by now */
+/** @throws NotFoundError if the entity is missing; ConflictError if its version is not the expected one */
 export function requireVersion<E extends Entity>(
   entity: E | undefined,
   what: string,
@@ -56,7 +53,7 @@ export function requireVersion<E extends Entity>(
   return entity
 }
 
-/** Who did it when, in front of the content. */
+/** Who created and last updated an entity, and when. It is encoded before the content. */
 export type Authorship = Pick<Entity, 'createdBy' | 'createdAtMs' | 'updatedBy' | 'updatedAtMs'>
 
 /** `id` and `version` are the key and its revision in the store, so they are not part of the value. */

@@ -10,7 +10,7 @@ import { ANCHOR_PREFIX, DELETION_KEY, ENTITY_PREFIX, lastSegment, TRANSFER_PREFI
 import { type Transfer, transferOf } from './transfer.js'
 import { WatchStream } from './watch-stream.js'
 
-/** An anchor or a transfer was created, updated or deleted. Of a deleted one, `entity` is its last known state. */
+/** An anchor or a transfer was created, updated or deleted. For a deletion, `entity` is its last known state. */
 export type EntityChange<T> =
   | {
       /** What happened. */
@@ -27,7 +27,7 @@ export type EntityChange<T> =
       readonly previous: T
     }
 
-/** A change as the store has it. `previous` and `current` as last known and as it is; one of them at least. */
+/** An undecoded change. At least one of `previous` (the last known entry) and `current` is set. */
 export interface StoredChange {
   readonly type: 'anchor' | 'transfer'
   readonly previous: KeyValue | undefined
@@ -37,10 +37,11 @@ export interface StoredChange {
 }
 
 /**
- * All changes of anchors and transfers in the order in which they happened, from one watch on the store. It keeps the
- * last reported state of each entity, as references to what the store holds anyway. After a reset the store has skipped
- * changes. The feed then reports the difference between the kept state and the present one. So every listener ends up
- * with the present state.
+ * Reports all changes of anchors and transfers in order, from a single watch on the store.
+ *
+ * The feed keeps the last reported state of each entity, as references to entries that the store holds anyway. When
+ * a reset shows that the store has skipped changes, the feed reports the difference between that state and the
+ * current one, so every listener converges on the current state.
  */
 export class RegistryFeed {
   private readonly known = new Map<string, KeyValue>()
@@ -48,7 +49,9 @@ export class RegistryFeed {
   private readonly streams = new Set<{ end(): void }>()
   private stopWatching: (() => void) | undefined
   private deletion: { origin: string; atMs: number; revision: number } | undefined
-  /** The revision at the start. A member that begins to run replays its log up to there, and that is no change. */
+  /**
+   * The revision at start-up. A member replays its log up to this point, and the replay is not reported as changes.
+   */
   private startRevision = 0
   private stopped = false
 
@@ -63,7 +66,7 @@ export class RegistryFeed {
     for (const [key, entry] of this.read()) this.known.set(key, entry)
   }
 
-  /** Another history follows, whose revisions may be lower. */
+  /** Called when the strong group has ended. The next group has its own history, with possibly lower revisions. */
   groupEnded(): void {
     const isBehind = this.options.store.revision < this.startRevision
     this.startRevision = 0
@@ -77,13 +80,13 @@ export class RegistryFeed {
     this.known.clear()
   }
 
-  /** The listener must not throw. Returns the function that ends it. */
+  /** Adds a listener, which must not throw, and returns a function that removes it. */
   listen(listener: (change: StoredChange) => void): () => void {
     this.listeners.add(listener)
     return () => this.listeners.delete(listener)
   }
 
-  /** As last reported, in no order. */
+  /** Yields the ids of the transfers as last reported, in no particular order. */
   *transferIds(): Iterable<string> {
     for (const key of this.known.keys()) if (key.startsWith(TRANSFER_PREFIX)) yield lastSegment(key)
   }
@@ -96,7 +99,7 @@ export class RegistryFeed {
     return this.watch('transfer', transferOf, signal)
   }
 
-  /** A change with its entities decoded; undefined, and logged, when this version cannot. */
+  /** Decodes a change. Entities that this version cannot read are logged and treated as absent. */
   decodeChange<T>(change: StoredChange, decode: (entry: KeyValue) => T): EntityChange<T> | undefined {
     const previous = change.previous && this.decode(change.previous, decode)
     const current = change.current && this.decode(change.current, decode)
@@ -141,7 +144,7 @@ export class RegistryFeed {
       return
     }
     const known = this.known.get(key)
-    // Reported already, by a comparison with a store that was ahead of its events.
+    // Skip events that `compareWithStore` already reported because the store was ahead of its watch.
     if (event.kind === 'put' && known !== undefined && known.modRevision >= event.revision) return
     if (event.kind === 'delete' && (known === undefined || known.modRevision >= event.revision)) return
     this.replace(key, event.kind === 'put' ? event.current : undefined, event.revision)
@@ -161,7 +164,7 @@ export class RegistryFeed {
     }
   }
 
-  /** After a reset: deletions first, since new entities may have taken their place. */
+  /** Reports the differences after a reset. Deletions come first, because new entities may have replaced them. */
   private compareWithStore(): void {
     const now = this.read()
     for (const [key, before] of [...this.known]) {

@@ -9,23 +9,25 @@ import { type ItemPattern, matchesUnderAnyName } from './item-patterns.js'
 import { anchorKey, lastSegment, storagePrefix, transferKey, transfersAtPrefix } from './keys.js'
 import { transferOf } from './transfer.js'
 
-/** Storages that are followed for one answer. A longer cycle counts as none: its items are slow to come back. */
+/**
+ * The most storages visited per query. Longer cycles go undetected, which is harmless because items return slowly.
+ */
 export const MAX_CYCLE_STORAGES = 256
-/** Anchors of one storage whose transfers are followed. */
+/** The most anchors per storage whose transfers are followed. */
 export const MAX_CYCLE_ANCHORS = 4_096
-/** Answers, and storages with their ways, that are remembered. When there are more, all are found out again. */
+/** The size limit of each cache. A full cache is cleared. */
 export const MAX_CYCLE_ANSWERS = 16_384
 
-/** A transfer, as far as a cycle goes. */
+/** A transfer as an edge of the storage graph. */
 interface Way {
   readonly items: readonly ItemPattern[]
   readonly to: StoragePlace
 }
 
-/** Knows which items the transfers of the mesh bring from one storage to another, over any number of storages. */
+/** Answers reachability queries on the graph of storages and transfers, in order to detect cycles. */
 export class ItemCycles {
   private readonly answers = new Map<string, boolean>()
-  /** By the storage where they begin. */
+  /** The cached edges, by source storage. */
   private readonly ways = new Map<string, readonly Way[]>()
 
   constructor(
@@ -37,7 +39,7 @@ export class ItemCycles {
     feed.listen(() => this.forget())
   }
 
-  /** Anything may be otherwise now. */
+  /** Clears the caches. */
   forget(): void {
     this.answers.clear()
     this.ways.clear()
@@ -53,7 +55,7 @@ export class ItemCycles {
   private search(item: string, from: StoragePlace, to: StoragePlace): boolean {
     const target = placeText(to)
     const reached = new Map([[placeText(from), from]])
-    // A map also yields what is added while it is read.
+    // This is a breadth-first search: a Map iterator also yields the entries added during iteration.
     for (const place of reached.values()) {
       for (const way of this.waysFrom(place)) {
         if (!matchesUnderAnyName(way.items, item, this.names)) continue
@@ -86,7 +88,7 @@ export class ItemCycles {
     }
   }
 
-  /** Undefined also for what a later version of this program has written. */
+  /** Returns undefined if the entry is missing or was written by a later version. */
   private read<Entity>(key: string, decode: (entry: KeyValue) => Entity): Entity | undefined {
     const entry = this.store.get(key)
     try {

@@ -7,7 +7,7 @@ import type { ItemNames } from '../../base/model/items/item-names.js'
 export type ItemPattern = string
 
 export const MAX_ITEM_PATTERNS = 64
-/** All of them together, in UTF-16 units; with the metadata it fits an event's payload even as UTF-8. */
+/** The total length of all patterns, in UTF-16 units. With the metadata it fits an event payload even as UTF-8. */
 export const MAX_ITEM_PATTERNS_LENGTH = 8192
 
 const PATTERN = /^[a-z0-9_.*-]*(:[a-z0-9_./*-]*)?$/
@@ -53,7 +53,7 @@ export function matchesItem(patterns: readonly ItemPattern[], itemKey: string): 
   return patterns.some((pattern) => (isPattern(pattern) ? matchesId(pattern, id) : pattern === itemKey))
 }
 
-/** The same for an item that may have been renamed: a pattern may still have one of its former names. */
+/** Like `matchesItem`, but also tries the item's former names, which a pattern may still use. */
 export function matchesUnderAnyName(
   patterns: readonly ItemPattern[],
   itemKey: string,
@@ -64,7 +64,9 @@ export function matchesUnderAnyName(
   return [current, ...names.former(current)].some((key) => matchesItem(patterns, key))
 }
 
-/** Leftmost match of each part in turn: linear, where a regular expression could take quadratic time or worse. */
+/**
+ * Matches each literal part at its leftmost position. This is linear, whereas a regular expression could backtrack.
+ */
 function matchesId(pattern: string, id: string): boolean {
   const parts = pattern.split('*')
   const first = parts[0]!

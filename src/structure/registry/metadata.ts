@@ -3,13 +3,13 @@ import { expectArray, expectNumber, expectString, expectTuple } from '../../base
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError, InvalidArgumentError } from '../../base/model/errors.js'
 
-/** Small facts that an application keeps with an anchor or a transfer. */
+/** A small amount of application-defined data, stored with an anchor, a transfer or a storage definition. */
 export type Metadata = Readonly<Record<string, string | number | boolean>>
 
 export const MAX_METADATA_FIELDS = 32
 export const MAX_METADATA_NAME_LENGTH = 64
 export const MAX_METADATA_TEXT_LENGTH = 1024
-/** All of it together, encoded. */
+/** The size limit of the encoded metadata as a whole. */
 export const MAX_METADATA_BYTES = 4096
 
 type Field = [string, string | number | boolean]

@@ -7,9 +7,9 @@ export const MAX_PAGE_SIZE = 10_000
 
 /** Which page of a list to read. */
 export interface PageOptions {
-  /** Most entries of the page, 1 to 10,000; default 1,000. */
+  /** The maximum number of entries, from 1 to 10,000. Default 1,000. */
   readonly limit?: number
-  /** The `next` of the page before. Default: the first page. */
+  /** The `next` cursor of the previous page. Omit it for the first page. */
   readonly after?: string
 }
 
@@ -19,7 +19,7 @@ export interface Page<T> {
   readonly entries: readonly T[]
   /** Revision of the store that the page shows. */
   readonly revision: number
-  /** Pass it as `after` to get the next page. Undefined: this is the last one. */
+  /** The cursor to pass as `after` to get the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
@@ -33,9 +33,9 @@ export function checkPageOptions({ limit, after }: PageOptions): void {
 }
 
 /**
- * A page of keys with the prefix, each as `read` returns it. Keys for which `read` returns undefined are skipped and do
- * not count. It costs what it shows, however many keys there are. Entries that change between two pages are seen or
- * not; no other one is missed or repeated.
+ * Reads one page of the keys under `prefix`, mapped through `read`. Keys for which `read` returns undefined are
+ * skipped and do not count towards the limit. The cost depends on the keys visited, not on the size of the store. An
+ * entry that changes between two pages may or may not be seen; no other entry is missed or repeated.
  */
 export function readPage<T>(
   store: StrongStore,
@@ -47,7 +47,7 @@ export function readPage<T>(
   const { revision } = store
   let last = after
   for (;;) {
-    // One more than is wanted: whether anything follows.
+    // Fetch one extra entry to learn whether another page follows.
     const asked = limit - entries.length + 1
     const part = store.list(prefix, { limit: asked, ...(last !== undefined && { after: prefix + last }) })
     for (const entry of part) {

@@ -23,20 +23,20 @@ export interface RegistryOptions {
   readonly store: StrongStore
   readonly environment: Pick<Environment, 'clock' | 'scheduler' | 'random'>
   readonly serverId: string
-  /** That of item ids without one; default 'minecraft'. */
+  /** The namespace given to item ids that have none. Default 'minecraft'. */
   readonly itemNamespace?: string
-  /** Follows the renames in the store. */
+  /** The registry keeps this object in step with the renames in the store. */
   readonly names?: RenamedIds
-  /** This server knows of other renames than before. */
+  /** Called when the set of renames has changed. */
   readonly onRenamed?: () => void
-  /** Ids of the servers that are alive as seen here: between them the transfers are shared out. */
+  /** The ids of the servers that this server considers alive, among which transfers are distributed. */
   readonly liveServers: () => Iterable<string>
-  /** Ids of those that host a world, sorted. */
+  /** The sorted ids of the servers that host a world. */
   readonly hostsOf: (world: string) => readonly string[]
   /** Gets ANCHOR_* and TRANSFER_* events from `start` on, in order. Must not throw. */
   readonly onEvent: (event: SyncEvent) => void
   readonly logger: Logger
-  /** Of the leases for locks and ownership; default `DEFAULT_LEASE_TTL_MS`. */
+  /** The time to live of the leases behind locks and transfer ownership. Default `DEFAULT_LEASE_TTL_MS`. */
   readonly leaseTtlMs?: number
 }
 
@@ -45,17 +45,17 @@ export interface Registry {
   readonly transfers: Transfers
   readonly renames: RenameStore
   readonly storages: StorageDefinitions
-  /** What items are called since they were renamed. */
+  /** Maps renamed items to their current names. */
   readonly names: ItemNames
   readonly locks: Locks
-  /** What anchors and transfers are made from. */
+  /** The dependencies shared by anchors and transfers. */
   readonly parts: RegistryParts
   readonly ownership: TransferOwnership
-  /** Where transfers bring items back to. */
+  /** Detects transfers that return items to where they came from. */
   readonly cycles: ItemCycles
   /** Changes of anchors and transfers as they come. */
   readonly feed: RegistryFeed
-  /** Once the store can be read. */
+  /** Must be called once the store can be read. */
   start(): void
   /** The strong group has ended: locks and transfers that this server holds are lost. */
   groupEnded(): void
@@ -63,7 +63,10 @@ export interface Registry {
   stop(): Promise<void>
 }
 
-/** The structural things of a mesh on top of its strong store. @throws InvalidArgumentError */
+/**
+ * Builds anchors, transfers, renames, storage definitions and locks on top of the strong store.
+ * @throws InvalidArgumentError
+ */
 export function createRegistry(options: RegistryOptions): Registry {
   const { store, environment, serverId, itemNamespace, liveServers, onEvent, logger } = options
   const { leaseTtlMs: ttlMs = DEFAULT_LEASE_TTL_MS, names = new RenamedIds() } = options
@@ -71,7 +74,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     throw new InvalidArgumentError(`leaseTtlMs: at least ${MIN_LEASE_TTL_MS}, got ${ttlMs}`)
   const leases = new LeasePool({ store, environment, logger, ttlMs })
   const locks = new Locks({ store, environment, leases, logger })
-  // Before the feed: a listener can look for an anchor that was just created.
+  // The index must watch the store before the feed does, so that a listener can find a newly created anchor.
   const places = new AnchorPlaces(store)
   const feed = new RegistryFeed({ store, logger })
   const parts = { store, environment, serverId, itemNamespace, feed, places }
@@ -90,7 +93,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     for (const event of syncEventsOf(change)) onEvent(event)
   })
   const cycles = new ItemCycles(store, feed, names)
-  // From the start: a restarted server may know the renames before it takes part in the group again.
+  // Read the renames right away, because a restarted server may have them before it rejoins the group.
   names.replace(readRenames(store))
   const unwatch = store.watch(RENAMES_KEY, () => {
     names.replace(readRenames(store))

@@ -1,21 +1,21 @@
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 
-/** Renames that a mesh keeps. Every server reads all of them with each change. */
+/** The most renames that a mesh keeps. Every server re-reads all of them on each change. */
 export const MAX_RENAMES = 4_096
-/** Former ids of one item: each read of the item looks under all of them. */
+/** The most former ids per item. Each read of the item looks under all of them. */
 export const MAX_FORMER_IDS = 32
 
-/** What a rename changes of the renames that there are. */
+/** The changes that a new rename makes to the set of renames. */
 export interface RenamePlan {
-  /** Ids with their new ids. */
+  /** The mappings from former to current id that must be written. */
   readonly put: readonly (readonly [from: string, to: string])[]
-  /** Ids that are names of their own again. */
+  /** The ids whose rename is removed, because they are current names again. */
   readonly remove: readonly string[]
 }
 
 /**
- * How one more rename fits into those that there are. The result has no chains: each former id leads to the present one
- * at once. Undefined: it is there already.
+ * Plans how to add a rename to the existing ones, or returns undefined if it already exists. The result has no
+ * chains: every former id maps directly to the current id.
  * @throws InvalidArgumentError, ConflictError
  */
 export function planRename(
@@ -27,7 +27,7 @@ export function planRename(
   if (from === to) throw new InvalidArgumentError(`${from} has that name already`)
   const before = renames.get(from)
   if (before === to) return undefined
-  // Its items are among those of the other id: nothing can separate them any more.
+  // The items of `from` have already been merged into another id and cannot be separated again.
   if (before !== undefined)
     throw new ConflictError(`${from} was renamed to ${before}: rename that, or end that rename first`)
   const next = renames.get(to)

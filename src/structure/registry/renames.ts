@@ -13,7 +13,7 @@ import { RENAME_PREFIX, RENAMES_KEY } from './keys.js'
 import { planRename } from './rename-plan.js'
 import { NO_VALUE, put, remove } from './values.js'
 
-/** An item that has another id now, in all storages and with any data. */
+/** A change of an item's id, which applies in all storages and to all variants of the item's data. */
 export interface ItemRename {
   /** The former id, like `minecraft:grass`. */
   readonly from: string
@@ -28,8 +28,8 @@ export interface ItemRename {
 /** Options of `node.renames.create()`. */
 export interface RenameOptions extends StrongOptions {
   /**
-   * Also when the new id is in use, or when an earlier rename concerns one of the two ids. What both ids have becomes one
-   * kind of item, and nothing can separate it again. Default false: the call throws ConflictError.
+   * Allows the rename even if the new id is in use, or an earlier rename involves either id. The items of both ids
+   * become one kind and can never be separated again. With the default, false, the call throws ConflictError.
    */
   readonly merge?: boolean
 }
@@ -38,11 +38,11 @@ export interface RenameOptions extends StrongOptions {
 export const MAX_RENAMED_ID_LENGTH = 256
 const FORMAT_VERSION = 1
 
-/** Renamed items, as the strong store has them. */
+/** Reads and writes renames in the strong store. */
 export class RenameStore {
   constructor(private readonly parts: RegistryParts) {}
 
-  /** All as this server knows them, by former id. */
+  /** Returns the renames in this server's copy, ordered by former id. */
   list(): ItemRename[] {
     return readRenames(this.parts.store)
   }
@@ -70,7 +70,7 @@ export class RenameStore {
     )
   }
 
-  /** Looks at the latest state. @throws NotFoundError, NoQuorumError, AbortedError */
+  /** Checks, after a read barrier, that the rename exists. @throws NotFoundError, NoQuorumError, AbortedError */
   async require(from: string, options: StrongOptions): Promise<void> {
     await this.parts.store.barrier(options)
     if (this.parts.store.get(keyOf(from)) === undefined) throw new NotFoundError(`${from} was not renamed`)
@@ -88,7 +88,7 @@ export class RenameStore {
     })
   }
 
-  /** The one form of an id. @throws InvalidArgumentError */
+  /** Returns the canonical form of an id. @throws InvalidArgumentError */
   idOf(text: string): string {
     const id = canonicalItemId(text, this.parts.itemNamespace ?? DEFAULT_NAMESPACE)
     if (id.length <= MAX_RENAMED_ID_LENGTH) return id
@@ -98,7 +98,7 @@ export class RenameStore {
   }
 }
 
-/** Every change of a rename also writes one key: so no two of them decide on the same state. */
+/** Every change to the renames also writes `RENAMES_KEY`, so comparing its revision serialises the changes. */
 function unchanged(store: StrongStore): Comparison {
   const operand = store.get(RENAMES_KEY)?.modRevision ?? 0
   return { key: RENAMES_KEY, target: 'mod-revision', operator: '=', operand }
@@ -112,7 +112,7 @@ function encode(to: string, renamedBy: string, renamedAtMs: number): Uint8Array 
   return encodeMessage([FORMAT_VERSION, to, renamedBy, renamedAtMs])
 }
 
-/** Those that this version can read. */
+/** Returns the stored renames, skipping those that this version cannot read. */
 export function readRenames(store: StrongStore): ItemRename[] {
   return store.list(RENAME_PREFIX).flatMap((entry) => {
     try {

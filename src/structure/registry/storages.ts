@@ -25,11 +25,11 @@ import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from '
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import { put, remove, sameWire } from './values.js'
 
-/** A storage that somebody has defined, with the application's own facts. Its `id` is the storage's id, not a UUID. */
+/** The definition of a storage, with application-defined metadata. Its `id` is the storage's id, not a UUID. */
 export interface StorageDefinition extends Entity {
-  /** The world whose partition holds the storage. Undefined: all servers share it. */
+  /** The world whose partition holds the storage, or undefined if all servers share it. */
   readonly world: string | undefined
-  /** The application's own facts; empty by default. */
+  /** Application-defined data. Empty by default. */
   readonly metadata: Metadata
 }
 
@@ -39,7 +39,7 @@ export interface NewStorageDefinition {
   readonly id: string
   /** The world whose partition holds the storage. Default: all servers share it. */
   readonly world?: string
-  /** The application's own facts, such as a name to show; default none. */
+  /** Application-defined data, such as a display name. Default: none. */
   readonly metadata?: Metadata
 }
 
@@ -57,7 +57,10 @@ export class StorageDefinitions {
     this.#parts = parts
   }
 
-  /** Defines a storage. With the same content again it changes nothing. @throws ConflictError when it is defined otherwise */
+  /**
+   * Defines a storage. Repeating the call with the same content changes nothing.
+   * @throws ConflictError if the storage is already defined differently
+   */
   async create(input: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
     requireKnownOptions('storages.create', input, { id: true, world: true, metadata: true })
     requireKnownOptions('storages.create', options, OPTIONS)
@@ -80,7 +83,7 @@ export class StorageDefinitions {
     return committed === undefined ? existing! : definitionOf({ key, value, modRevision: committed.revision })
   }
 
-  /** Replaces the application's facts. @throws NotFoundError, or ConflictError for another version */
+  /** Replaces the metadata. @throws NotFoundError, or ConflictError if the version differs */
   async update(
     id: string,
     changes: { readonly metadata: Metadata },

@@ -13,7 +13,7 @@ import { change, type Plan } from './attempts.js'
 import { counterKey } from './keys.js'
 import { putText, text } from './values.js'
 
-/** Calls on this server that wait for a strong counter. */
+/** The most calls on this server that may wait for a strong counter. */
 export const MAX_WAITING_INCREMENTS = 10_000
 
 interface Call {
@@ -31,8 +31,8 @@ export interface StrongCountersParts {
 }
 
 /**
- * Linearizable counters in the strong store. Calls that come while their counter is being written wait here. The next write is
- * for all of them.
+ * Linearizable counters in the strong store. Calls that arrive while their counter is being written are queued and
+ * combined into the next write.
  */
 export class StrongCounters {
   private readonly waiting = new Map<string, Call[]>()
@@ -41,9 +41,9 @@ export class StrongCounters {
   constructor(private readonly parts: StrongCountersParts) {}
 
   /**
-   * Adds `delta` and gives the value after it; 0 reads.
+   * Adds `delta` and returns the new value. A delta of 0 is a read.
    * @throws InvalidArgumentError beyond 2^511, OverloadedError, NoQuorumError, NotRunningError: nothing has changed.
-   * OutcomeUnknownError, AbortedError: it may have happened, or may still happen.
+   * @throws OutcomeUnknownError, AbortedError: the addition may have happened, or may still happen.
    */
   async add(
     key: string,
@@ -82,7 +82,7 @@ export class StrongCounters {
     }
   }
 
-  /** One write after the other, until nobody waits. */
+  /** Writes one batch of calls after another until the queue is empty. */
   private async run(key: string, first: Call[]): Promise<void> {
     const waiting: Call[] = []
     this.waiting.set(key, waiting)

@@ -7,28 +7,27 @@ import { decodeEntity, encodePayload } from './entity.js'
 import type { StoredChange } from './feed.js'
 import { lastSegment } from './keys.js'
 
-/** Of the names from which the ids of events are made; never to be changed. */
+/** The UUID namespace from which event ids are derived. It must never change. */
 const EVENT_NAMESPACE = '0d0f3c6e-5f0e-4c3a-9a52-2b7c1f6f7a11'
 
 /**
- * The events for a change of anchors or transfers, the same on every server. Event ids are made of the entity's id and
- * a revision. So a reader recognises an event that it gets from several servers, or twice from one.
+ * Derives the events for a change of an anchor or a transfer. Event ids are computed from the entity's id and a
+ * revision, so they are the same on every server and a reader can deduplicate them.
  *
- *  - A transfer is created and deleted once in its life, and updated at revisions. A deleted transfer that is created
- *    again with its old id has another life. Ids: life and CREATED, revision and UPDATED, life and DELETED.
- *  - There is no event for an anchor's update: its old version is deleted and its new one created, each version
- *    once. A listener that takes blocks out of the world and puts them in is right with that alone, also when the
- *    block has moved. One that wants to know better sees the same entity id in both, or uses `anchors.watch`.
+ * - A transfer gets CREATED and DELETED once per lifetime, identified by its create revision, and UPDATED for each
+ *   later revision. Re-creating a deleted id starts a new lifetime.
+ * - An anchor's update is reported as the deletion of the old version and the creation of the new one. That is all a
+ *   listener needs to remove and place blocks, even if the block has moved. A listener that wants more detail can
+ *   match the entity ids or use `anchors.watch`.
  *
- * A server that was cut off and caught up by a snapshot gives events for what it can still see. Versions that came and
- * went meanwhile never appear there. All other events have the same ids as elsewhere, and in the end the same entities
- * exist. A created transfer that was also updated gives both events, so that no reader who drops the first one as known
- * stays with old content.
+ * A server that catches up from a snapshot never reports the versions that came and went in the meantime. Its other
+ * events have the same ids as elsewhere, and it ends with the same entities. A transfer that was created and updated
+ * in the gap produces both events, so a reader that discards the first as a duplicate still gets the new content.
  *
- * The payload is the entity (`decodeAnchor`, `decodeTransfer`), in deletions as last known; the vector clock is
- * empty, since the entity's `version` orders these events. `timestampMs` and `origin` are those of the writer; of
- * a deletion that was missed itself they are those of the last version known. Entities that this version cannot
- * read give no events.
+ * The payload is the entity (`decodeAnchor`, `decodeTransfer`), or its last known state for a deletion. The vector
+ * clock is empty, because the entity's `version` orders these events. `timestampMs` and `origin` describe the
+ * writer, or the last known version if the deletion itself was missed. Entities that this version cannot read
+ * produce no events.
  */
 export function syncEventsOf({ type, previous, current, deletion }: StoredChange): SyncEvent[] {
   try {
@@ -96,8 +95,8 @@ function event(type: SyncEventType, entry: KeyValue, revision: number, by?: Dele
 }
 
 /**
- * A UUIDv7 whose random part is a hash. Its time is that of the entity's creation: the one time that every server
- * knows, whichever of the entity's versions it has missed.
+ * Returns a UUIDv7 whose random part is a hash. The timestamp is the entity's creation time, because that is the
+ * only time that every server knows, whichever versions it has missed.
  */
 function eventId(type: SyncEventType, entityId: string, revision: number, createdAtMs: number): string {
   const random = v5(`${type}/${entityId}/${revision}`, EVENT_NAMESPACE, new Uint8Array(16))

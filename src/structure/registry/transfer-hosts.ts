@@ -6,7 +6,7 @@ import type { RegistryFeed } from './feed.js'
 import { anchorKey, lastSegment, transferKey, transfersAtPrefix } from './keys.js'
 import { transferOf } from './transfer.js'
 
-/** The worlds whose storages a transfer connects; undefined: a shared storage. */
+/** The worlds of the two storages that a transfer connects. Undefined stands for a shared storage. */
 interface Ends {
   readonly from: string | undefined
   readonly to: string | undefined
@@ -14,9 +14,9 @@ interface Ends {
 
 const SHARED: Ends = { from: undefined, to: undefined }
 
-/** Knows which servers can run a transfer, where its storages belong to worlds. */
+/** Determines which servers can run a transfer whose storages belong to worlds. */
 export class TransferHosts {
-  /** By transfer. One that is deleted leaves with its next change. */
+  /** A cache by transfer id. An entry is evicted when the transfer or one of its anchors changes. */
   private readonly known = new Map<string, Ends>()
 
   constructor(
@@ -32,14 +32,14 @@ export class TransferHosts {
     })
   }
 
-  /** Whether the answer needs no look into the store. */
+  /** Whether the transfer is cached, so that `of` need not read the store. */
   knows(transfer: string): boolean {
     return this.known.has(transfer)
   }
 
   /**
-   * The servers that are to run it: those that host both worlds, or that of the source where none does. Undefined: any server, since
-   * all have its storages.
+   * Returns the servers that should run the transfer: those that host both worlds, or else those that host the
+   * source. Undefined means that any server may run it.
    */
   of(transfer: string): readonly string[] | undefined {
     const { from, to } = this.endsOf(transfer)
@@ -66,7 +66,7 @@ export class TransferHosts {
     return ends
   }
 
-  /** Undefined also for what a later version of this program has written. */
+  /** Returns undefined if the entry is missing or was written by a later version. */
   private read<Entity>(key: string, decode: (entry: KeyValue) => Entity): Entity | undefined {
     const entry = this.store.get(key)
     try {

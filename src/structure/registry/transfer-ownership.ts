@@ -11,16 +11,16 @@ import { type Transfer, transferOf } from './transfer.js'
 import type { TransferHosts } from './transfer-hosts.js'
 import { text } from './values.js'
 
-/** Claims and releases that one server has under way. */
+/** The most claims and releases that one server may have in flight. */
 export const MAX_OWNERSHIP_CHANGES = 64
-/** How often the shares are computed again: servers come and go without a change in the store. */
+/** How often shares are recomputed. A timer is needed because servers come and go without changing the store. */
 export const OWNERSHIP_INTERVAL_MS = 1_000
-/** Changes within this time are looked at together. */
+/** Changes within this window are handled together. */
 const SETTLE_MS = 20
 const CHANGE_TIMEOUT_MS = 5_000
-/** Unowned transfers that are looked at in one turn. */
+/** The most unowned transfers scanned per turn of the event loop. */
 const MAX_SCANNED = 20_000
-/** Those of them that are read for the first time: a few milliseconds. */
+/** The most of those that are read from the store for the first time, which takes a few milliseconds. */
 const MAX_READ = 256
 
 /** A transfer that this server, and no other, has to run. */
@@ -29,7 +29,7 @@ export interface OwnedTransfer {
   readonly transfer: Transfer
   /** Larger than that of every earlier owner of this transfer. */
   readonly fencingToken: bigint
-  /** Fires when this server no longer owns it: stop at once. */
+  /** Fires when this server loses ownership, at which point it must stop running the transfer. */
   readonly signal: AbortSignal
 }
 
@@ -64,23 +64,27 @@ interface HeldUse extends LeaseUse {
 type Listener<Name extends keyof OwnershipEvents> = (event: OwnershipEvents[Name]) => void
 
 /**
- * Which transfers this server runs. The owner of a transfer is the server named in its key `transfer-owner/<id>`. A
- * server puts that key only if there is none, under its own lease. So one server owns the transfer until it gives it
- * up, deletes it, or its lease ends. Each server takes unowned ones while it has less than its fair share,
- * ceil(transfers / live servers), and gives up what it has above that; servers that disagree on who is alive only
- * differ in what they aim at. A transfer at a storage of a world is shared out between the hosts of that world.
+ * Decides which transfers this server runs.
  *
- * The store decides, not what a call returned. A claim of unknown outcome may have taken effect. Then a key with this
- * server's name and lease appears, and the transfer is this server's.
+ * A transfer's owner is the server named in the key `transfer-owner/<id>`. A server creates that key only if it is
+ * absent, and attaches it to its own lease. It then owns the transfer until it releases it, the transfer is deleted
+ * or the lease expires.
+ *
+ * Each server claims unowned transfers up to its fair share, ceil(transfers / live servers), and releases any
+ * excess. Servers that disagree about who is alive merely aim for different shares. A transfer that involves a
+ * world's storage is distributed among that world's hosts.
+ *
+ * Ownership follows the store, not the result of a call. A claim with an unknown outcome may still take effect; when
+ * a key with this server's name and lease appears, the transfer belongs to this server.
  */
 export class TransferOwnership {
   private readonly ids = new Set<string>()
   private readonly unowned = new Set<string>()
   private readonly mine = new Map<string, Owned>()
-  /** Places under a lease, of what is owned or may turn out to be. */
+  /** The lease slots of the transfers that this server owns or may turn out to own. */
   private readonly uses = new Map<string, HeldUse>()
   private readonly changing = new Set<string>()
-  /** Given up here; the create revision of the key that is still to be deleted. */
+  /** The transfers released locally, with the create revision of the owner key that has yet to be deleted. */
   private readonly releasing = new Map<string, number>()
   private readonly listeners = {
     acquired: new Set<Listener<'acquired'>>(),
@@ -94,7 +98,7 @@ export class TransferOwnership {
 
   constructor(private readonly options: OwnershipOptions) {}
 
-  /** After the feed has been started. */
+  /** Must be called after the feed has started. */
   start(): void {
     const { feed, store } = this.options
     this.running = true
@@ -123,7 +127,7 @@ export class TransferOwnership {
     this.tick()
   }
 
-  /** Owns nothing from here on. The keys go when the leases are given back (`LeasePool.stop`). */
+  /** Gives up all transfers locally. The owner keys disappear when `LeasePool.stop` revokes the leases. */
   stop(): void {
     this.running = false
     this.timer?.cancel()
@@ -132,7 +136,7 @@ export class TransferOwnership {
     for (const id of [...this.mine.keys()]) this.lose(id, 'this server is stopping')
   }
 
-  /** By transfer id. Looks at the clock, so that nothing is in it whose lease may have ended. */
+  /** Returns the owned transfers by id. It checks the clock first, to exclude any whose lease may have expired. */
   owned(): ReadonlyMap<string, OwnedTransfer> {
     this.options.leases.check()
     return this.mine
@@ -144,7 +148,9 @@ export class TransferOwnership {
     return owner && text(owner.value)
   }
 
-  /** Returns the function that ends it. A listener that throws is logged and holds nobody back. */
+  /**
+   * Adds a listener and returns a function that removes it. Exceptions are logged and do not affect other listeners.
+   */
   on<Name extends keyof OwnershipEvents>(name: Name, listener: Listener<Name>): () => void {
     const listeners = this.listeners[name] as Set<Listener<Name>>
     listeners.add(listener)
@@ -161,7 +167,7 @@ export class TransferOwnership {
     }
   }
 
-  /** Makes what is known here of one transfer agree with the store. */
+  /** Reconciles the local state of one transfer with the store. */
   private observe(id: string): void {
     if (!this.running) return
     const owner = this.options.store.get(ownerKey(id))
@@ -209,8 +215,8 @@ export class TransferOwnership {
   }
 
   /**
-   * The place of a key that is there, under a lease of this server; undefined when the lease is not this server's or
-   * lost. A claim given up as unknown may come late, so the key may have no place here yet.
+   * Returns the lease slot for an existing owner key, or undefined if the lease is lost or belongs to another
+   * server. A claim with an unknown outcome may commit late, so the slot may have to be allocated now.
    */
   private useOf(id: string, lease: number): LeaseUse | undefined {
     const use = this.uses.get(id)
@@ -265,8 +271,9 @@ export class TransferOwnership {
   }
 
   /**
-   * Gives up and claims. Right after a change, a server claims only transfers that the hash of their id assigns to it.
-   * So the servers do not all claim the same ones. At the next tick it claims any that are still unowned.
+   * Releases and claims transfers to reach the fair share. Right after a change, a server claims only the transfers
+   * whose id hashes to it, so that servers do not all race for the same ones. On the next tick it claims any that
+   * are still unowned.
    */
   private balance(everything: boolean): void {
     if (!this.running) return
@@ -291,7 +298,10 @@ export class TransferOwnership {
     }
   }
 
-  /** What others can run as well, above this server's share, and what it cannot run. Returns how many of the former it has. */
+  /**
+   * Releases the transfers that this server cannot run, and the unrestricted ones beyond its share. Returns how many
+   * unrestricted transfers it keeps.
+   */
   private giveUp(share: number): number {
     const { hosts, serverId } = this.options
     const mine = [...this.mine].map(([id, { fencingToken }]) => ({ id, fencingToken, able: hosts.of(id) }))
@@ -308,7 +318,7 @@ export class TransferOwnership {
     return free
   }
 
-  /** One thing at a time for each transfer, and a bounded number for all. */
+  /** Starts `work` unless the transfer already has a change in flight or the overall limit is reached. */
   private change(id: string, work: () => Promise<void>): boolean {
     if (this.changing.has(id) || this.changing.size >= MAX_OWNERSHIP_CHANGES) return false
     this.changing.add(id)
@@ -359,11 +369,11 @@ export class TransferOwnership {
       certain = !succeeded
     } catch (error) {
       certain = error instanceof NoQuorumError || error instanceof ConflictError
-      // Refused by the state machine: perhaps because it has ended the lease.
+      // The state machine may have refused the claim because the lease has expired.
       if (error instanceof ConflictError) await use.lease.verify()
       throw error
     } finally {
-      // When it may be there, or come yet, its place under the lease stays taken. An earlier claim may have come.
+      // Keep the lease slot if the key may exist or still appear, possibly from an earlier claim.
       if (certain && !this.mine.has(id)) this.endUse(id)
     }
   }
@@ -378,7 +388,7 @@ export class TransferOwnership {
       },
       { timeoutMs: CHANGE_TIMEOUT_MS },
     )
-    // Either way that key is gone.
+    // Whether or not the comparison succeeded, the key with that revision is gone.
     this.releasing.delete(id)
     if (succeeded) this.endUse(id)
   }

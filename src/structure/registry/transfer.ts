@@ -7,7 +7,7 @@ import { checkItemPatterns, type ItemPattern, MAX_ITEM_PATTERNS } from './item-p
 import { lastSegment } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
 
-/** What a transfer says. */
+/** The fields of a transfer that the application sets. */
 export interface TransferContent {
   /** Id of the anchor whose storage items are taken from. */
   readonly from: string
@@ -15,11 +15,11 @@ export interface TransferContent {
   readonly to: string
   /** Which items it moves. */
   readonly items: readonly ItemPattern[]
-  /** Most items per second. */
+  /** The maximum number of items moved per second. */
   readonly rate: number
-  /** False: it moves nothing. */
+  /** While false, the transfer moves nothing. */
   readonly enabled: boolean
-  /** The application's own facts; empty by default. */
+  /** Application-defined data. Empty by default. */
   readonly metadata: Metadata
 }
 
@@ -84,7 +84,7 @@ function transferFrom({ entity, content }: { entity: Entity; content: WireValue 
   })
 }
 
-/** From its key in the store. @throws FrameError */
+/** Decodes a transfer from its store entry. @throws FrameError */
 export function transferOf({ key, modRevision, value }: StoredEntity): Transfer {
   return transferFrom(decodeEntity(lastSegment(key), modRevision, value))
 }

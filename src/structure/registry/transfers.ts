@@ -35,11 +35,11 @@ export interface NewTransfer {
   readonly to: string
   /** Canonical item keys, or patterns of item ids with `*`. */
   readonly items: readonly ItemPattern[]
-  /** Most items per second, a whole number from 1 to 1,000,000,000; default 64. */
+  /** The maximum number of items moved per second, a whole number from 1 to 1,000,000,000. Default 64. */
   readonly rate?: number
-  /** False: it moves nothing until it is enabled; default true. */
+  /** While false, the transfer moves nothing. Default true. */
   readonly enabled?: boolean
-  /** The application's own facts; default none. */
+  /** Application-defined data. Default: none. */
   readonly metadata?: Metadata
 }
 
@@ -169,8 +169,8 @@ export class Transfers {
   }
 
   /**
-   * Reads one transfer; undefined when there is none. Without `linearizable` it reads this server's copy, which
-   * `revision` dates.
+   * Reads one transfer, or undefined if there is none. Without `linearizable` it reads this server's copy as of
+   * `revision`.
    */
   async get(id: string, options: StrongReadOptions = {}): Promise<Transfer | undefined> {
     checkEntityId(id, 'id')

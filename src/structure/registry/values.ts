@@ -2,7 +2,7 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
 import type { Operation } from '../kv/commands.js'
 
-/** For keys whose being there says it all. */
+/** The value of keys whose existence is all that matters. */
 export const NO_VALUE = new Uint8Array(0)
 
 export function text(value: Uint8Array): string {

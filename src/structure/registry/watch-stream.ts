@@ -1,7 +1,7 @@
 import { OverloadedError } from '../../base/model/errors.js'
 import { onAbort } from '../../base/util/abort.js'
 
-/** Changes that a reader may leave waiting; then its stream ends with an OverloadedError, so that it knows. */
+/** The most changes queued for a reader. Beyond this its stream ends with OverloadedError, so no loss is silent. */
 export const MAX_CHANGES_WAITING = 10_000
 
 /** A bounded queue of changes for one reader, each delivered once, in order. */
@@ -35,7 +35,7 @@ export class WatchStream<T> implements AsyncIterableIterator<T> {
     this.queue.push(change)
   }
 
-  /** What waits can still be read. */
+  /** Ends the stream. Changes that are already queued can still be read. */
   end(): void {
     if (this.ended) return
     this.ended = true

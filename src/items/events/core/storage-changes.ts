@@ -8,18 +8,18 @@ import type { CellWatcher } from '../../../state/partition/cell-watchers.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import { isStorage } from '../../../state/table/namespace.js'
 
-/** What a replica has put into a storage and taken out of it, of one kind of item, with the writes of one delta. */
+/** What one delta of a replica deposited and withdrew of one item in one storage. */
 export interface StorageChange {
   readonly writer: ReplicaId
-  /** Of the write that made it, or of the last of several. */
+  /** The sequence number of the write, or of the last one if there were several. */
   readonly number: number
   readonly storage: string
   readonly item: string
-  /** Items that came back from withdrawals included. */
+  /** The amount deposited, including items returned by compensation. */
   readonly deposited: Quantity
   readonly compensated: Quantity
   readonly withdrawn: Quantity
-  /** What all cells that are here add up to, after the change. Negative while deposits of others are missing. */
+  /** The sum of all local cells after the change. It is negative while other servers' deposits are still missing. */
   readonly quantity: Quantity
 }
 
@@ -28,13 +28,14 @@ type Amounts = Pick<StorageChange, 'deposited' | 'compensated' | 'withdrawn'>
 const NOTHING: Amounts = { deposited: 0, compensated: 0, withdrawn: 0 }
 
 /**
- * Reads from the cells of a partition what was put in and taken out, while somebody wants to know. Before a cell of an item
- * changes, it adds up the cells that count, and again when the delta is in. So the sum of all changes is that of the
- * quantity. A fold moves totals between cells that are both in the sums, so it is no change. Freeing lowers both sums. A rename
- * moves items between two keys of one kind. So where sums go down, or a kind has several keys, only the difference
- * counts.
+ * Derives deposits and withdrawals from a partition's cells while anyone subscribes to them. It sums an item's cells
+ * before the first one changes and again once the delta is merged, so the reported changes always add up to the
+ * change in quantity.
  *
- * Own writes count when they are durable. A server that catches up with several writes of an entry sees their sum.
+ * A fold moves totals between cells that are both in the sums, and so reports nothing. Garbage collection lowers
+ * both sums, and a rename moves items between two keys of one item; in these cases only the net difference is
+ * reported. Local writes count once they are durable. A server that catches up on several writes to an entry sees
+ * their sum.
  */
 export class StorageChanges implements CellWatcher {
   /** Entries that the present delta has touched, with their sums before it. */
@@ -107,7 +108,7 @@ export class StorageChanges implements CellWatcher {
     if (changes.length > 0) this.report(changes)
   }
 
-  /** One change for each kind, whatever keys its items have been counted under. */
+  /** Combines the changes to an item's former and current keys into one change under the current key. */
   private underPresentNames(found: readonly StorageChange[]): StorageChange[] {
     const kinds = new Map<string, StorageChange[]>()
     for (const change of found) {
@@ -168,7 +169,7 @@ function differenceOf(before: Amounts, after: Amounts): Amounts {
   return isPlain ? amounts : netOf(amounts)
 }
 
-/** Only what is left of deposits and withdrawals that undo each other. */
+/** Cancels deposits against withdrawals and returns the remainder. */
 function netOf({ deposited, withdrawn }: Amounts): Amounts {
   const gain = subtractQuantities(deposited, withdrawn)
   if (gain === 0) return NOTHING

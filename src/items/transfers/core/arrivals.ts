@@ -8,12 +8,12 @@ import { Candidates } from './candidates.js'
 
 /** Kinds of items looked at in one slice. */
 const LOOKS_PER_SLICE = 256
-/** What cannot go on is looked at again after this. */
+/** The delay before retrying items that could be neither delivered nor passed on. */
 export const LOOK_AGAIN_US = 1_000_000
 
 /** Items in transit to which this server has the rights. */
 export interface Arrival {
-  /** In the shared partition. */
+  /** The transit entry, which is in the shared partition. */
   readonly entry: EntryRow
   readonly item: string
   readonly amount: number
@@ -22,27 +22,28 @@ export interface Arrival {
 }
 
 export interface ArrivalPorts {
-  /** The shared one. */
+  /** The shared partition. */
   readonly partition: Partition
   /** Whether this server takes writes in the storages of a world. */
   readonly hosts: (world: string) => boolean
   /** Another server that hosts the world and can be reached. */
   readonly receiver: (world: string) => ReplicaId | undefined
-  /** Puts the items into their storage: taken from transit and deposited, or neither. */
+  /** Atomically withdraws the items from transit and deposits them in their target storage. */
   readonly deliver: (arrival: Arrival) => void
-  /** Refuses the items: names another receiver. */
+  /** Grants the rights to the items to another receiver. */
   readonly passOn: (arrival: Arrival, receiver: ReplicaId) => void
 }
 
 /**
- * What a server does with items in transit: a pure state machine. Changes and time come in, writes go out through its ports.
+ * Handles items in transit. It is a pure state machine: changes and time come in, and writes go out through its
+ * ports.
  *
- * The rights to the items name their receiver. Only the server that has the rights puts the items into the target, or passes the
- * rights on when it does not host that world. So nobody has to agree on who is next (docs/guide/worlds.md).
+ * Whoever holds the rights to the items is their receiver. Only that server deposits them in the target, or passes
+ * the rights on if it does not host the world, so servers never need to agree on a receiver (docs/guide/worlds.md).
  */
 export class Arrivals {
   private readonly candidates: Candidates
-  /** When to look next; undefined: when something changes. */
+  /** When the next step is due. Undefined means not before something changes. */
   private dueUs: number | undefined = 0
 
   constructor(private readonly ports: ArrivalPorts) {
@@ -53,7 +54,7 @@ export class Arrivals {
     return this.dueUs
   }
 
-  /** An entry of the shared partition has changed. Returns whether it is one of items in transit. */
+  /** Notes a changed entry of the shared partition, and returns whether it holds items in transit. */
   changed(entry: EntryRow): boolean {
     if (targetOfTransit(this.ports.partition.table.namespaceOf(entry).name) === undefined) return false
     this.candidates.mark(entry)
@@ -80,7 +81,7 @@ export class Arrivals {
     const { own, table } = partition
     const target = targetOfTransit(table.namespaceOf(entry).name)
     const total = table.total(entry)
-    // The row may have been given to another storage.
+    // The row may have been reused for another storage.
     if (target === undefined || total <= 0) return
     const backed = lesser(total, own.rights(entry))
     const amount = Number(lesser(backed, Number.MAX_SAFE_INTEGER))
@@ -91,7 +92,7 @@ export class Arrivals {
       return
     }
     const next = amount > 0 ? receiver(target.world) : undefined
-    // The rights are elsewhere, or have no place to go. A former replica of this server may have left some.
+    // Retry later: the rights are elsewhere, perhaps with a former replica of this server, or there is no receiver.
     if (next === undefined) this.candidates.wait(entry)
     else passOn(arrival, next)
   }

@@ -1,19 +1,19 @@
 import type { EntryRow } from '../../../state/model/rows.js'
-/** Kinds of items that are remembered one by one, as changed or as waiting; when there are more, all are walked over. */
+/** The most changed or waiting items tracked individually. On overflow, the whole source is scanned instead. */
 export const MAX_REMEMBERED = 1_024
 
 /**
- * Which kinds of items a transfer looks at next. At first all of its source, with a cursor; then only those that
- * change. So a storage of many kinds is walked once, in pieces, and an idle one not at all.
+ * Chooses which items a transfer examines next. It scans the whole source once with a cursor, and afterwards visits
+ * only the items that change. A large storage is therefore scanned once, in slices, and an idle one costs nothing.
  */
 export class Candidates {
   private readonly marked = new Set<EntryRow>()
-  /** Seen by the last look: they are there, but the rights to them are elsewhere. */
+  /** The items that were present at the last visit but whose rights were held elsewhere. */
   private readonly waiting = new Set<EntryRow>()
   private cursor: IterableIterator<EntryRow> | undefined
-  /** A change could not be remembered: when the cursor has reached the end, it starts again. */
+  /** Set when `marked` overflowed, so that the cursor starts over once it reaches the end. */
   private walkAgain = false
-  /** The same of what waits: after the next `retry`. */
+  /** Set when `waiting` overflowed, so that the next `retry` triggers a full scan. */
   private walkToRetry = false
   private cursorsTurn = false
 
@@ -22,18 +22,18 @@ export class Candidates {
     this.cursor = entries()
   }
 
-  /** Anything may have changed. */
+  /** Requests a full scan. */
   walk(): void {
     this.walkAgain = true
   }
 
-  /** Something may be there to move. */
+  /** Marks an item that may have something to move. */
   mark(entry: EntryRow): void {
     if (this.marked.size < MAX_REMEMBERED) this.marked.add(entry)
     else this.walkAgain = true
   }
 
-  /** It is there, without the rights to it. */
+  /** Marks an item that is present but lacks local rights. */
   wait(entry: EntryRow): void {
     if (this.waiting.size < MAX_REMEMBERED) this.waiting.add(entry)
     else this.walkToRetry = true
@@ -43,12 +43,15 @@ export class Candidates {
     return this.waiting.size > 0
   }
 
-  /** Kinds known to wait; at most `MAX_REMEMBERED`, whatever there is. */
+  /** The number of items known to wait for rights, capped at `MAX_REMEMBERED`. */
   get waitingCount(): number {
     return this.waiting.size
   }
 
-  /** Takes the next one; undefined when all have been looked at. Kinds that change do not keep the others back. */
+  /**
+   * Returns the next item, or undefined when none is left. It alternates between the scan and the changed items, so
+   * that neither starves the other.
+   */
   next(): EntryRow | undefined {
     this.cursorsTurn = !this.cursorsTurn
     const entry = this.cursorsTurn
@@ -58,7 +61,7 @@ export class Candidates {
     return entry
   }
 
-  /** Those that wait for rights are to be looked at again. */
+  /** Schedules the items that wait for rights for another visit. */
   retry(): void {
     for (const entry of this.waiting) this.mark(entry)
     this.walkAgain ||= this.walkToRetry

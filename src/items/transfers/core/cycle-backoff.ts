@@ -1,18 +1,18 @@
 import type { EntryRow } from '../../../state/model/rows.js'
 
-/** Kinds of items that are known to come back. What comes beyond it is moved on at once. */
+/** The most items tracked as circling. Any others move on without delay. */
 export const MAX_CIRCLING = 65_536
-/** How long what has come back waits at first; twice as long each time, up to the most. */
+/** The initial and the maximum delay for an item that has come back. The delay doubles each time. */
 export const MIN_REST_US = 1_000_000
 export const MAX_REST_US = 60_000_000
-/** When nothing has come back for so long, nothing is expected to. */
+/** The cycle is forgotten when nothing has come back for this long. */
 const FORGET_US = 2 * MAX_REST_US
 
 /**
- * Slows down a cycle of transfers. When the last piece of a kind of item has moved on, and other transfers lead that
- * kind back, this class remembers the kind. When the kind comes back it rests, so a transfer that leads out of the
- * cycle gets it first. After the rest it goes on as one move. A stock that is larger than what the transfer may move at
- * once goes on at the transfer's rate.
+ * Applies exponential backoff to a cycle of transfers. When a transfer empties its source of an item that other
+ * transfers will bring back, this class remembers the item. On its return the item rests, which lets a transfer that
+ * leads out of the cycle take it first, and then continues as one move. A stock too large for one move keeps flowing
+ * at the transfer's rate.
  */
 export class CycleBackoff {
   private readonly circling = new Set<EntryRow>()
@@ -25,14 +25,14 @@ export class CycleBackoff {
     return this.circling.size > 0 ? this.overUs : undefined
   }
 
-  /** The last piece of that kind was moved on, and will come back. */
+  /** Records that the last of this item has moved on and is expected back. */
   expect(entry: EntryRow, nowUs: number): void {
     if (this.circling.size >= MAX_CIRCLING) return
     this.circling.add(entry)
     if (this.resting.size === 0) this.overUs = nowUs + FORGET_US
   }
 
-  /** Whether that kind, which is there, is to rest. `end` returns it when it is over. */
+  /** Whether an item in the source must rest. If so, `end` returns it once the rest is over. */
   holds(entry: EntryRow, nowUs: number): boolean {
     if (!this.circling.has(entry)) return false
     if (this.resting.size === 0) this.overUs = nowUs + this.lengthUs

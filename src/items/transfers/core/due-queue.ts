@@ -2,12 +2,12 @@ import { Heap } from '../../../base/util/heap.js'
 
 interface Due<Task> {
   readonly atUs: number
-  /** Those due at one time go in the order in which they were put in. */
+  /** The insertion order, which breaks ties between tasks that are due at the same time. */
   readonly turn: number
   readonly task: Task
 }
 
-/** What is to be done when, each task at most once: a task that is put in again has its new time alone. */
+/** A priority queue of tasks by due time. Each task appears at most once; adding it again reschedules it. */
 export class DueQueue<Task> {
   private readonly heap = new Heap<Due<Task>>(isBefore)
   private readonly current = new Map<Task, Due<Task>>()
@@ -22,7 +22,7 @@ export class DueQueue<Task> {
     const due = { atUs, turn: this.turns++, task }
     this.current.set(task, due)
     this.heap.push(due)
-    // Places that tasks have left: never more than there are tasks.
+    // Stale heap entries are deleted lazily, so rebuild before they outnumber the live ones.
     if (this.heap.size > 2 * this.current.size + 16) this.rebuild()
   }
 
@@ -39,7 +39,7 @@ export class DueQueue<Task> {
     return this.first()?.atUs
   }
 
-  /** The task that has been due for longest, taken out. */
+  /** Removes and returns the most overdue task, if any is due. */
   take(nowUs: number): Task | undefined {
     const first = this.first()
     if (first === undefined || first.atUs > nowUs) return undefined
@@ -48,7 +48,7 @@ export class DueQueue<Task> {
     return first.task
   }
 
-  /** Drops the places that tasks have left. */
+  /** Returns the earliest live entry, discarding the stale entries before it. */
   private first(): Due<Task> | undefined {
     for (let first = this.heap.peek(); first !== undefined; first = this.heap.peek()) {
       if (this.current.get(first.task) === first) return first

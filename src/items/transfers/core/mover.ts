@@ -8,7 +8,7 @@ import { type MoverPorts, type Route, TransferRun } from './transfer-run.js'
 /** Kinds of items looked at in one slice: about a millisecond, or two when all of them move. */
 export const LOOKS_PER_SLICE = 256
 
-/** How far a transfer that runs here has got. */
+/** The progress of a transfer that runs on this server. */
 export interface RunProgress {
   readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'circling'
   /** Items moved since this server began to run it. */
@@ -17,7 +17,7 @@ export interface RunProgress {
   readonly waiting: number
 }
 
-/** A storage that transfers lead away from. */
+/** A storage that is the source of at least one transfer. */
 interface Source {
   readonly namespace: Namespace
   readonly runs: Set<TransferRun>
@@ -26,14 +26,14 @@ interface Source {
 }
 
 /**
- * Moves items along the transfers that this server owns: a pure state machine. Changes and time come in. Moves, as
- * batches of own writes, and requests for rights go out through its ports.
+ * Moves items along the transfers that this server owns. It is a pure state machine: changes and time come in, and
+ * moves and demand for rights go out through its ports.
  *
- * This server's own rights back every move, and a move is one batch. So no move is ever half done, taken back or made
- * twice, even when another server believes that it owns the transfer. For a moment two owners can only move different
- * items. Visible items without the rights to them wait until the rights have come (invariants T1, T3).
+ * Every move is one batch, backed by this server's own rights. A move is therefore never partial, compensated or
+ * duplicated, even if another server also believes that it owns the transfer: two owners can only move different
+ * items. Items whose rights are elsewhere wait until the rights arrive (invariants T1, T3).
  *
- * Work is bounded per slice. A transfer whose source has nothing for it costs nothing until that source changes.
+ * The work per slice is bounded, and a transfer with nothing to move costs nothing until its source changes.
  */
 export class Mover {
   private readonly runs = new Map<string, TransferRun>()
@@ -43,7 +43,7 @@ export class Mover {
 
   constructor(private readonly ports: MoverPorts) {}
 
-  /** Begins to run a transfer, or goes on with it as it is now, with what it may move by now. */
+  /** Starts a transfer, or updates a running one while keeping its rate budget. */
   run(transferId: string, route: Route, nowUs: number, movedBefore = 0n): void {
     const before = this.runs.get(transferId)
     const run = new TransferRun(this.ports, transferId, route, nowUs, before)
@@ -71,19 +71,19 @@ export class Mover {
     return { state: this.due.atUs(run) === undefined ? 'idle' : 'moving', moved, waiting }
   }
 
-  /** Whether any transfer runs: only then are changes of interest. */
+  /** True if no transfer is running, in which case changes need not be reported. */
   get isIdle(): boolean {
     return this.runs.size === 0
   }
 
-  /** A kind of item in some storage has changed. Only takes note. */
+  /** Notes that an item has changed. The work is deferred to `step`. */
   changed(entry: EntryRow): void {
     if (this.runs.size === 0) return
     const source = this.sources.get(this.ports.partition.table.namespaceOf(entry))
     if (source) this.note(source, entry)
   }
 
-  /** The same by storage and key. */
+  /** Like `changed`, but by storage id and item key. */
   changedAt(storage: string, item: string): void {
     if (this.runs.size === 0) return
     const namespace = this.ports.partition.table.findNamespace(CellKind.counter, storage)
@@ -92,7 +92,7 @@ export class Mover {
     if (entry !== undefined) this.note(source!, entry)
   }
 
-  /** When there is next something to do; undefined: when something changes. */
+  /** Returns when the next step is due, or undefined if not before something changes. */
   nextUs(): number | undefined {
     return this.changedSources.size > 0 ? 0 : this.due.nextUs()
   }
@@ -111,7 +111,7 @@ export class Mover {
   }
 
   private note(source: Source, entry: EntryRow): void {
-    // More than are remembered one by one: the transfers walk over all there is.
+    // The set has overflowed, so the transfers will scan the whole source anyway.
     if (source.changed.size > MAX_REMEMBERED) return
     source.changed.add(entry)
     this.changedSources.add(source)

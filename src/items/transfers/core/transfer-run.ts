@@ -10,7 +10,7 @@ import { CycleBackoff } from './cycle-backoff.js'
 
 /** What a transfer moves, from where to where. */
 export interface Route {
-  /** Ids of storages, and of their worlds: never the same storage. The source is in the partition of the mover. */
+  /** The ids of the two distinct storages and of their worlds. The source is in the mover's partition. */
   readonly source: string
   readonly sourceWorld?: string | undefined
   readonly target: string
@@ -19,22 +19,28 @@ export interface Route {
   readonly rate: number
   /** Whether an item, by its canonical key, is to be moved. */
   matches(item: string): boolean
-  /** Takes items out, and to a storage of another partition. Undefined: the target is in that of the source. */
+  /** Moves items to a storage in another partition. Undefined if source and target share a partition. */
   readonly carry?: (from: EntryRow, item: string, amount: number) => void
-  /** The items are then in transit, and another server puts them into the target. Default false. */
+  /** If true, `carry` puts the items in transit and another server deposits them in the target. Default false. */
   readonly isHandOver?: boolean
-  /** Whether items may move at present. Once it is closed, the transfer moves nothing until it is run again. Default: always. */
+  /**
+   * Whether the route is usable now; by default it always is. A closed route moves nothing until the transfer is run
+   * again.
+   */
   readonly isOpen?: () => boolean
 }
 
-/** Items that were moved, all or none. */
+/** One atomic move of items. */
 export interface Move extends Pick<Route, 'source' | 'sourceWorld' | 'target' | 'targetWorld'> {
   readonly transferId: string
   readonly item: string
   readonly amount: number
-  /** Whether other transfers lead it back. */
+  /** Whether other transfers lead the item back to the source. */
   readonly circles: boolean
-  /** Undefined: this server did both. Otherwise another server does the rest of it, or has done it. */
+  /**
+   * The half of a hand-over that this server performed. Undefined if it performed both the withdrawal and the
+   * deposit.
+   */
   readonly half?: 'taken' | 'put' | undefined
 }
 
@@ -42,7 +48,9 @@ export interface MoverPorts {
   readonly partition: Partition
   /** Own rights to a kind of item that no withdrawal under way needs. */
   available(entry: EntryRow): Quantity
-  /** So many wait here: rights to them are to be attracted, as withdrawals would. Said again while they wait. */
+  /**
+   * Declares demand for rights, which attracts them as withdrawals do. It is repeated for as long as the items wait.
+   */
   wanted(entry: EntryRow, amount: Quantity): void
   /** Whether transfers lead that kind of item from one storage to another one. */
   leads(item: string, from: StoragePlace, to: StoragePlace): boolean
@@ -51,17 +59,16 @@ export interface MoverPorts {
 }
 
 /**
- * What a transfer saves up while it moves nothing, in seconds of its rate. One item is added to that, which a slow rate
- * needs.
+ * The burst that an idle transfer can save up, in seconds of its rate. One item is added so that slow rates work.
  */
 export const BURST_SECONDS = 0.5
-/** Between two visits while there is something to move: so often, at most, it moves. */
+/** The interval between visits of a busy transfer, which limits how often it moves items. */
 export const VISIT_US = 250_000
-/** What waits for rights is looked at again after this, doubled while nothing comes. A grant wakes it at once. */
+/** The backoff range for items that wait for rights. A grant wakes the transfer without waiting for the retry. */
 const RETRY_MIN_US = 250_000
 const RETRY_MAX_US = 5_000_000
 
-/** What one visit did, and when the next one is due; undefined: when something changes. */
+/** The work done by a visit and when the next is due. Undefined means not before something changes. */
 export interface Visit {
   readonly looks: number
   readonly nextUs: number | undefined
@@ -83,14 +90,14 @@ export class TransferRun {
     readonly transferId: string,
     readonly route: Route,
     nowUs: number,
-    /** The same transfer as it was until now: it gets no second burst. */
+    /** The previous run of the same transfer, whose budget is kept so that an update allows no extra burst. */
     before?: TransferRun,
   ) {
     const { table } = ports.partition
     this.source = table.namespace(CellKind.counter, route.source)
     this.candidates = new Candidates(() => this.source.entries.values())
     const rate = budgetRate(route.rate)
-    // It begins empty, so that an owner that takes over gives no second burst.
+    // The bucket starts empty, so that a change of owner allows no extra burst.
     this.budget = before?.budget ?? new TokenBucket({ ...rate, tokens: 0, nowUs })
     this.budget.setRate(rate, nowUs)
   }
@@ -100,19 +107,19 @@ export class TransferRun {
     return this.candidates.waitingCount
   }
 
-  /** Whether other transfers bring back what it moves: then it is slowed down. */
+  /** Whether the transfer is being slowed down because other transfers bring its items back. */
   get isCircling(): boolean {
     return this.rest.endsUs !== undefined
   }
 
-  /** When it should be visited for something that has changed just now. */
+  /** Returns the earliest time for a visit that handles a change made now. */
   readyAtUs(nowUs: number): number {
     const creditUs = this.budget.available(nowUs) > 0 ? nowUs : this.budget.readyAtUs()
-    // Many small changes are one visit's work.
+    // Keep visits apart, so that one visit handles many small changes.
     return Math.max(creditUs, this.visitedUs + VISIT_US)
   }
 
-  /** So much has changed that all kinds are to be looked at. */
+  /** Requests a scan of the whole source, after too many changes to track. */
   walk(): void {
     this.candidates.walk()
     this.retryUs = RETRY_MIN_US
@@ -124,7 +131,10 @@ export class TransferRun {
     this.retryUs = RETRY_MIN_US
   }
 
-  /** Moves what it may, looking at no more than `limit` kinds. `siblings` are the transfers of its source on this server. */
+  /**
+   * Moves what rights and rate allow, examining at most `limit` items. `siblings` are this server's transfers from
+   * the same source.
+   */
   visit(nowUs: number, limit: number, siblings: ReadonlySet<TransferRun>): Visit {
     this.visitedUs = nowUs
     if (this.route.isOpen?.() === false) return { looks: 1, nextUs: undefined }
@@ -154,18 +164,19 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = partition.table.total(entry)
-    // The row of an item that was gone may have been given to another storage.
+    // The row may have been garbage-collected and reused for another storage.
     if (partition.table.namespaceOf(entry) !== this.source) return 0
     if (total <= 0 || this.rest.holds(entry, nowUs)) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
-    // Never more than the credit, which is a number.
+    // The conversion is exact, because the result is at most `credit`, which is a number.
     const most = Number(lesser(total, credit))
     const backed = available(entry)
     const amount = backed <= 0 ? 0 : Number(lesser(backed, most))
     if (amount > 0) {
       const circles = this.circles(item)
-      // The rights may have come for a transfer that leads out of the cycle. It would lose them each time.
+      // Yield to a transfer that leads out of the cycle, which would otherwise lose the rights it borrowed every
+      // time.
       if (circles && [...siblings].some((run) => run.leadsOut(item, nowUs))) {
         this.candidates.wait(entry)
         return 0
@@ -209,7 +220,7 @@ export class TransferRun {
     this.ports.moved(move, from, to)
   }
 
-  /** One batch: withdrawn there and deposited here, or neither, on every server and after every crash (T1). */
+  /** Writes the withdrawal and the deposit as one batch, which is atomic on every server and across crashes (T1). */
   private moveWithin(from: EntryRow, item: string, amount: number): EntryRow {
     const { own, table } = this.ports.partition
     const to = table.entry(table.namespace(CellKind.counter, this.route.target), item)

@@ -3,8 +3,8 @@ import type { Position } from '../../../base/model/world-position.js'
 const FIRST_SLOTS = 16
 
 /**
- * Values by their exact position: a hash table with the coordinates in one array. A lookup reads two places in memory, where a
- * tree of 20,000 values reads some thirty.
+ * Maps exact positions to values in an open-addressing hash table, with all coordinates in one array. A lookup
+ * touches two memory locations, where a tree of 20,000 values touches about thirty.
  */
 export class PlaceIndex<Value> {
   #slots: Slots<Value> = slotsFor(FIRST_SLOTS)
@@ -28,7 +28,7 @@ export class PlaceIndex<Value> {
     let free = slotOf(this.#slots, at)
     if (values[free] === undefined) return
     this.#size -= 1
-    // Values that were put behind it for lack of its slot move up, or nobody would find them.
+    // Backward-shift deletion: move displaced values into the hole, so that linear probing still finds them.
     for (let slot = (free + 1) & mask; values[slot] !== undefined; slot = (slot + 1) & mask) {
       const wanted =
         hashOf(coordinates[3 * slot]!, coordinates[3 * slot + 1]!, coordinates[3 * slot + 2]!) & mask
@@ -53,9 +53,9 @@ export class PlaceIndex<Value> {
   }
 }
 
-/** Their number is a power of two, and at most half of them are taken. */
+/** The slots of the table. Their number is a power of two, and at most half of them are occupied. */
 interface Slots<Value> {
-  /** x, y and z of each. */
+  /** Three coordinates (x, y, z) per slot. */
   readonly coordinates: Int32Array
   readonly values: (Value | undefined)[]
 }

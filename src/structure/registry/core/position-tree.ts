@@ -2,7 +2,7 @@ import type { Position } from '../../../base/model/world-position.js'
 import { Heap } from '../../../base/util/heap.js'
 import { PlaceIndex } from './place-index.js'
 
-/** Two opposite corners of a box; the blocks at both belong to it. */
+/** A box given by two opposite corners, both inclusive. */
 export interface Box {
   readonly from: Position
   readonly to: Position
@@ -13,16 +13,16 @@ export interface Placed<Value> extends Position {
   readonly value: Value
 }
 
-/** Points that are kept as a list. It exceeds the eight blocks of the smallest cube that is divided. */
+/** The most points in a leaf. It exceeds the eight blocks of the smallest cube, so subdivision always ends. */
 const MAX_LISTED = 16
-/** Side of the tree at first. It doubles when a value lies outside, so that most trees are not deep. */
+/** The initial side length. It doubles when a value lies outside, which keeps most trees shallow. */
 const FIRST_SIDE = 2 ** 14
 
 type Part<Value> = Cube<Value> | Placed<Value>[] | undefined
 
 /**
- * Values at positions of one world, at most one at each. A tree of cubes (octree): each cube with more than a few
- * values is divided into eight. So a search looks at the cubes near its place, however values are spread over the world.
+ * An octree of the positions in one world, with at most one value per position. A cube that holds more than a few
+ * values is divided into eight, so a search visits only nearby cubes however the values are distributed.
  */
 export class PositionTree<Value> {
   #root = cubeAroundOrigin<Value>(FIRST_SIDE)
@@ -49,7 +49,7 @@ export class PositionTree<Value> {
     return this.#root.remove(at)
   }
 
-  /** What lies in a box, in no order. */
+  /** Returns the values inside a box, in no particular order. */
   inBox({ from, to }: Box): Placed<Value>[] {
     const low = { x: Math.min(from.x, to.x), y: Math.min(from.y, to.y), z: Math.min(from.z, to.z) }
     const high = { x: Math.max(from.x, to.x), y: Math.max(from.y, to.y), z: Math.max(from.z, to.z) }
@@ -58,7 +58,7 @@ export class PositionTree<Value> {
     return found
   }
 
-  /** Everything, the nearest first. Values at the same distance come in the order of x, y, z. */
+  /** Yields all values, nearest first (best-first search). Ties are ordered by x, y and z. */
   *byDistance(center: Position): Generator<Placed<Value>> {
     const waiting = new Heap<Candidate<Value>>(isNearer)
     const add = (part: Part<Value>) => {
@@ -75,13 +75,13 @@ export class PositionTree<Value> {
   }
 }
 
-/** Something whose distance is known: of a cube, that of its nearest block. */
+/** A cube or value in the search queue. A cube's distance is that of its nearest block. */
 interface Candidate<Value> {
   readonly distance: number
   readonly part: Cube<Value> | Placed<Value>
 }
 
-/** Cubes come before values at the same distance: they may contain one that comes first. */
+/** At equal distance a cube sorts before a value, because it may contain a value that wins the tie. */
 function isNearer<Value>(left: Candidate<Value>, right: Candidate<Value>): boolean {
   if (left.distance !== right.distance) return left.distance < right.distance
   if (left.part instanceof Cube) return !(right.part instanceof Cube)
@@ -117,7 +117,10 @@ class Cube<Value> {
     return isBetween(x, low.x) && isBetween(y, low.y) && isBetween(z, low.z)
   }
 
-  /** Of the cube around the origin: one with twice the side. Each part lies at the corner of its new part that meets the origin. */
+  /**
+   * Returns a root cube with twice the side length. Each existing part becomes the corner of its new parent that
+   * touches the origin.
+   */
   doubled(): Cube<Value> {
     const larger = cubeAroundOrigin<Value>(2 * this.side)
     larger.size = this.size
@@ -171,7 +174,7 @@ class Cube<Value> {
     if (part === undefined) return false
     if (part instanceof Cube) {
       if (!part.remove(at)) return false
-      // Well below the size at which a list is divided, so that no value makes it change each time it comes and goes.
+      // Collapse well below the split threshold, so that one value coming and going cannot cause repeated rebuilds.
       if (part.size <= MAX_LISTED / 2) this.parts[place] = part.all()
     } else {
       const known = part.findIndex((other) => isSamePlace(other, at))
