@@ -9,22 +9,24 @@ import type { MeshNode } from './mesh-node.js'
 import type { NodeCore } from './node-core.js'
 
 /**
- * What a running node holds, for observers: checkers, metrics, a dashboard. `Probe` reports what it does, and
- * `MeshNode.status()` is the summary for people.
+ * The internal state of a running node, for checkers, metrics and dashboards. `Probe` reports what the node does,
+ * and `MeshNode.status()` gives a summary for operators.
  *
- * These are live views of the node's own state, not copies: they cost nothing, and show another state on a later turn.
- * Call nothing on them that changes them.
+ * These are live views rather than copies, so they cost nothing but may change between turns of the event loop.
+ * Callers must not modify them.
  */
 export interface NodeInspection {
-  /** As whom this server writes. */
+  /** The replica as which this server writes. */
   readonly replica: ReplicaId
   /** The shared partition, whose name is empty, and those of the worlds hosted here. */
   readonly partitions: ReadonlyMap<string, Partition>
   /** Keys, leases and sessions of the strong group, as far as this server has applied its log. */
   readonly strongState: StateMachine
-  /** The strong group that this server belongs to; empty: none yet. */
+  /** The id of this server's strong group, or '' if it has none yet. */
   readonly groupId: string
-  /** The group of the strong state with its epoch: indexes and terms of another one cannot be compared. */
+  /**
+   * Identifies the group and epoch of `strongState`. Indexes and terms are comparable only within one such value.
+   */
   readonly strongGroup: string
   /** The clock of `lastHeardMs`. */
   readonly nowMs: number
@@ -33,24 +35,26 @@ export interface NodeInspection {
     string,
     Pick<Link, 'bulkBufferedBytes' | 'largestBulkBytes' | 'counters' | 'lastHeardMs'>
   >
-  /** A later replica of the same server is known: this one writes no more. */
+  /** Whether a later incarnation of the replica's server is known, so that the replica no longer writes. */
   isSuperseded(replica: ReplicaId): boolean
   /** Nobody writes as this replica any more, as far as known. */
   isFormer(replica: ReplicaId): boolean
   /** Servers that host a partition, as far as known, this one included. */
   knownServers(partition: string): readonly string[]
-  /** Partitions in which writes of an earlier run wait for a number until these servers were heard. */
+  /**
+   * For each partition with unnumbered writes from an earlier run, the servers that must be heard before numbering.
+   */
   awaitedForNumbering(): ReadonlyMap<string, readonly string[]>
-  /** Own writes of a partition that are journalled and wait for a number, outside of the partition's own queue. */
+  /** A partition's journalled but unnumbered local writes, which are held outside the partition's own queue. */
   unnumberedGenerations(partition: Partition): readonly Generation[]
-  /** Known servers that are not known to hold the same of a former replica as this one. */
+  /** The known servers that have not yet been seen to hold the same cells of a former replica as this one. */
   awaitedForFormer(partition: Partition, state: ReplicaState): readonly string[]
 }
 
-/** One for each node: observers look often, and to make it costs more than most looks. */
+/** Inspections are cached per node, because observers poll often and creating one costs more than most reads. */
 const inspections = new WeakMap<MeshNode, NodeInspection>()
 
-/** Looks into a node. For code of this project; the package does not export it. */
+/** Returns a node's inspection. The package does not export this function. */
 export function inspect(node: MeshNode): NodeInspection {
   let inspection = inspections.get(node)
   if (inspection === undefined) {

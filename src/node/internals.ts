@@ -8,12 +8,14 @@ export function registerCore(node: MeshNode, core: NodeCore): void {
   cores.set(node, core)
 }
 
-/** What a node hides from its user. For the simulator, the demo and tests; the package does not export it. */
+/**
+ * Returns a node's private core, for the simulator, the demo and tests. The package does not export this function.
+ */
 export function coreOf(node: MeshNode): NodeCore {
   return cores.get(node)!
 }
 
-/** Closes and refuses links with these servers until called again without them. An empty list heals. */
+/** Simulates a partition by closing and refusing links to these servers. Calling it with an empty list heals it. */
 export function cutLinks(node: MeshNode, serverIds: Iterable<string>): void {
   coreOf(node).links.setCut(new Set(serverIds))
 }

@@ -47,34 +47,33 @@ import { statusOf } from './status/status.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
 import { worldStorageHost } from './worlds/world-storage-host.js'
 
-/** A URL does not show them. */
+/** `URL.port` is empty for a scheme's default port. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'ws:': 80, 'wss:': 443 }
 
 /**
- * A node of the mesh, embedded in a game server.
- *
- * The node applies each write at once, journals it in a group commit, and sends it to the other servers. With a
- * `dataDir` a write survives a crash from the moment when `receipt.durable` resolves. Without one it survives as long
- * as a server that received it runs.
+ * A node of the mesh, embedded in a game server. The node applies each write immediately, appends it to its journal
+ * (a write-ahead log) in a group commit, and replicates it to the other servers. With a `dataDir`, a write survives
+ * a crash once `receipt.durable` resolves. Without one, it survives as long as some server that received it keeps
+ * running.
  */
 export class MeshNode implements AsyncDisposable {
   /** Anchors: blocks in a world that open a storage. Strongly consistent. */
   readonly anchors: Anchors
   /** Transfers: links that move items from one anchor's storage to another's. Strongly consistent. */
   readonly transfers: TransferGroup
-  /** What applications want all servers to know about storages. Strongly consistent. */
+  /** Storage definitions, which hold the application's metadata about storages. Strongly consistent. */
   readonly storages: StorageDefinitions
-  /** Items that have another id now. Strongly consistent. */
+  /** Renames of item ids. Strongly consistent. */
   readonly renames: Renames
   /** Mesh-wide locks. Strongly consistent. */
   readonly locks: LockGroup
-  /** Where anchors, transfers and locks are, and how they move elsewhere. */
+  /** The location of the strong keys (anchors, transfers and locks), and migration to another store. */
   readonly home: StrongHome
-  /** The strong group. */
+  /** The strong (Raft) group. */
   readonly raft: RaftGroup
   /** Compensations and conflicts of provisional withdrawals. */
   readonly withdrawals: WithdrawalGroup
-  /** Small shared values. */
+  /** Small replicated values, where the last writer wins. */
   readonly state: StateGroup
   /** Published events, and what happens in the mesh. */
   readonly events: Events
@@ -84,17 +83,17 @@ export class MeshNode implements AsyncDisposable {
   readonly invites: Invites
   /** Rotation of the mesh secret. */
   readonly keys: Keys
-  /** Whether the books balance. */
+  /** Audits that check this server's totals and compare servers. */
   readonly audit: Audits
   /** The worlds that this server hosts. */
   readonly worlds: Worlds
-  /** Who did what on this server. */
+  /** The audit trail of operations on this server. */
   readonly ledger: LedgerView
-  /** Saves of worlds and players that a crash may go back to. */
+  /** Checkpoints, which reconcile storages with a world or player save after the game rolls back to it. */
   readonly checkpoints: Checkpoints
-  /** The same mesh by the contract that every backend has. Connected as long as this node runs. */
+  /** This node behind the backend-independent `SyncProvider` interface. It is connected while the node runs. */
   readonly provider: SyncProvider
-  /** Without those that the application neither holds nor watches: it may ask for one of each player. */
+  /** Storages are held weakly unless they are watched, because an application may open one for every player. */
   readonly #storages = new WeakValues<Storage>()
   readonly #config: NodeConfig
   readonly #core: NodeCore
@@ -226,10 +225,10 @@ export class MeshNode implements AsyncDisposable {
   }
 
   /**
-   * Reads an item once, for any number of calls: `deposit` with the result reads no text. It also gives the text of a
-   * large item, whose key in `Storage.items()`, `changes()` and the ledger is a hash.
-   * @throws InvalidArgumentError that names the cause and the place; DefinitionMissingError for the key of a large item that
-   * is in no storage here
+   * Parses an item once, so that calls such as `deposit` need not parse it again. It also resolves the hashed key
+   * under which a large item appears in `Storage.items()`, `changes()` and the ledger to the item's full text.
+   * @throws InvalidArgumentError, which names the cause and position; DefinitionMissingError for the key of a large
+   * item that no local storage holds
    */
   item(item: string | ItemKey): PreparedItem {
     const { definitions } = this.#core.durableState.partitions
@@ -285,12 +284,13 @@ export class MeshNode implements AsyncDisposable {
   }
 
   /**
-   * Stops the node: it refuses new writes, makes all earlier ones durable, informs its peers, and closes links and
-   * files. Idempotent. Promises that are still pending settle, and the node no longer keeps the process alive.
+   * Stops the node: it refuses new writes, makes earlier ones durable, informs its peers, and closes links and
+   * files. Pending promises settle, and the node no longer keeps the process alive. The call is idempotent.
    *
-   * With `depart` the server leaves for good. Its debts are settled and its rights handed over, majorities no longer count
-   * it, and the others take over what it wrote. Its next start begins as a new server.
-   * @throws DepartureRefusedError with `depart`: the node goes on
+   * With `depart` the server leaves the mesh for good. It settles its debts and hands over its rights, it stops
+   * counting towards majorities, and the others take over its writes. If it is started again, it begins as a new
+   * server.
+   * @throws DepartureRefusedError with `depart`, in which case the node keeps running
    */
   async stop(options: { readonly depart?: boolean } = {}): Promise<void> {
     requireKnownOptions('stop', options, { depart: true })
@@ -315,7 +315,7 @@ export class MeshNode implements AsyncDisposable {
     await this.stop()
   }
 
-  /** For logs: who this node is. Never the secret. */
+  /** Identifies the node in logs, without exposing the secret. */
   toJSON(): Pick<NodeStatus, 'serverId' | 'clusterId' | 'address'> {
     const { serverId, clusterId } = this.#config
     return { serverId, clusterId, address: this.address }

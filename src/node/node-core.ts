@@ -55,7 +55,9 @@ import { ReturnedServer } from './lifecycle/returned-server.js'
 import { shutDown } from './lifecycle/shut-down.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 
-/** The parts of a node put together: durable state below, gossip and links above. `MeshNode` is its face. */
+/**
+ * Wires the parts of a node together, from durable state up to gossip and links. `MeshNode` is its public facade.
+ */
 export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
   readonly state: SharedState
@@ -69,7 +71,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly departedNames: DepartedNames
   readonly settlements: WithdrawalDrivers
   readonly auditor: MeshAuditor
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
@@ -271,7 +273,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   /** @throws AddressInUseError */
   async connect(): Promise<void> {
     const { scheduler } = this.environment
-    // Over several turns: this code runs for the first time, in a process that may have a game running.
+    // Spread start-up over several turns, because this code is still cold and a game may already be running in the
+    // process.
     await nextTurn(scheduler)
     this.startupCheck.start()
     this.writerIdentity.start(this.config.recoverRaft !== undefined)

@@ -37,7 +37,7 @@ export interface NodeEvents {
     {
       /** Name of the other server. */
       serverId: string
-      /** Why, in words for a log. */
+      /** A human-readable reason. */
       reason: string
     },
   ]
@@ -46,9 +46,9 @@ export interface NodeEvents {
     {
       /** Name or address of the other server, as far as known. */
       peer: string
-      /** Why. */
+      /** The reason as a code. */
       reason: RefusalReason
-      /** The same in words for a log. */
+      /** A human-readable explanation. */
       detail: string
       /** Which of the two refused. */
       by: 'local' | 'remote'
@@ -69,22 +69,23 @@ export interface NodeEvents {
     },
   ]
   /**
-   * A withdrawal of this server was taken back: take the items from the player. The node repeats this event to each new
-   * listener, also after a restart, until the application calls `node.withdrawals.acknowledge()`.
+   * A withdrawal of this server was compensated, so the application must take the items from the player. The event
+   * is repeated for each new listener, even after a restart, until the application calls
+   * `node.withdrawals.acknowledge()`.
    */
   compensated: [withdrawal: WithdrawalCase]
   /** A withdrawal of this server lost a conflict and waits for `node.withdrawals.resolve()`. */
   conflict: [withdrawal: WithdrawalCase]
   /** A provisional withdrawal of this server has ended: confirmed, compensated or kept. */
   settled: [withdrawal: WithdrawalCase]
-  /** The strong group has another leader as seen from here, or none. */
+  /** This server has seen the strong group's leader change or disappear. */
   leader: [
     {
       /** Name of the leader; undefined while this server knows of none. */
       serverId: string | undefined
     },
   ]
-  /** The journal takes writes again, or no longer. */
+  /** The journal has stopped or resumed accepting writes. */
   journal: [
     {
       /** The node refuses writes unless it is 'ok'. */
@@ -108,7 +109,10 @@ export interface NodeEvents {
   stopped: []
 }
 
-/** A listener that throws or rejects is logged, and hinders neither the node nor another listener. */
+/**
+ * An event emitter that logs a listener's exception or rejection, so that it affects neither the node nor other
+ * listeners.
+ */
 export class NodeEmitter {
   private readonly emitter = new EventEmitter()
 

@@ -6,17 +6,17 @@ import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { StatusChange } from '../mesh/gossip/core/membership.js'
 import type { NodeEmitter } from './node-events.js'
 
-/** Events that only the own application hears, because they are what this server alone has seen. */
+/** Emits the events that describe this server's own observations. They are local and are not replicated. */
 export class ServerEvents {
   constructor(
     private readonly emitter: NodeEmitter,
     private readonly environment: Pick<Environment, 'clock' | 'random'>,
     private readonly serverId: string,
-    /** A server is back that has been away for so long that nobody may have all of its events any more. */
+    /** Called when a server that was considered dead returns, since its events may have expired in the meantime. */
     private readonly onLongAbsence: (awayMs: number) => void = () => undefined,
   ) {}
 
-  /** A server has come (SERVER_JOIN) or gone (SERVER_LEAVE). Other changes of status are no events. */
+  /** Emits SERVER_JOIN or SERVER_LEAVE when a server appears or disappears. Other status changes emit nothing. */
   statusChanged({ server, before, after, lastedMs }: StatusChange): void {
     const wasHere = before === 'alive' || before === 'suspect'
     const isHere = after === 'alive' || after === 'suspect'
@@ -27,7 +27,9 @@ export class ServerEvents {
     this.emit(isHere ? 'SERVER_JOIN' : 'SERVER_LEAVE', 'server', server)
   }
 
-  /** The cells of a replica differ from those of a peer with an equal vector: both send all of them again. */
+  /**
+   * Reports that a replica's cells differ from a peer's despite equal version vectors, which triggers a full resend.
+   */
   fullSync({
     server,
     partition,
@@ -41,7 +43,7 @@ export class ServerEvents {
     this.emit('STORAGE_SYNC_FULL', 'replica', replica, worldOfPartition(partition))
   }
 
-  /** The event that says that others are missing. */
+  /** Creates the STORAGE_SYNC_FULL event that tells a subscriber that it has missed events. */
   missed(): SyncEvent {
     return this.make('STORAGE_SYNC_FULL', 'server', this.serverId)
   }

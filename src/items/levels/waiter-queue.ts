@@ -1,7 +1,7 @@
-/** Who waits in a `WaiterQueue`, for a write of that number. */
+/** A caller that waits for the write with a given sequence number. */
 export interface QueuedWaiter {
   readonly number: number
-  /** It waits no more: its time was up, or it was aborted. */
+  /** True once the waiter has timed out or been aborted. */
   readonly isDone: boolean
 }
 
@@ -10,7 +10,7 @@ export interface QueuedWaiter {
  * that each is looked at once, however many wait behind.
  */
 export class WaiterQueue<Waiter extends QueuedWaiter> {
-  /** Ascending by number. Before `head` all have been taken. */
+  /** Sorted by sequence number. The entries before `head` have already been taken. */
   private waiters: Waiter[] = []
   private head = 0
   private done = 0
@@ -21,7 +21,7 @@ export class WaiterQueue<Waiter extends QueuedWaiter> {
 
   add(waiter: Waiter): void {
     const { waiters } = this
-    // Numbers are given in ascending order: nearly always it is the last.
+    // Sequence numbers are assigned in ascending order, so a new waiter nearly always belongs at the end.
     let at = waiters.length
     if (at > this.head && waiters[at - 1]!.number > waiter.number) at = this.firstAbove(waiter.number)
     if (at === waiters.length) waiters.push(waiter)
@@ -41,7 +41,7 @@ export class WaiterQueue<Waiter extends QueuedWaiter> {
     return taken
   }
 
-  /** One of them waits no more. */
+  /** Notes that one queued waiter has given up. */
   hasDone(): void {
     this.done += 1
     this.compact()
@@ -58,7 +58,7 @@ export class WaiterQueue<Waiter extends QueuedWaiter> {
     return low
   }
 
-  /** Once most of it is of no use any more, so that the cost is spread over those that have gone. */
+  /** Compacts the array once most of its entries are dead, which keeps the amortised cost constant. */
   private compact(): void {
     if (2 * (this.head + this.done) <= this.waiters.length) return
     this.waiters = this.waiters.slice(this.head).filter(({ isDone }) => !isDone)

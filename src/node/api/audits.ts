@@ -14,8 +14,8 @@ export class Audits {
   }
 
   /**
-   * Per item: what was deposited, withdrawn and compensated, what is unsettled, and whether rights and quantity agree.
-   * Each item is as it is at its own moment. The scan works in slices, and ends with `signal`.
+   * Yields each item's totals (deposited, withdrawn, compensated and unsettled) and whether its rights match its
+   * quantity. The scan runs in slices, so the entries do not form one snapshot. `signal` ends it.
    * @throws InvalidArgumentError for unknown options
    */
   items(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AuditEntry> {
@@ -24,11 +24,12 @@ export class Audits {
   }
 
   /**
-   * Compares all servers of the mesh with this one, replica by replica and cell by cell, while they work. Asks each
-   * server whether its own books balance. Compares only what both servers know, since deltas may be under way. Names the
-   * servers that it could not reach or compare in time.
+   * Compares every server with this one, replica by replica and cell by cell, while the mesh keeps running, and asks
+   * each server whether its own books balance. Deltas may be in flight, so only writes known to both sides are
+   * compared. The result names the servers that could not be reached or compared in time.
    *
-   * Rejects with InvalidArgumentError, OverloadedError (one audit at a time), AbortedError, NotRunningError.
+   * Rejects with InvalidArgumentError, OverloadedError (only one audit runs at a time), AbortedError or
+   * NotRunningError.
    */
   mesh(options: MeshAuditOptions = {}): Promise<MeshAudit> {
     requireKnownOptions('audit.mesh', options, { timeoutMs: true, signal: true, onProgress: true })

@@ -13,7 +13,7 @@ const EVENT_DRAFT: OptionNames<EventDraft> = {
   world: true,
 }
 
-/** `node.events`: what happens in the mesh, and events of the application's own. */
+/** `node.events`: subscribes to the mesh's events and publishes the application's own. */
 export class Events {
   readonly #core: NodeCore
 
@@ -23,9 +23,9 @@ export class Events {
   }
 
   /**
-   * Publishes an event to all servers, or to those that host its world. It is kept for `retentionMs`. This server delivers it
-   * at once, the others when it is durable here.
-   * @throws InvalidArgumentError, WorldNotHostedError, and as `Storage.deposit` when the node takes no writes
+   * Publishes an event to all servers, or to those that host its world, and retains it for `retentionMs`. This
+   * server delivers it immediately; it is sent to the others once it is durable here.
+   * @throws InvalidArgumentError, WorldNotHostedError, and as `Storage.deposit` when the node refuses writes
    */
   publish(event: EventDraft): Publication {
     requireKnownOptions('events.publish', event, EVENT_DRAFT)
@@ -39,9 +39,9 @@ export class Events {
   }
 
   /**
-   * Events from now on that pass the filter: published ones, changes of anchors and transfers, and SERVER_JOIN,
-   * SERVER_LEAVE and STORAGE_SYNC_FULL as this server sees them. Ends with `signal`, with the node, or when the loop
-   * ends. The iteration throws OverloadedError when the reader lets too many events wait.
+   * Iterates over future events that match the filter: published events, changes of anchors and transfers, and
+   * SERVER_JOIN, SERVER_LEAVE and STORAGE_SYNC_FULL as this server sees them. The iteration ends when `signal`
+   * fires, the node stops or the loop exits. It throws OverloadedError if the reader falls too far behind.
    * @throws InvalidArgumentError
    */
   subscribe(options: EventStreamOptions = {}): AsyncIterableIterator<SyncEvent> {
@@ -56,15 +56,15 @@ export class Events {
   }
 
   /**
-   * Calls the subscriber for the same events, until `unlisten` or the end of the node. It may be slow, throw or reject: the
-   * node and other subscribers go on.
-   * @throws InvalidArgumentError; ConflictError when it listens already
+   * Delivers the same events as `subscribe` to a callback, until `unlisten` is called or the node stops. A
+   * subscriber that is slow, throws or rejects affects neither the node nor other subscribers.
+   * @throws InvalidArgumentError; ConflictError if the subscriber is already listening
    */
   listen(subscriber: SyncSubscriber): void {
     this.#core.events.subscriptions.add(subscriber)
   }
 
-  /** The subscriber gets no further event. Nothing happens when it does not listen. */
+  /** Stops delivering events to the subscriber. It does nothing if the subscriber is not listening. */
   unlisten(subscriber: SyncSubscriber): void {
     this.#core.events.subscriptions.remove(subscriber)
   }

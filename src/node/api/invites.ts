@@ -13,29 +13,32 @@ export interface InviteOptions extends StrongOptions {
   readonly role?: ServerRole
   /** How many servers may join with it; default 1, at most 1,000. */
   readonly uses?: number
-  /** Its lifetime in milliseconds; default a day, at most 365 days. */
+  /** The token's lifetime in milliseconds. The default is one day and the maximum is 365 days. */
   readonly ttlMs?: number
 }
 
-/** A token as the mesh knows it. Nobody can join with this. */
+/** The mesh's record of a token. It does not contain the token and cannot be used to join. */
 export interface Invite {
   /** Twelve hex digits, for `revoke`. */
   readonly id: string
-  /** Of the servers that join with it. */
+  /** The role given to servers that join with the token. */
   readonly role: ServerRole
-  /** Whether it still works. */
+  /** Whether the token can still be used. */
   readonly state: InviteState
   /** How many more servers may join. */
   readonly usesLeft: number
-  /** Milliseconds since the Unix epoch, by the time on which the servers agree. */
+  /** The expiry time in milliseconds since the Unix epoch, by the clock that the servers agree on. */
   readonly expiresAtMs: number
-  /** The server that made it. */
+  /** The server that created the invite. */
   readonly by: string
 }
 
 /** A new invite. */
 export interface CreatedInvite extends Invite {
-  /** For `redeemInvite` or `silo-mesh join`. Pass it on like a password. Not enumerable, so logs do not show it. */
+  /**
+   * The token for `redeemInvite` or `silo-mesh join`. Treat it like a password. The property is not enumerable,
+   * which keeps it out of logs.
+   */
   readonly token: string
 }
 
@@ -94,7 +97,7 @@ export class Invites {
     return Object.defineProperty({ ...this.#describe(entry), token }, 'token', { enumerable: false })
   }
 
-  /** The invites in this server's copy of the strong store, by the end of their lifetime. */
+  /** Lists the invites in this server's copy of the strong store, ordered by expiry time. */
   list(): Invite[] {
     const invites = [...this.#core.trust.parts.entries.invites().values()].map((entry) =>
       this.#describe(entry),
@@ -103,7 +106,7 @@ export class Invites {
   }
 
   /**
-   * No further server joins with that token. Those that have joined stay.
+   * Revokes a token. Servers that have already joined with it stay members.
    * @throws NotFoundError, NoQuorumError, OutcomeUnknownError
    */
   async revoke(id: string, options: StrongOptions = {}): Promise<void> {

@@ -12,11 +12,11 @@ export interface KeyView {
   readonly generation: number
   /** Servers that are known to have it. */
   readonly have: readonly string[]
-  /** Servers that lack it, or are not linked with this one. Each gets it at its next link. */
+  /** Servers that lack the secret or are not linked with this one. Each receives it when it next connects. */
   readonly awaited: readonly string[]
 }
 
-/** `node.keys`: the mesh secret. No call gives the secret itself. */
+/** `node.keys`: rotation of the mesh secret. No method returns the secret itself. */
 export class Keys {
   readonly #core: NodeCore
 
@@ -25,7 +25,7 @@ export class Keys {
     this.#core = core
   }
 
-  /** As this server sees it. */
+  /** Reports which servers hold the current secret, as far as this server knows. */
   view(): KeyView {
     const { entries, exchange, serverId, view } = this.#core.trust.parts
     const rotation = entries.rotation()
@@ -44,11 +44,12 @@ export class Keys {
   }
 
   /**
-   * Replaces the mesh secret; no link closes. From then on the former secret lets no new server in. Members get the new
-   * one by their own keys, also after an absence, and keep it in `mesh-rotated.key`. A memory-only server without a
-   * `keyFile` needs that file at its next start. If this server crashes meanwhile, another one rotates again.
-   * @throws TrustChangeRefusedError in a mesh with a backend or an older server, and while the keys of half of the voters
-   *   are not known here; NoQuorumError, OutcomeUnknownError
+   * Replaces the mesh secret without closing any link. From then on the old secret admits no new server. Members
+   * receive the new secret on the strength of their own keys, even after an absence, and store it in
+   * `mesh-rotated.key`. A memory-only server without a `keyFile` needs that file at its next start. If this server
+   * crashes during the rotation, another server rotates again.
+   * @throws TrustChangeRefusedError in a mesh with a backend or an older server, and while the keys of half of the
+   * voters are unknown here; NoQuorumError, OutcomeUnknownError
    */
   async rotate(options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('keys.rotate', options, { timeoutMs: true, signal: true })

@@ -5,7 +5,7 @@ import type { LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import type { NodeCore } from '../node-core.js'
 
-/** `node.ledger`: who did what on this server, for people. */
+/** `node.ledger`: a human-readable audit trail of the operations on this server. */
 export class LedgerView {
   readonly #core: NodeCore
   readonly #itemNamespace: string
@@ -17,12 +17,15 @@ export class LedgerView {
   }
 
   /**
-   * What was done on this server (deposits, withdrawals, batches, moves of transfers, settlements, refusals): who,
-   * what, when, and how it ended. Oldest first; only the newest `limit`, when given. With `follow` it continues with
-   * new lines until `signal` or the end of the loop. A line is written when its operation is durable. A gap represents
-   * lines that could not be written or were lost in a crash. What a transfer moves of one kind of item is added up. The
-   * first move has its own lines. What follows within a minute, or longer when much moves, has one line for each side.
-   * @throws ConfigError when this node keeps no ledger (option `ledger`); InvalidArgumentError. The iteration: DiskError
+   * Iterates over this server's deposits, withdrawals, batches, transfer moves, settlements and refusals, oldest
+   * first. Each line says who did what, when, and with what outcome. `limit` selects only the newest lines, and
+   * `follow` keeps yielding new ones until `signal` fires or the loop exits.
+   *
+   * A line is written once its operation is durable. A gap entry stands for lines that could not be written or were
+   * lost in a crash. A transfer's first move of an item gets its own lines; later moves are summed into one line per
+   * side each minute, or less often under load.
+   * @throws ConfigError if this node keeps no ledger (option `ledger`); InvalidArgumentError; DiskError from the
+   * iteration
    */
   entries(options: LedgerOptions = {}): AsyncIterableIterator<LedgerEntry> {
     requireKnownOptions('ledger.entries', options, {

@@ -27,9 +27,10 @@ export class Members {
   }
 
   /**
-   * Says that every other process with the name of this server is gone for good. Such a process ran on a copy of its data
-   * directory, or on the original. This server then takes over what that process wrote, and the rights that it left:
-   * `status().writtenElsewhere` names it. Resolves when that is durable. If it is not true, both may spend the same items.
+   * Declares that every other process with this server's name is gone for good. Such a process ran on another copy
+   * of the data directory, and `status().writtenElsewhere` lists its replicas. This server then takes over that
+   * process's writes and remaining rights, and the call resolves once that is durable. If the other process does
+   * come back, both may spend the same items.
    * @throws ConflictError while such a process is alive; JournalFailedError, DiskFullError
    */
   async takeOver(): Promise<void> {
@@ -37,12 +38,15 @@ export class Members {
   }
 
   /**
-   * Retires servers that are gone for good: the others take over what they know of them, with rights and open withdrawals.
-   * Resolves when no server takes anything from them any more. The rest goes by itself, once every member that is left has
-   * reported what it has of them; `status().retiring` names who is missing. If one of them comes back, it begins as a new
-   * server. What it had not sent is then in a file of its data directory. A second call for the same server changes nothing.
-   * @throws RetirementRefusedError for a server that runs, is not known, or is this one;
-   *   TrustChangeRefusedError for half of the voters or more; NoQuorumError, OutcomeUnknownError
+   * Retires servers that are gone for good. The remaining servers take over what they have received from them,
+   * including rights and open withdrawals. The call resolves once the retired servers are fenced. The takeover then
+   * completes in the background, after every remaining member has reported what it holds of them;
+   * `status().retiring` lists the members that have yet to report.
+   *
+   * A retired server that comes back starts as a new server, and its unreplicated writes are listed in a file in its
+   * data directory. Retiring a server again changes nothing.
+   * @throws RetirementRefusedError for a server that is running, is unknown, or is this one; TrustChangeRefusedError
+   * for half of the voters or more; NoQuorumError, OutcomeUnknownError
    */
   async retire(servers: readonly string[], options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('members.retire', options, { timeoutMs: true, signal: true })

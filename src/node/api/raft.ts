@@ -2,7 +2,7 @@ import type { EndedGroup } from '../../structure/group/ended-groups.js'
 import type { NodeCore } from '../node-core.js'
 import { describeRaft, type RaftView } from '../status/status.js'
 
-/** `node.raft`: the strong group, which holds anchors, transfers and locks. */
+/** `node.raft`: the strong group, which is the Raft group that holds anchors, transfers and locks. */
 export class RaftGroup {
   readonly #core: NodeCore
 
@@ -11,27 +11,32 @@ export class RaftGroup {
     this.#core = core
   }
 
-  /** The strong group as this server sees it; undefined while it takes no part yet. */
+  /** Returns this server's view of the strong group, or undefined until it takes part in one. */
   view(): RaftView | undefined {
     return describeRaft(this.#core.strong.status())
   }
 
   /**
-   * Strong groups that this server has left because another one of the mesh went on instead. What they held is in their
-   * files, for people: nothing of it was taken over. @throws DiskError
+   * Lists the strong groups that this server left because another group in the same mesh prevailed. Their contents
+   * were not merged, and are saved in files for an operator to inspect.
+   * @throws DiskError
    */
   endedGroups(): Promise<EndedGroup[]> {
     return this.#core.groups.exports.list()
   }
 
-  /** What such a group held, a line of JSON for each entry: of a server without a data directory, which has no files. */
+  /**
+   * Returns the contents of an ended group, one JSON line per entry, on a server that has no data directory for
+   * files.
+   */
   endedEntries(groupId: string): string[] {
     return this.#core.groups.exports.linesOf(groupId)
   }
 
   /**
-   * Says that this server's data directory was not put back from an older copy. Needed only when `view()` shows that this
-   * member is not confirmed and that the voters in `awaited` will not return. Wrong: what it has forgotten may be lost.
+   * Declares that this server's data directory was not restored from an older copy. This is needed only when
+   * `view()` shows an unconfirmed member and the voters in `awaited` will not return. If the directory was in fact
+   * restored, the strong writes that it has forgotten may be lost.
    */
   confirm(): void {
     this.#core.strong.confirm()

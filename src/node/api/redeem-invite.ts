@@ -20,7 +20,7 @@ import { decodeToken, type TokenContent } from './token.js'
 
 /** Options of `redeemInvite`. */
 export interface RedeemOptions {
-  /** From `node.invites.create` or `silo-mesh invite`. */
+  /** A token from `node.invites.create` or `silo-mesh invite`. */
   readonly token: string
   /** The name that the new server takes. */
   readonly serverId: string
@@ -28,17 +28,17 @@ export interface RedeemOptions {
   readonly directory: string
   /** Ends the attempt. The token may be spent by then. */
   readonly signal?: AbortSignal
-  /** Default: the real one. */
+  /** Time, randomness, network and disk. Default: the real ones. */
   readonly environment?: Environment
 }
 
-/** What `MeshNode.start` needs to know of the mesh. It holds no secret: keep it for the next starts. */
+/** The options that `MeshNode.start` needs to join the mesh. They contain no secret; save them for later starts. */
 export type RedeemedOptions = Required<
   Pick<MeshNodeOptions, 'clusterId' | 'serverId' | 'secretFile' | 'keyFile' | 'peers' | 'observer'>
 > &
   Pick<MeshNodeOptions, 'swarm'>
 
-/** A way through two NATs takes several rounds. */
+/** Hole punching through two NATs takes several round trips. */
 const SWARM_HANDSHAKE_MS = 20_000
 
 /**
@@ -84,7 +84,7 @@ export async function redeemInvite(options: RedeemOptions): Promise<RedeemedOpti
   }
 }
 
-/** By address first, then over the DHT. */
+/** Asks the token's servers to admit this one, first by address and then over the DHT. */
 async function ask(
   { network, openSwarm }: Environment,
   content: TokenContent,

@@ -53,10 +53,10 @@ export class Renames {
   }
 
   /**
-   * Ends a rename: the former id is a name of its own again. What a server that is away holds under it comes back under that
-   * name.
-   * @throws ConflictError while this server sees items under the former id that are not moved yet, or when a server of the
-   * mesh is away; NotFoundError
+   * Ends a rename, which makes the former id a separate item again. Anything that a server outside the mesh still
+   * holds under that id will reappear under it.
+   * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable;
+   * NotFoundError
    */
   async delete(from: string, options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('renames.delete', options, OPTIONS)
@@ -85,7 +85,7 @@ export class Renames {
     return (await this.#storageWith(this.#core.registry.renames.idOf(id))) !== undefined
   }
 
-  /** A storage in which something is stored under that id, with any data. */
+  /** Returns the id of a storage that holds this item id, with any data, or undefined if there is none. */
   async #storageWith(id: string, counts = (total: Quantity) => total > 0): Promise<string | undefined> {
     let looked = 0
     for (const [{ table }, entry] of counterEntries(this.#core.partitions())) {

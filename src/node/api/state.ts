@@ -4,7 +4,7 @@ import type { NodeCore } from '../node-core.js'
 
 /** Options of `node.state.set()`. */
 export interface StateOptions {
-  /** After this time, in milliseconds, the value reads as absent everywhere. Default: it stays. */
+  /** The time in milliseconds after which the value reads as absent everywhere. By default it never expires. */
   readonly timeToLiveMs?: number
 }
 
@@ -18,8 +18,9 @@ export class StateGroup {
   }
 
   /**
-   * Sets a value of at most 64 KiB; undefined removes it. Applied here at once, and journalled.
-   * @throws InvalidArgumentError, and as `Storage.deposit` when the node takes no writes
+   * Sets a value of at most 64 KiB, or removes it if `value` is undefined. The write takes effect locally at once
+   * and is journalled.
+   * @throws InvalidArgumentError, and as `Storage.deposit` when the node refuses writes
    */
   set(key: string, value: Uint8Array | undefined, options: StateOptions = {}): Receipt {
     requireKnownOptions('state.set', options, { timeToLiveMs: true })

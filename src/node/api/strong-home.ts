@@ -28,9 +28,9 @@ const LOOK_MS = 50
 export interface HomeView {
   /** 'mesh', or the name of a backend. */
   readonly place: string
-  /** Rises with each move; 0 before the first one. */
+  /** Increases with each move, and is 0 before the first. */
   readonly epoch: number
-  /** Where a move that has not ended takes them. */
+  /** The destination of a move that is in progress. */
   readonly movingTo: string | undefined
   /** Why strong operations wait for a move; undefined when they do not. */
   readonly problem: string | undefined
@@ -39,8 +39,8 @@ export interface HomeView {
 /** Options of `node.home.move()`. */
 export interface MoveHomeOptions {
   /**
-   * Copies what this server has, and asks neither the present home nor other servers. Use it on one server, when the home or the
-   * server that began a move is gone for good. Strong writes that this server lacks are lost.
+   * Copies this server's keys without consulting the current home or other servers. Use it on one server only, when
+   * the home or the server that began a move is gone for good. Strong writes that this server lacks are lost.
    */
   readonly acceptDataLoss?: boolean
   /** How long to wait, in milliseconds; default 60,000. */
@@ -49,7 +49,9 @@ export interface MoveHomeOptions {
   readonly signal?: AbortSignal
 }
 
-/** `node.home`: the one place where a mesh has its anchors, transfers, renames and locks. */
+/**
+ * `node.home`: the store (the Raft group or a backend) that holds the mesh's anchors, transfers, renames and locks.
+ */
 export class StrongHome {
   readonly #core: NodeCore
 
@@ -58,7 +60,7 @@ export class StrongHome {
     this.#core = core
   }
 
-  /** Where they are now. */
+  /** Returns the current location of the strong keys. */
   view(): HomeView {
     const { home, move, place, problem } = this.#core.home
     return { place, epoch: epochOf(home), movingTo: move && placeOf(move.to), problem }
@@ -104,7 +106,7 @@ export class StrongHome {
     const { durableState, environment, home } = this.#core
     const id = environment.random.bytes(HOME_ID_BYTES)
     if (isForced) {
-      // Also above a move that another server has begun, and of which this one knows nothing.
+      // Skip an epoch, to outrank a move that another server may have begun without this one knowing.
       const to = makeHome(epochOf(home.move?.to ?? home.home) + 2, id, place)
       home.force(to)
       return to

@@ -4,7 +4,7 @@ import { hashString } from '../../base/util/text-hash.js'
 import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
 
 export const MAX_TOKEN_LENGTH = 8192
-/** Servers in a token: a new server learns the others from the first that answers. */
+/** The most servers named in a token. A new server learns of the rest from the first that answers. */
 export const MAX_TOKEN_ADDRESSES = 8
 const PREFIX = 'silo-mesh-1'
 const CHECKSUM_SEED = 0x5110
@@ -19,22 +19,24 @@ const bytes = v.pipe(
 const schema = v.strictObject({
   cluster_id: v.string(),
   addresses: v.pipe(v.array(v.string()), v.maxLength(MAX_TOKEN_ADDRESSES)),
-  /** Public keys of servers of the mesh. Only such a server gets to see the proof. */
+  /** The public keys of mesh servers. The proof is revealed only to a server with one of these keys. */
   server_keys: v.optional(v.pipe(v.array(bytes), v.maxLength(MAX_TOKEN_ADDRESSES))),
-  /** The strong store has its hash, with lifetime, uses and role. */
+  /** The invite's secret. The strong store holds its hash, along with the lifetime, uses and role. */
   proof: v.optional(bytes),
-  /** Instead of a proof, where servers meet only at a backend: no encrypted channel could bring it. */
+  /** The mesh secret, in place of a proof, for servers that meet only at a backend and have no encrypted channel. */
   secret: v.optional(bytes),
-  /** As config.json has it, so without a password. The CLI checks it with the whole configuration. */
+  /** The backend as in config.json, without a password. The CLI validates it with the rest of the configuration. */
   backend: v.optional(v.record(v.string(), v.unknown())),
   strong_keys: v.optional(v.picklist(['backend', 'mesh'])),
   swarm: v.optional(v.strictObject({ topic: v.string(), dht: v.array(v.string()) })),
 })
 
-/** What a token says. */
+/** The decoded content of a token. */
 export type TokenContent = v.InferOutput<typeof schema>
 
-/** `silo-mesh-1.<base64url of JSON>.<checksum>`: one word for shells, the version first. */
+/**
+ * Encodes a token as `silo-mesh-1.<base64url of JSON>.<checksum>`, a single shell word that starts with its version.
+ */
 export function encodeToken(content: TokenContent): string {
   const asText = (value?: Uint8Array) => value && Buffer.from(value).toString('base64url')
   const { proof, secret, server_keys: keys } = content
@@ -56,7 +58,7 @@ export function decodeToken(text: string): TokenContent {
       `that is no invite token: one begins with ${PREFIX}. and comes from \`silo-mesh invite\``,
     )
   }
-  // The checksum catches a copy that lost its end. The mesh catches a forgery.
+  // The checksum only detects a truncated copy. Forgeries are detected by the mesh.
   if (rest.length > 0 || sum !== checksum(body))
     throw new InvalidArgumentError('the invite token is damaged, perhaps cut off while copying')
   const result = v.safeParse(schema, parseBody(body))

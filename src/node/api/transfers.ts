@@ -29,12 +29,14 @@ export class TransferGroup extends Transfers {
     return this.#core.registry.ownership.owned()
   }
 
-  /** How far the transfers that this server owns have got: moving, idle, waiting for rights, or why not. */
+  /**
+   * Reports the state of each transfer that this server owns: moving, idle, waiting for rights, or why it is paused.
+   */
   progress(): TransferProgress[] {
     return this.#core.transfers.progress()
   }
 
-  /** Who owns the transfer of that id, and how far it has got if that is this server. */
+  /** Returns a transfer's owner, and its progress if the owner is this server. */
   status(id: string): TransferStatus {
     return { owner: this.#core.registry.ownership.ownerOf(id), progress: this.#core.transfers.progressOf(id) }
   }

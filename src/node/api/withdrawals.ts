@@ -2,7 +2,9 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { NodeCore } from '../node-core.js'
 
-/** `node.withdrawals`: provisional withdrawals of this server that did not end well. */
+/**
+ * `node.withdrawals`: this server's provisional withdrawals that were compensated or await an operator's decision.
+ */
 export class WithdrawalGroup {
   readonly #core: NodeCore
 
@@ -17,9 +19,9 @@ export class WithdrawalGroup {
   }
 
   /**
-   * Says that the application has dealt with a compensation: it took the items back from the player. The node then stops
-   * reporting it. Returns false when there is none of that id.
-   * @throws as `Storage.deposit` when the node takes no writes
+   * Confirms that the application has handled a compensation by taking the items back from the player. The node then
+   * stops reporting it. Returns false if there is no such compensation.
+   * @throws as `Storage.deposit` when the node refuses writes
    */
   acknowledge(id: string): boolean {
     this.#core.requireWritable()
@@ -32,9 +34,9 @@ export class WithdrawalGroup {
   }
 
   /**
-   * Decides a parked conflict. 'compensate' takes the withdrawal back. 'keep' lets it stand and writes off what is
-   * missing. Returns false when no such case is parked here.
-   * @throws InvalidArgumentError, and as `Storage.deposit` when the node takes no writes
+   * Resolves a parked conflict. 'compensate' reverses the withdrawal, while 'keep' lets it stand and writes off the
+   * shortfall. Returns false if no such withdrawal is parked here.
+   * @throws InvalidArgumentError, and as `Storage.deposit` when the node refuses writes
    */
   resolve(id: string, decision: 'compensate' | 'keep'): boolean {
     if (decision !== 'compensate' && decision !== 'keep')

@@ -13,9 +13,11 @@ export interface AddWorldOptions {
 
 /** How to drop a world. */
 export interface DropWorldOptions {
-  /** Asks no other server whether it has everything: also drops the last copy. Default false. */
+  /**
+   * Drops the world without checking that another host holds its data, even if this is the last copy. Default false.
+   */
   readonly force?: boolean
-  /** How long to wait for another host that has everything, in milliseconds; default 60,000. */
+  /** How long to wait for another host to hold all of the world's data, in milliseconds. Default 60,000. */
   readonly timeoutMs?: number
 }
 
@@ -35,16 +37,17 @@ export class Worlds {
     return this.#hosted.list()
   }
 
-  /** The other servers that host a world, as far as known here. They are in the strong store. */
+  /** Lists the other servers that host a world, according to this server's copy of the strong store. */
   otherHosts(world: string): string[] {
     return this.#hosted.hosts.others(checkWorldId(world))
   }
 
   /**
-   * Hosts a world from now on, also after a restart. Its storages can be used at once. Resolves when this server has what
-   * a majority of the hosts has, or at once for a new world.
-   * @throws ReadLevelNotReachedError, AbortedError: the world is added, and its data still on the way
-   * @throws ConflictError while it is being dropped; OverloadedError, NotRunningError, DiskFullError, JournalFailedError
+   * Starts hosting a world, and keeps hosting it after a restart. Its storages can be used immediately. The call
+   * resolves once this server has caught up with a majority of the world's hosts, or right away for a new world.
+   * @throws ReadLevelNotReachedError, AbortedError: the world was added, but its data is still arriving
+   * @throws ConflictError while the world is being dropped; OverloadedError, NotRunningError, DiskFullError,
+   * JournalFailedError
    */
   async add(world: string, options: AddWorldOptions = {}): Promise<void> {
     requireKnownOptions('worlds.add', options, { timeoutMs: true, signal: true })
@@ -54,11 +57,12 @@ export class Worlds {
   }
 
   /**
-   * Gives up a world and its data here. Meanwhile its storages refuse writes. This server hands its rights over first,
-   * and another host has to have everything that is here on its disk. The call needs a majority of the strong group.
-   * A world in the option `worlds` comes back at the next start. After a crash the world is either here or dropped.
-   * @throws WorldNotHostedError; ConflictError when no other host has everything, or a withdrawal is open; NoQuorumError:
-   * the world stays
+   * Stops hosting a world and deletes its local data. Its storages refuse writes in the meantime. This server first
+   * hands over its rights and waits until another host has all of its data on disk, which needs a majority of the
+   * strong group. The drop is atomic across a crash. A world listed in the option `worlds` comes back at the next
+   * start.
+   * @throws WorldNotHostedError; ConflictError if no other host has all the data or a withdrawal is open;
+   * NoQuorumError. After these errors the world is still hosted if it was before.
    */
   async drop(world: string, options: DropWorldOptions = {}): Promise<void> {
     requireKnownOptions('worlds.drop', options, { force: true, timeoutMs: true })

@@ -13,7 +13,7 @@ export interface NodeBackendOptions {
   readonly durableState: DurableState
   readonly gossip: GossipDriver
   readonly secret: Uint8Array
-  /** What this server holds by strong keys is lost. */
+  /** Called when the strong keys were replaced, so that this server has lost its locks and transfers. */
   readonly onKeysReplaced: () => void
 }
 
@@ -44,7 +44,7 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
     )
 }
 
-/** What a server says of its backends in its heartbeats. */
+/** Describes this server's backends for its heartbeats. */
 export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign {
   const connected = backends.map(({ status }) => status).filter((status) => status.connected)
   return {
@@ -53,7 +53,9 @@ export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign
   }
 }
 
-/** Whom this server waits for when it starts, if it knows nobody yet: those configured, and its backend. */
+/**
+ * Returns the peers that a starting server waits for while it knows no members: the configured ones and its backend.
+ */
 export function firstPeers({ backend, peers }: NodeConfig): string[] {
   return backend ? [...peers, backendAddress('')] : [...peers]
 }

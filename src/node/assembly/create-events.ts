@@ -7,13 +7,13 @@ import type { StorageHost } from '../../items/storage/storage-host.js'
 import { ServerEvents } from '../server-events.js'
 import type { NodeParts } from './node-parts.js'
 
-/** The events of a node: where they come from, and who reads them. */
+/** The producers and consumers of a node's events. */
 export interface EventParts {
   readonly publications: Publications
   readonly server: ServerEvents
   readonly storage: StorageEvents
   readonly subscriptions: Subscriptions
-  /** The last events have arrived. Positions of subscribers are journalled before the journal closes. */
+  /** Flushes the last events and journals the subscribers' positions. It must run before the journal closes. */
   stop(): Promise<void>
 }
 

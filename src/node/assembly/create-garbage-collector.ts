@@ -4,15 +4,15 @@ import { FoldDriver } from '../../mesh/gc/fold-driver.js'
 import type { NodeStatus } from '../status/status.js'
 import type { NodeParts } from './node-parts.js'
 
-/** What a node does so that its state does not grow with the past. */
+/** The background tasks that keep a node's state from growing with its history. */
 export interface GarbageCollector {
   start(): void
   stop(): void
-  /** Which servers are missing before it can go on. */
+  /** Lists the servers whose acknowledgements garbage collection is waiting for. */
   status(): Pick<NodeStatus, 'formersWaitFor' | 'freeingWaitsFor'>
 }
 
-/** Folds the former replicas of a node's server, and forgets what has been kept for long enough. */
+/** Creates the drivers that fold former replicas, remove empty cells and expire old ones. */
 export function createGarbageCollector(parts: NodeParts): GarbageCollector {
   const { canWrite, config, durableState, environment, gossip, view } = parts
   const { committer, partitions, runningTime } = durableState

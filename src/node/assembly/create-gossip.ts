@@ -23,12 +23,12 @@ export interface NodeGossipOptions extends Callbacks {
   readonly durableState: DurableState
   readonly serverEvents: ServerEvents
   readonly keyPair: KeyPair
-  /** The key that owns a name. */
+  /** Returns the public key bound to a server name. */
   readonly keyOf: (server: string) => Uint8Array | undefined
   readonly groups: () => GroupGuard
 }
 
-/** The gossip of a node with its peers, connected to its disk and its application. */
+/** Creates the gossip driver and connects it to the node's durable state and events. */
 export function createGossip(options: NodeGossipOptions): GossipDriver {
   const { config, durableState, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
   const { isMember, ownWritesLost, digestHeard, merged, acknowledged, ...handlers } = callbacks

@@ -20,7 +20,7 @@ export interface NodeLinksOptions {
   readonly trust: NodeTrust
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
-  /** Ways to other servers besides the network of the environment, the better ones first. */
+  /** Transports to other servers besides the environment's network, in order of preference. */
   readonly relays: readonly Relay[]
   /** A link has come or gone. */
   readonly onLinksChanged: () => void
@@ -28,7 +28,7 @@ export interface NodeLinksOptions {
   readonly onLinkLost: (server: string) => void
 }
 
-/** The links of a node: gossip hears what comes over them, the application of their coming and going. */
+/** Creates the link manager, which passes messages to gossip and reports link changes to the application. */
 export function createLinks(options: NodeLinksOptions): LinkManager {
   const { config, durableState, emitter, environment, gossip, keyPair, onLinksChanged, secret, view } =
     options
@@ -76,10 +76,13 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
   })
 }
 
-/** A live process is heard in each heartbeat of each peer that knows of it: so many may be late. */
+/**
+ * The heartbeat intervals to listen for another process. A live one shows in every heartbeat of every peer that
+ * knows it.
+ */
 const LATE_HEARTBEATS = 3
 
-/** Another process with the name of this node's server, as its links and its peers' heartbeats show it. */
+/** Builds the ports for detecting another process with this server's name, from links and peers' heartbeats. */
 export function createDuplicateServerCheck(
   { config, durableState, view }: Pick<NodeLinksOptions, 'config' | 'durableState' | 'view'>,
   links: () => LinkManager,

@@ -36,16 +36,16 @@ export interface StructureOptions extends NodeParts {
   readonly onWritten: () => void
   readonly links: LinkManager
   readonly directory: MemberDirectory
-  /** Servers that may be there and have not answered yet, besides those configured. */
+  /** Servers besides the configured peers that may exist but have not answered yet. */
   readonly awaitedPeers: () => readonly string[]
   readonly backends: readonly BackendDriver[]
   readonly state: SharedState
-  /** What this server says of its strong group has changed. */
+  /** Called when this server's advertisement of its strong group has changed. */
   readonly signChanged: () => void
   readonly withdrawals: WithdrawalDrivers
   /** An own write has changed an entry. */
   readonly changed: (partition: Partition, entry: EntryRow) => void
-  /** Other servers belong to the mesh than before. */
+  /** Called when the set of members has changed. */
   readonly membersChanged: () => void
   /** See `RetirementsOptions`. */
   readonly onTaken: (entry: Retirement) => void
@@ -59,14 +59,14 @@ interface Structure {
   readonly transfers: TransferRunner
   readonly retirements: Retirements
   readonly departedNames: DepartedNames
-  /** Begins to take part, once it is certain which replica this server writes as. */
+  /** Joins the strong group. It must wait until this server's replica identity is settled. */
   readonly start: () => void
 }
 
-/** Every link carries heartbeats. When so many are missing, the link may be dead though its socket is open. */
+/** A link that has missed this many heartbeats may be dead even though its socket is open. */
 const QUIET_HEARTBEATS = 2.5
 
-/** The strong group of a node and what uses it: anchors, locks, transfers, and running these. */
+/** Creates a node's strong group and everything built on it: anchors, locks, transfers and retirements. */
 export function createStructure(options: StructureOptions): Structure {
   const { backends, config, durableState, emitter, environment, gossip, links, view } = options
   const { logger, serverId } = config
@@ -104,7 +104,7 @@ export function createStructure(options: StructureOptions): Structure {
     serverId,
     itemNamespace: config.itemNamespace,
     names: options.names,
-    // Before any server moves items to their new name: who does not know the rename yet waits for it.
+    // Advertise the rename before any items move to the new name, so that servers that lack it know to wait.
     onRenamed: options.signChanged,
     liveServers: () => view.liveServers(),
     hostsOf: (world) => view.hostsOf(world),
@@ -164,7 +164,8 @@ export function createStructure(options: StructureOptions): Structure {
     gone: durableState.partitions.gone,
     canWrite: () => options.canWrite() && durableState.raftDisk.belongsTo !== '',
   })
-  // A backend shows its keys at once, and the Raft group only when this server takes part.
+  // A backend's keys are readable immediately, whereas the Raft group's are readable only once this server has
+  // joined.
   if (backends.length > 0) registry.feed.start()
   retirements.apply()
   const start = () => {
@@ -198,7 +199,7 @@ function createHome(
   })
 }
 
-/** What moves items along the transfers, also between worlds. */
+/** Creates the runner that moves items along transfers, including between worlds. */
 function createTransfers(options: StructureOptions, registry: Registry): TransferRunner {
   const { changed, config, durableState, environment, gossip, recorder, view } = options
   const { byName: partitions, shared } = durableState.partitions
@@ -227,8 +228,9 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
 }
 
 /**
- * Before the strong group is started. `isFirstStart`: the server has had no key before.
- * @throws ConfigError when what the options ask for does not fit what this server already is
+ * Checks the options against the stored Raft state, before the strong group starts. `isFirstStart` means that the
+ * server had no key before.
+ * @throws ConfigError if the options contradict the stored state
  */
 export function checkGroupEntry(
   { recoverRaft, strongKeys }: NodeConfig,
@@ -256,7 +258,10 @@ export function checkGroupEntry(
   raftDisk.past.begin(isFirstStart)
 }
 
-/** A group is founded once: a program may say `found` at every start. With `true`, the guard founds it, or not. */
+/**
+ * Chooses how to enter the group. A program may pass `found` at every start, so with `true` the `GroupGuard` decides
+ * whether a group is still needed.
+ */
 function groupStart({ found, recoverRaft }: NodeConfig, { raftDisk }: DurableState): GroupEntry {
   if (recoverRaft) return 'recover'
   return found === 'without-asking' && raftDisk.belongsTo === '' ? 'found' : 'rejoin'

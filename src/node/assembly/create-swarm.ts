@@ -7,7 +7,7 @@ import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import type { NodeConfig } from '../config/config.js'
 
-/** Undefined when the options ask for none. @throws ConfigError, AddressInUseError */
+/** Opens the swarm, or returns undefined if none is configured. @throws ConfigError, AddressInUseError */
 export async function openSwarm({ swarm }: NodeConfig, environment: Environment): Promise<Swarm | undefined> {
   if (!swarm) return undefined
   if (!environment.openSwarm) throw new ConfigError('swarm: this environment has none')
@@ -24,11 +24,11 @@ export interface NodeSwarmOptions {
   readonly view: MeshView
 }
 
-/** What a node knows from its swarm. Without a swarm it is empty. */
+/** Peer discovery through the swarm. Without a swarm, every list is empty. */
 export class NodeSwarm {
   readonly relay: SwarmRelay | undefined
 
-  /** `onMet`: it has looked for other servers. */
+  /** `onMet` is called after each lookup of other servers. */
   constructor(
     private readonly options: NodeSwarmOptions,
     onMet: () => void,
@@ -42,8 +42,8 @@ export class NodeSwarm {
   }
 
   /**
-   * Where to dial. A DHT node names at most 20 servers of a topic. The other ones follow from the members that are alive:
-   * their keys are their addresses.
+   * Returns the addresses to dial. A DHT node lists at most 20 servers per topic, so the live members are added;
+   * their public keys serve as addresses.
    */
   addresses(): string[] {
     if (!this.relay) return []
@@ -53,12 +53,15 @@ export class NodeSwarm {
     return [...new Set([...this.relay.addresses, ...keys.map(swarmAddress)])]
   }
 
-  /** Servers that a founder of the strong group asks first, as far as the swarm knows. */
+  /** Returns the servers in the swarm that a founder must ask before it founds a strong group. */
   awaited(): readonly string[] {
     return this.relay?.awaited ?? []
   }
 
-  /** Who is waited for at the start, when nobody is known. One that belongs to a group may be alone in its mesh. */
+  /**
+   * Returns the peers to wait for at start-up while no member is known. A founder or group member may be alone, and
+   * waits for none.
+   */
   firstPeers(): readonly string[] {
     const { config, durableState } = this.options
     const mayBeAlone = config.found !== false || durableState.raftDisk.belongsTo !== ''

@@ -2,7 +2,7 @@ import { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeParts } from './node-parts.js'
 
-/** The withdrawals of a node, with what they need to know of it and of its peers. */
+/** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
   const { config, environment, durableState, emitter, recorder, view } = parts
   return new WithdrawalDrivers({

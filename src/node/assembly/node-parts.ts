@@ -8,22 +8,22 @@ import type { Succession } from '../../mesh/membership/retirement-folds.js'
 import type { NodeConfig } from '../config/config.js'
 import type { NodeEmitter } from '../node-events.js'
 
-/** What the parts of a node are made from. */
+/** The dependencies that most parts of a node share. */
 export interface NodeParts {
   readonly config: NodeConfig
   readonly environment: Environment
   readonly durableState: DurableState
   readonly view: MeshView
-  /** What items are called since they were renamed. The registry keeps it up to date. */
+  /** Maps renamed items to their current names. The registry keeps it up to date. */
   readonly names: RenamedIds
-  /** No linked server knows of a rename that is unknown here. */
+  /** Whether this server knows every rename that its linked peers know. */
   readonly knowsRenames: () => boolean
-  /** What this server takes over of others that are gone for good. */
+  /** Says which retired servers this server must take over. */
   readonly succession: Succession
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
-  /** Whether own writes reach the journal: only then may rights and items move. */
+  /** Whether local writes can reach the journal, without which neither rights nor items may move. */
   readonly canWrite: () => boolean
 }

@@ -16,7 +16,10 @@ import { TRUST_PREFIX } from '../../structure/kv/group-keys.js'
 import type { NodeCore } from '../node-core.js'
 import type { OpenParts } from './open-parts.js'
 
-/** Keys, tokens and rotations of a node. Links need it before the strong store exists, so it asks the core late. */
+/**
+ * Manages a node's keys, tokens and secret rotations. The links need it before the strong store exists, so it reads
+ * the core's fields lazily.
+ */
 export class NodeTrust implements LinkTrust {
   readonly parts: TrustParts
   readonly upkeep: TrustUpkeep
@@ -56,7 +59,7 @@ export class NodeTrust implements LinkTrust {
   }
 
   async join(request: JoinRequest, channel: Channel): Promise<JoinAnswer> {
-    // A backend could read the answer.
+    // Refuse to join over a backend, which could read the secret in the answer.
     if (serverAtBackend(channel.remoteAddress) !== undefined) return { refusal: 'unreachable' }
     return this.joins.answer(request, channel.remotePublicKey)
   }

@@ -8,7 +8,7 @@ import { openState } from '../lifecycle/returned-server.js'
 import { checkGroupEntry } from './create-structure.js'
 import { openSwarm } from './create-swarm.js'
 
-/** What a node needs before it can be put together. */
+/** The resources that must be opened before a node can be assembled. */
 export interface OpenParts {
   readonly secret: Uint8Array
   readonly ring: KeyRing

@@ -20,25 +20,30 @@ import {
   type VariableText,
 } from './text-source.js'
 
-/** A backend that silo-mesh has, as plain data. */
+/** The configuration of a built-in backend, as plain data. */
 export interface BackendSettings {
-  /** Which one. */
+  /** The kind of backend. */
   readonly type: BackendTypeName
-  /** What `status` and `home.move` call it, the same on all servers; default: its type. */
+  /** The backend's name in `status` and `home.move`, which must be the same on all servers. Default: its type. */
   readonly name?: string
-  /** Where it is, with the user name if it needs one; several for a cluster. Default: this machine, at its usual port. */
+  /**
+   * The backend's URL, with the user name if it needs one, or several URLs for a cluster. Default: the local machine
+   * at the usual port.
+   */
   readonly url?: TextSource | readonly TextSource[]
   /** Default: the variable SILO_MESH_BACKEND_PASSWORD, if it is set. */
   readonly password?: TextSource
-  /** First part of the names of everything there; default 'silo'. */
+  /** The prefix of every name that silo-mesh creates in the backend. Default 'silo'. */
   readonly prefix?: string
-  /** Options of the driver, as it has them. Any text in it may be a `TextSource`, such as a certificate. */
+  /**
+   * Options passed through to the client library. Any string in them, such as a certificate, may be a `TextSource`.
+   */
   readonly options?: Readonly<Record<string, unknown>>
 }
 
-/** Where the password is when nothing says it. */
+/** The environment variable that holds the password if the settings give none. */
 export const PASSWORD_VARIABLE = 'SILO_MESH_BACKEND_PASSWORD'
-/** A list of certificates fits in. */
+/** Large enough for a certificate bundle. */
 const MAX_TEXT_FILE_BYTES = 1024 * 1024
 
 // These messages must not show what was given: it may be a secret in the wrong place.
@@ -86,7 +91,7 @@ export const BACKEND_OPTIONS = {
   },
 } as const satisfies OptionTable<BackendSettings>
 
-/** Settings after their check. */
+/** Backend settings after validation. */
 type CheckedSettings = Config<typeof BACKEND_OPTIONS>
 
 export function isBackend(value: unknown): value is Backend {
@@ -107,7 +112,7 @@ function checkUrl(type: BackendTypeName, url: string): void {
 
 type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>
 
-/** @throws ConfigError, also when a name would mean two places */
+/** Opens the configured backends. @throws ConfigError, also if a backend's name is ambiguous */
 export async function openBackends(
   given: Both<Backend | CheckedSettings>,
   disk: Disk,
@@ -123,7 +128,7 @@ export async function openBackends(
   return { backend, secondBackend }
 }
 
-/** Reads the texts that are elsewhere, and loads the module of the backend. @throws ConfigError */
+/** Resolves file and variable references in the settings, and loads the backend's module. @throws ConfigError */
 async function openBackend(
   given: Backend | CheckedSettings | undefined,
   disk: Disk,

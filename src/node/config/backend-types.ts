@@ -1,25 +1,28 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { Backend } from '../../base/ports/backend.js'
 
-/** What a backend is made of, once texts from files and variables are read. */
+/** A backend's connection settings, after file and variable references have been resolved. */
 export interface BackendPlace {
   readonly url?: string | readonly string[]
   readonly password?: string
   readonly prefix?: string
-  /** For the driver, as they are. */
+  /** Passed to the client library unchanged. */
   readonly options?: Readonly<Record<string, unknown>>
 }
 
 interface BackendType {
-  /** What its URLs begin with, such as `redis:`. */
+  /** The URL schemes that the backend accepts, such as `redis:`. */
   readonly schemes: readonly string[]
-  /** The `backendType` of `createSyncProvider` that means it. */
+  /** The `backendType` of `createSyncProvider` that selects this backend. */
   readonly syncType: 'REDIS' | 'DATABASE'
-  /** Loads its module, which nothing else may import: a server without this backend has no use for it. */
+  /**
+   * Imports the backend's module lazily. Nothing else may import it, so that servers load only the backends they
+   * use.
+   */
   readonly make: (place: BackendPlace) => Promise<Backend>
 }
 
-/** The backends that settings can name. A new one takes a row here, and nothing else in this folder. */
+/** The built-in backends. Adding one takes a row here and no other change in this folder. */
 export const BACKEND_TYPES = {
   redis: {
     schemes: ['redis:', 'rediss:'],
@@ -57,12 +60,12 @@ export const BACKEND_TYPES = {
   },
 } as const satisfies Readonly<Record<string, BackendType>>
 
-/** Name of a backend that silo-mesh has. */
+/** The name of a built-in backend. */
 export type BackendTypeName = keyof typeof BACKEND_TYPES
 
 export const BACKEND_TYPE_NAMES = Object.keys(BACKEND_TYPES) as BackendTypeName[]
 
-/** A database has one address: the server that takes writes. */
+/** Requires a single URL, because a database is addressed by its primary. */
 function withOneUrl({ url, ...place }: BackendPlace): Omit<BackendPlace, 'url'> & { readonly url?: string } {
   const [first, ...others] = [url ?? []].flat()
   if (others.length > 0) throw new ConfigError('backend.url: a database has one URL')

@@ -19,20 +19,20 @@ export type Durability = 'sync' | 'group' | 'memory'
 export interface MeshNodeOptions {
   /** Name of the mesh; servers of another one are refused. */
   readonly clusterId: string
-  /** Lasting name of this server, unique in the mesh. */
+  /** This server's permanent name, unique in the mesh. */
   readonly serverId: string
-  /** The mesh secret, at least 16 bytes; every server of the mesh has the same. Either this … */
+  /** The mesh secret: at least 16 bytes, the same on every server. Give either this or `secretFile`. */
   readonly secret?: Uint8Array
-  /** … or a file that holds it as text (hex or base64url). A file that every user may read is refused. */
+  /** A file that holds the mesh secret as hex or base64url. A world-readable file is refused. */
   readonly secretFile?: string
   /**
-   * File with the key that owns this server's name. The first start makes it. Default: `server.key` in `dataDir`. Without
-   * both, the key is new at every start, and the name is free whenever the server is gone.
+   * The file with the key to which this server's name is bound; the first start creates it. Default: `server.key` in
+   * `dataDir`. With neither, each start generates a new key and the name is free whenever the server is down.
    */
   readonly keyFile?: string
   /** True on a server that has joined with an observer's token: it refuses writes, as its peers would. Default false. */
   readonly observer?: boolean
-  /** The highest protocol version that this server offers; default 5. With 4 the mesh can go back to an older program. */
+  /** The highest protocol version that this server offers. Default 5; use 4 to keep a downgrade possible. */
   readonly protocolVersion?: number
   /** Directory of the journal, the snapshots and the server's key. Default: none, everything is in memory. */
   readonly dataDir?: string
@@ -52,63 +52,75 @@ export interface MeshNodeOptions {
    * `Backend` of your own. Servers with the same backend need neither `listen` nor `peers`. Default: none.
    */
   readonly backend?: Backend | BackendSettings
-  /** A further backend, for the time of a move from one to the other: docs/guide/backends.md. Both carry all cells. Default: none. */
+  /**
+   * A second backend, used while migrating from one to another (docs/guide/backends.md). Both carry all cells.
+   * Default: none.
+   */
   readonly secondBackend?: Backend | BackendSettings
   /**
-   * Where anchors, transfers, renames and locks are: in the `backend`, or with the servers of the 'mesh', of which one must
-   * found the strong group. All servers must say the same. Default: 'backend' for a server that has only a backend, 'mesh' for one
-   * without. A server with both must say it. After `home.move` the journal knows the place, and this option no longer counts.
+   * Where anchors, transfers, renames and locks are stored: in the 'backend', or in a Raft group of the servers
+   * ('mesh'), which one server must found. All servers must agree. The default is 'backend' for a server that has
+   * only a backend, and 'mesh' for one without; a server with both links and a backend must choose. After
+   * `home.move` the journal records the location and this option is ignored.
    */
   readonly strongKeys?: 'backend' | 'mesh'
   /** Worlds whose partitions this server hosts, in addition to the shared one. Default: none. */
   readonly worlds?: readonly string[]
   /**
-   * The namespace of item ids without one; default 'minecraft', so that `stone` is `minecraft:stone`. Give all servers
-   * the same: otherwise one text is another item on each.
+   * The namespace given to item ids that have none. The default is 'minecraft', so `stone` means `minecraft:stone`.
+   * Use the same value on all servers, or one id will mean different items.
    */
   readonly itemNamespace?: string
   /**
-   * Decimals of money and the like, by item id: `{ 'shop:coins': 2 }`. Amounts of such an item may be texts like '12.34'.
-   * Default: none. Give all servers the same.
+   * Decimal places by item id, for currencies and the like: `{ 'shop:coins': 2 }`. Amounts of such an item may be
+   * strings such as '12.34'. Use the same value on all servers. Default: none.
    */
   readonly itemScales?: Readonly<Record<string, number>>
   /**
-   * 'group' (default with a dataDir): `durable` resolves after the group commit, a few milliseconds at most.
-   * 'sync': the same, and `withdraw`, the write that is awaited, waits for it. 'memory': no disk.
+   * How writes are persisted:
+   * - 'group' (the default with a `dataDir`): `durable` resolves after the group commit, within a few milliseconds.
+   * - 'sync': like 'group', and `withdraw` also waits for that commit before it resolves.
+   * - 'memory': nothing is written to disk.
    */
   readonly durability?: Durability
-  /** Anti-entropy with a random peer this often; default 1,000. Lower: faster repair, more traffic. */
+  /**
+   * The interval between anti-entropy rounds with a random peer. Default 1,000; lower values repair faster but cost
+   * traffic.
+   */
   readonly syncIntervalMs?: number
-  /** Heartbeats this often; default 1,000. Failure detection takes a handful of these. */
+  /** The interval between heartbeats. Default 1,000. Detecting a failure takes several intervals. */
   readonly heartbeatIntervalMs?: number
-  /** Checksums are compared with a random peer this often; default 60,000. */
+  /** The interval between checksum comparisons with a random peer. Default 60,000. */
   readonly checksumIntervalMs?: number
-  /** A silence that is normal for this network of game servers; default 2,000. */
+  /** The silence that the failure detector treats as normal, for example during a GC pause. Default 2,000. */
   readonly acceptablePauseMs?: number
-  /** How long after its first link a restarted server waits before it numbers new writes; default 2,000. */
+  /**
+   * How long after its first link a restarted server waits before it assigns sequence numbers to new writes. Default
+   * 2,000.
+   */
   readonly rejoinGraceMs?: number
   /**
-   * So long after its start a server folds what it wrote as former replicas into its present one; default 3,600,000
-   * (one hour). By then every server that holds some of it must have been linked with one that is there.
+   * How long after starting a server waits before it folds its former replicas into the current one. Default
+   * 3,600,000 (one hour). Every server that holds writes of those replicas must have linked with the mesh by then.
    */
   readonly formerGraceMs?: number
   /** How long published events and expired shared state are kept; default 3,600,000 (one hour). */
   readonly retentionMs?: number
   /**
-   * True on the one server that founds the mesh's strong group; all others join it by themselves. A group is founded
-   * once, so a program may say it at every start. A server that belongs to a group goes on in it. One that has lost its
-   * journal, or has `peers`, founds a group only when all of them say that there is none. 'without-asking' founds one
-   * at once, unless this server belongs to one: for a single start, by hand.
+   * Set to true on the one server that founds the mesh's strong (Raft) group; the others join automatically. It is
+   * safe to pass at every start, because a server that already belongs to a group stays in it. A server that has
+   * lost its journal, or has `peers`, founds a group only when all peers report that none exists. 'without-asking'
+   * skips that check, and is meant for a single manual start.
    */
   readonly found?: boolean | 'without-asking'
   /**
-   * True on a server without a `dataDir` that founds the strong group. Such a group ends with its server, until servers
-   * with a `dataDir` have joined it.
+   * Allows a server without a `dataDir` to found the strong group. Such a group is lost when its server stops, until
+   * servers with a `dataDir` have joined it.
    */
   readonly ephemeral?: boolean
   /**
-   * Gives up the other voters of the strong group, which are lost for good, and continues alone. Writes that
-   * only they had are lost; the value says that the operator accepts this.
+   * Forces the strong group to continue with this server as its only voter, after the others are lost for good.
+   * Writes that only they had are lost, which the value acknowledges.
    */
   readonly recoverRaft?: 'accept-data-loss'
   /** The strong group: timings and size. */
@@ -132,14 +144,14 @@ export interface MeshNodeOptions {
    */
   readonly ledger?: LedgerConfigOptions
   /**
-   * Whether the process stays alive until the node has stopped; default true. False: nothing of a running node keeps
-   * it alive, neither links nor pending promises. So it may end in the middle of an `await`, and without `stop` the
-   * last moments' writes may be lost. While `start` and `stop` run the process stays alive in any case.
+   * Whether a running node keeps the process alive. Default true. With false, neither links nor pending promises
+   * hold the process open, so it may exit in the middle of an `await` and lose its latest writes unless `stop` was
+   * called. The process always stays alive while `start` and `stop` run.
    */
   readonly keepProcessAlive?: boolean
-  /** Compress large frames; default true. */
+  /** Whether large frames are compressed. Default true. */
   readonly compression?: boolean
-  /** Gets what the node logs; default silent. A pino logger fits. */
+  /** Receives the node's log messages, and may be a pino logger. By default nothing is logged. */
   readonly logger?: Logger
   /** Time, randomness, network and disk; default the real ones. The simulator passes its own. */
   readonly environment?: Environment
@@ -147,7 +159,7 @@ export interface MeshNodeOptions {
 
 /** An address to listen on. */
 export interface ListenAddress {
-  /** Host name or address of the interface. For every interface, such as 0.0.0.0, set `advertise` too. */
+  /** The host name or address of the interface. With a wildcard such as 0.0.0.0, also set `advertise`. */
   readonly host: string
   /** TCP port; 0 picks a free one. */
   readonly port: number
@@ -156,11 +168,13 @@ export interface ListenAddress {
 /** How servers find each other over a DHT. */
 export interface SwarmConfigOptions {
   /**
-   * What the servers of the mesh meet under: at least 16 characters that nobody can guess, the same on all servers. It
-   * stays when the mesh secret changes. It is no secret that protects the mesh: who knows it can see who is there.
+   * The rendezvous topic: at least 16 unguessable characters, the same on all servers. It does not change with the
+   * mesh secret. Knowing the topic gives no access to the mesh, but does reveal which servers are in it.
    */
   readonly topic: string
-  /** DHT nodes to begin with (`host:port`), such as those of `silo-mesh dht`. Default: the public ones of Hyperswarm. */
+  /**
+   * The DHT bootstrap nodes (`host:port`), such as those run by `silo-mesh dht`. Default: Hyperswarm's public nodes.
+   */
   readonly dht?: readonly string[]
   /** UDP port. Default: a free one. */
   readonly port?: number
@@ -171,8 +185,8 @@ export interface LedgerConfigOptions {
   /** How long lines are kept, in milliseconds of running time; default 604,800,000 (a week). */
   readonly retentionMs?: number
   /**
-   * About the most bytes of the ledger's files; default 67,108,864, at least 65,536. The oldest lines go
-   * first.
+   * The approximate size limit of the ledger's files, at least 65,536. Default 67,108,864. The oldest lines are
+   * deleted first.
    */
   readonly maxBytes?: number
 }
@@ -181,12 +195,9 @@ export interface LedgerConfigOptions {
 export interface RaftConfigOptions {
   /** Time between the leader's heartbeats, in milliseconds; default 150. Higher: slower failover. */
   readonly heartbeatMs?: number
-  /**
-   * Shortest silence of the leader after which a voter starts an election; default 1,000, at least four
-   * heartbeats.
-   */
+  /** The minimum election timeout, at least four heartbeats. Default 1,000. */
   readonly electionMs?: number
-  /** Most voters, odd; default 5. The other servers are learners. */
+  /** The maximum number of voters, which must be odd. Default 5. All other servers are learners. */
   readonly maxVoters?: number
   /** A voter that has been unreachable for so long is replaced by a learner; default 30,000. */
   readonly voterGraceMs?: number
@@ -201,7 +212,7 @@ export type CheckedOptions = Omit<
   readonly strongKeys: 'backend' | 'mesh'
 }
 
-/** The same, with the backend itself in place of its settings. */
+/** The checked options, with backend settings replaced by opened backends. */
 export type NodeConfig = Omit<CheckedOptions, 'backend' | 'secondBackend'> & {
   readonly backend: Backend | undefined
   readonly secondBackend: Backend | undefined
@@ -220,7 +231,7 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   return { ...config, worlds }
 }
 
-/** @throws ConfigError where a guess could split the mesh */
+/** Decides where the strong keys live. @throws ConfigError if a guess could split the mesh */
 function placeOfKeys({
   backend,
   listen,

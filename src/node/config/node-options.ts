@@ -24,7 +24,7 @@ export const MAX_WORLDS = 256
 
 const milliseconds = (least: number, most = DAY_MS) =>
   v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most))
-/** What is kept for people and their retries may be kept for years. */
+/** Retention periods for ledgers and operation ids may be as long as years. */
 const retention = milliseconds(500, MAX_RETENTION_MS)
 const text = v.pipe(v.string(), v.nonEmpty())
 const address = v.pipe(
@@ -38,7 +38,7 @@ const address = v.pipe(
 
 const ADDRESS = /^(wss?):\/\/(?:\[[0-9a-fA-F:.]+\]|[^\s/:@?#[\]]+)(?::(\d{1,5}))?(?:\/[^\s?#]*)?$/
 
-/** Whether it can be dialled. Only wss:// has a port that goes without saying, 443: a proxy is there. */
+/** Whether an address can be dialled. Only wss://, which implies a proxy, has a default port (443). */
 function isAddress(text: string): boolean {
   const [, scheme, port = scheme === 'wss' ? '443' : undefined] = ADDRESS.exec(text) ?? []
   return isPort(port) && URL.canParse(text)

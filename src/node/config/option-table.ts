@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
 
-/** What every row of an option table says. */
+/** The fields common to every row of an option table. */
 interface OptionText {
   /** One line for help and documents: what it is, in lower case, without a full stop. */
   readonly meaning: string
@@ -10,26 +10,29 @@ interface OptionText {
   readonly tooLow?: string
   readonly tooHigh?: string
   readonly required?: true
-  /** Whether config.json has it, under its name in snake case; a text says what only the file's user must know. */
+  /**
+   * Whether config.json accepts the option, under its snake_case name. A string adds a note that applies only to the
+   * file.
+   */
   readonly inFile?: true | string
-  /** Its flag in the commands that write config.json, as commander takes it. */
+  /** The option's flag, in commander's syntax, for the commands that write config.json. */
   readonly flag?: string
 }
 
 interface SingleOption<Value> extends OptionText {
   readonly schema: v.GenericSchema<unknown, Value>
-  /** Absent: none. `meaning` says what happens then. */
+  /** If there is no default, `meaning` says what happens when the option is omitted. */
   readonly default?: Value
 }
 
-/** An object that the application makes, and that is no plain data. */
+/** An object supplied by the application, as opposed to plain data. */
 type Instance = { connect(...given: never[]): unknown }
 
 interface GroupOption<Value> extends OptionText {
   readonly fields: OptionTable<Exclude<Value, Instance>>
-  /** What may be there instead of the fields. */
+  /** The schema of an instance that may be given instead of the fields. */
   readonly instance?: v.GenericSchema<unknown, Extract<Value, Instance>>
-  /** Whether the group is there, with its defaults, when it is not given. */
+  /** If set, an omitted group is filled in with its defaults. */
   readonly always?: true
 }
 
@@ -49,7 +52,7 @@ type GroupRow = OptionText & {
 }
 export type Table = { readonly [name: string]: Row }
 
-/** A value of the row, once it is there. */
+/** The type of a row's value when it is present. */
 type ValueOf<R> = R extends { readonly fields: infer Fields }
   ? Config<Fields> | InstanceOf<R>
   : R extends { readonly schema: infer Schema extends v.GenericSchema }
@@ -74,12 +77,12 @@ export function readOptions<const T>(table: T, given: unknown): Config<T> {
   throw new ConfigError(describeIssue(result.issues[0], 'options'))
 }
 
-/** `path.to.option: what is wrong`; `whole` names the object itself. */
+/** Formats an issue as `path.to.option: message`. `whole` is used when the issue concerns the object itself. */
 export function describeIssue(issue: v.BaseIssue<unknown>, whole: string): string {
   return `${issue.path?.map(({ key }) => String(key)).join('.') ?? whole}: ${issue.message}`
 }
 
-/** Made once for each table: a test or the simulator starts thousands of nodes in one process. */
+/** Schemas are cached per table, because tests and the simulator start thousands of nodes in one process. */
 const schemas = new WeakMap<Table, v.GenericSchema>()
 
 function schemaOf(table: Table): v.GenericSchema {
@@ -98,7 +101,7 @@ function makeSchema(table: Table): v.GenericSchema {
   const names = Object.keys(table)
   return v.pipe(
     v.strictObject(Object.fromEntries(entries)),
-    // Every name is there, if only as undefined.
+    // Give the result every key, even those whose value is undefined.
     v.transform((output) => Object.fromEntries(names.map((name) => [name, output[name]]))),
   )
 }
@@ -108,9 +111,9 @@ function groupSchema({ fields, instance }: GroupRow): v.GenericSchema {
   return v.lazy((given) => (v.is(instance, given) ? instance : schemaOf(fields)))
 }
 
-/** A row as people read it. */
+/** An option as shown in help and documentation. */
 export interface OptionDescription {
-  /** Those of a group as `group.name`. */
+  /** The option's name, written `group.name` inside a group. */
   readonly name: string
   /** 'required', a value, or '' when there is none. */
   readonly default: string
@@ -123,7 +126,7 @@ interface DescribeOptions {
   readonly prefix?: string
 }
 
-/** All rows for help and documents, those of groups behind their group. */
+/** Describes all options for help and documentation. Each group is followed by its fields. */
 export function describeOptions(table: Table, options: DescribeOptions = {}): OptionDescription[] {
   const { nameOf = (name) => name, isShown = () => true, prefix = '' } = options
   return Object.entries(table).flatMap(([key, row]) => {
@@ -150,7 +153,7 @@ const ROUND: readonly [OptionText['unit'], number, string][] = [
   ['bytes', 1024 * 1024, 'MiB'],
 ]
 
-/** The same in a larger unit, where that is a whole number. */
+/** Returns the value in a larger unit, in parentheses, if it divides evenly. */
 function rounded(value: unknown, unit: OptionText['unit']): string {
   if (typeof value !== 'number') return ''
   const found = ROUND.find(([of, size]) => of === unit && value >= size && value % size === 0)

@@ -1,26 +1,26 @@
-/** A text that is in a file. A newline at its end does not count. */
+/** A string read from a file, without its trailing newline. */
 export interface FileText {
   /** Path of the file. In config.json it may be relative to the data directory. */
   readonly file: string
 }
 
-/** A text that is in a variable of the process's environment. */
+/** A string read from an environment variable. */
 export interface VariableText {
   /** Name of the variable. */
   readonly variable: string
 }
 
-/** A text, or where it is: so a password needs to be in no program and in no config.json. */
+/** A string or a reference to one, which keeps passwords out of source code and config.json. */
 export type TextSource = string | FileText | VariableText
 
-/** An object with one of these names, and no other one, says where a text is. */
+/** Whether a value is a reference: an object whose only key is `file` or `variable`. */
 export function isElsewhere(value: unknown): value is FileText | VariableText {
   if (!isPlain(value)) return false
   const [name, ...others] = Object.keys(value)
   return (name === 'file' || name === 'variable') && others.length === 0 && typeof value[name] === 'string'
 }
 
-/** A copy in which each text that is elsewhere is replaced, at any depth. */
+/** Returns a deep copy in which every reference is replaced. */
 export function replaceSources(
   value: unknown,
   replace: (source: FileText | VariableText) => unknown,

@@ -17,7 +17,7 @@ export function noteLeaving(disk: Disk, directory: string, replica: ReplicaId): 
   return writeTextFile(disk, { directory, name: LEAVING_FILE }, `${replica}\n`)
 }
 
-/** The server knows how its request has ended. A file that stays only makes the next start ask again. */
+/** Removes the marker file once the outcome of the request is known. Failing only makes the next start ask again. */
 export async function forgetLeaving(disk: Disk, directory: string, logger: Logger): Promise<void> {
   try {
     await removeIfThere(disk, `${directory}/${LEAVING_FILE}`)
@@ -30,7 +30,7 @@ export async function forgetLeaving(disk: Disk, directory: string, logger: Logge
   }
 }
 
-/** Whether this replica has asked to be fenced, and does not know how that ended. @throws DiskError */
+/** Whether this replica asked to be fenced and stopped before it learned the outcome. @throws DiskError */
 export async function wasLeaving(
   disk: Disk,
   directory: string,
@@ -49,9 +49,9 @@ export async function wasLeaving(
  * writes, so it takes none until the strong group has answered.
  */
 export class InterruptedLeave {
-  /** Why this server takes no writes; undefined once it knows that it is still a member. */
+  /** The error with which writes are refused, or undefined once the server knows that it is still a member. */
   error: NotRunningError | undefined
-  /** Fails when the server has left, or stops. */
+  /** Reached when membership is confirmed. It fails if the server turns out to have left, or stops. */
   readonly stays = new Milestone<undefined>()
   private readonly replica: ReplicaId
 
@@ -82,11 +82,12 @@ export class InterruptedLeave {
     this.error = undefined
   }
 
-  /** False also while the group does not answer. */
+  /** Asks the strong group whether this server is still a member. Returns false if the group does not answer. */
   private async isMember(): Promise<boolean> {
     const { config, registry, retirements, returned } = this.core
     try {
-      // A read would not do: the request to fence it may still wait in the leader's log.
+      // This must be a write rather than a read, because the fencing request may still be uncommitted in the
+      // leader's log.
       await registry.parts.store.transact({ comparisons: [], success: [] }, { timeoutMs: ANSWER_MS })
     } catch (error) {
       if (error instanceof SiloMeshError) return false

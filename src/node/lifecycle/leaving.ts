@@ -9,14 +9,14 @@ import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../struct
 import type { NodeCore } from '../node-core.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 
-/** How long a server that leaves looks for a majority, and for others that hold what it wrote. */
+/** How long a leaving server waits for a majority, and for a peer to acknowledge all of its writes. */
 const QUORUM_MS = 5_000
 const HELD_MS = 10_000
-/** How long it votes on, until the strong group counts without it. */
+/** How long a leaving server waits to be removed from the voters. */
 const UNCOUNTED_MS = 10_000
 const LOOK_EVERY_MS = 20
 
-/** Before anything has changed. @throws DepartureRefusedError */
+/** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: NodeCore): Promise<void> {
   const { durableState, links, registry, view } = core
   if ([...links.links.keys()].every((server) => view.isObserver(server)))
@@ -24,13 +24,13 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
       'no-peer',
       'no other server is linked that could take over what it has. Stop it instead, or leave when one is linked',
     )
-  // In a mesh without a strong group its member cell has to do.
+  // Without a strong group, the departure is recorded only in the server's member cell.
   if (durableState.raftDisk.belongsTo === '') return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
     const advice = 'no majority of the strong group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
-  // The entry of a name holds one retirement. A second one would declare the first over, and drop cells that nobody has folded.
+  // A name's entry holds only one retirement. A second would end the first and drop cells that nobody has folded.
   if (isBeingRetired(core))
     throw new DepartureRefusedError(
       'retiring',
@@ -54,7 +54,7 @@ function isBeingRetired({ config, retirements }: NodeCore): boolean {
   return entry !== undefined && entry.phase !== 'over'
 }
 
-/** The others must be able to decide without it. */
+/** Checks that the strong group can still form a majority without this server. */
 function requireOtherVoters({ strong, view }: NodeCore): void {
   const raft = strong.status()?.raft
   const { learners, voters } = raft?.configuration ?? { learners: [], voters: [] }
@@ -76,7 +76,7 @@ function requireOtherVoters({ strong, view }: NodeCore): void {
     )
 }
 
-/** Another server has all that this one wrote on its disk, in each partition. */
+/** Whether, in each partition, another server's journal holds everything that this one wrote. */
 function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
   const { partitions } = durableState
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
@@ -86,9 +86,10 @@ function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
 }
 
 /**
- * The last step of a server that leaves: its debts are settled, and its rights handed over. The others fold what it wrote, as they do with a
- * server that was retired (docs/internals/garbage-collection.md), and the strong group counts without it. When that cannot be written any more, its member
- * cell says that it has left, and an operator may retire it.
+ * The last step of leaving, after debts are settled and rights handed over. The server gives up its vote and fences
+ * itself, and the others then fold its writes as they would a retired server's
+ * (docs/internals/garbage-collection.md). If the fence cannot be committed, the member cell still shows the
+ * departure, and an operator can retire the server.
  */
 export async function leaveMesh(core: NodeCore): Promise<void> {
   const { config, durableState, environment, registry } = core
@@ -102,7 +103,8 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
   await durableState.committer.whenIdle()
   if (!(await until(() => isHeld(core), HELD_MS)))
     config.logger.warn({}, 'this server leaves, and no other one is known to hold all that it wrote')
-  // Its peers refuse it once it is fenced. A group that still needed its vote would be lost for good.
+  // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
+  // good.
   if (!(await until(() => givesUpVote(core), UNCOUNTED_MS))) {
     config.logger.warn(
       {},
@@ -141,13 +143,17 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
       { error },
       'this server leaves, but the strong group did not take it: retire it on another one',
     )
-    // Otherwise its next start needs a majority before it takes a deposit.
+    // The request certainly failed, so remove the marker. Otherwise the next start would need a majority before it
+    // accepted writes.
     if (directory !== undefined && error instanceof NoQuorumError)
       await forgetLeaving(environment.disk, directory, config.logger)
   }
 }
 
-/** Whether the strong group counts without this server. A leader does not demote itself, so it hands over first. */
+/**
+ * Returns whether this server has stopped being a voter. A leader cannot demote itself, so it first transfers
+ * leadership.
+ */
 function givesUpVote({ durableState, strong }: NodeCore): boolean {
   const { replica } = durableState.incarnation
   const raft = strong.status()?.raft

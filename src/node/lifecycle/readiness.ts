@@ -3,11 +3,11 @@ import { Milestone } from '../../durable/commit/write-group.js'
 import type { NodeEmitter } from '../node-events.js'
 
 /**
- * Whether the node has what its first peer had. A peer that refuses the name of this server rejects those who wait; a
- * later attempt may succeed, so the next wait begins again.
+ * Reached when the node has caught up with its first peer. If a peer refuses this server's name, the current waiters
+ * are rejected; the failure is not permanent, because a later attempt may succeed.
  */
 export class Readiness extends Milestone<undefined> {
-  /** Why peers refuse the name of this server; undefined since a link was opened. */
+  /** Why a peer refused this server's name. It is cleared when a link opens. */
   nameRefused: string | undefined
 
   constructor(emitter: NodeEmitter) {

@@ -25,7 +25,8 @@ export interface ReturnedServerOptions {
 }
 
 /**
- * The state of a server. One that was retired begins as a new incarnation, later than the former one whatever its clock says.
+ * Opens a server's durable state. A retired server starts as a new incarnation that sorts after the former one,
+ * whatever its clock says.
  * @throws DirectoryInUseError, JournalDamagedError, DiskError
  */
 export async function openState(config: NodeConfig, environment: Environment): Promise<DurableState> {
@@ -40,12 +41,13 @@ export async function openState(config: NodeConfig, environment: Environment): P
 const MAX_LIST_BYTES = 64 * 1024 * 1024
 
 /**
- * A server that comes back after it was retired. Its peers refuse it, so it takes no writes any more, and its next start begins as a new
- * server (durable/commit/set-aside.ts). Once the mesh says how far it had known the former one, the rest is listed in a file. Nothing of
- * it is merged: an operator decides.
+ * Handles a server that comes back after it was retired. Its peers refuse it, so it stops accepting writes and
+ * begins as a new server at its next start (durable/commit/set-aside.ts). Once the mesh reports how many of the
+ * former writes it had received, the rest are listed in a file. They are not merged; an operator decides what to do
+ * with them.
  */
 export class ReturnedServer {
-  /** Why this server takes no writes. */
+  /** The error with which writes are refused once the server knows that it was retired. */
   error: ServerRetiredError | undefined
   private isListing = false
 
@@ -67,12 +69,12 @@ export class ReturnedServer {
     readiness.fail(this.error, true)
     if (directory === undefined) return
     writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
-      // Its peers refuse the next start as well.
+      // A warning is enough, because peers will refuse the next start too.
       (error: unknown) => logger.warn({ error }, 'the retirement could not be noted'),
     )
   }
 
-  /** The mesh has fixed how far it knew this server's former replica. */
+  /** Called when the mesh has fixed the last sequence numbers of this server's retired replica. */
   taken(entry: Retirement): void {
     if (this.isListing || this.options.config.dataDir === undefined) return
     this.isListing = true

@@ -4,11 +4,11 @@ import { CellKind } from '../../state/model/cell.js'
 import type { NodeCore } from '../node-core.js'
 import { leaveMesh } from './leaving.js'
 
-/** For a first answer of a peer, and for a change of incarnation. */
+/** The time allowed for a peer's first answer and for a change of incarnation. */
 const NUMBERING_MS = 2_000
 const LOOK_EVERY_MS = 10
 
-/** Stops the parts of a node, each while those that it needs still work. */
+/** Stops the parts of a node in order, each before the parts that it depends on. */
 export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, targets, transfers, garbageCollector: upkeep } = core
@@ -21,7 +21,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   await core.registry.stop()
   const isLeaving = depart || core.config.dataDir === undefined
   const handOver = async () => {
-    // Others have to know, or servers that leave together would hand their rights to each other again and again.
+    // Announce the departure, or servers that leave together would keep handing their rights to each other.
     const others = links.links.size > 0 ? consistency.waiters : undefined
     await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
   }
@@ -33,7 +33,7 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
   await core.strong.stop()
   if (!leavesGroup) await handOver()
   gossip.announceLeave()
-  // Writes become durable and go out before the links close; a disk that takes none is reported by `close`.
+  // Let writes become durable and replicate before the links close. `close` reports a disk that refuses them.
   await durableState.committer.whenIdle()
   if (core.config.dataDir === undefined) reportUnnumbered(core)
   for (const part of [core.auditor, gossip]) part.stop()
@@ -67,7 +67,7 @@ function reportUnnumbered(core: NodeCore): void {
     core.config.logger.warn({ entries }, 'this memory-only server stops with writes that it could not send')
 }
 
-/** Without the member cell, which every server writes at its start. */
+/** Counts the unnumbered writes, except for the member cell that every server writes at start-up. */
 function unnumberedWrites({ durableState: { committer, partitions } }: NodeCore): number {
   return [...partitions.byName.values()].flatMap((partition) =>
     [...partition.generationsUnderWay(), ...committer.unnumberedGenerations(partition)]

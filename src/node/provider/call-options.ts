@@ -3,7 +3,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import type { LevelOptions } from '../../base/model/sync-provider.js'
 
-/** How long a call waits for its level, as other calls of the node take it. */
+/** The timeout and signal of a call, in the form that the node's own methods take. */
 export interface Patience {
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
@@ -11,7 +11,7 @@ export interface Patience {
 
 const LEVEL_OPTIONS = { level: true, timeoutMs: true, signal: true } as const
 
-/** Before anything is changed. @throws InvalidArgumentError */
+/** Validates a call's options before anything is changed. @throws InvalidArgumentError */
 export function checkLevelOptions<Options extends LevelOptions = LevelOptions>(
   call: string,
   options: Options,
@@ -31,7 +31,7 @@ export function checkLevelOptions<Options extends LevelOptions = LevelOptions>(
   return { level, patience: { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) } }
 }
 
-/** A whole number. @throws InvalidArgumentError */
+/** Requires an integer delta. @throws InvalidArgumentError */
 export function checkDelta(delta: unknown): bigint {
   if (typeof delta === 'bigint') return delta
   if (Number.isSafeInteger(delta)) return BigInt(delta as number)

@@ -10,12 +10,12 @@ import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 import type { Patience } from './call-options.js'
 
-/** What a provider has begun with a node, from `connect` to `disconnect` or the end of the node. */
+/** A provider's session with a node, which lasts from `connect` until `disconnect` or until the node stops. */
 export class Connection {
   readonly counters: SharedCounters
   readonly strongCounters: StrongCounters
   readonly #core: NodeCore
-  /** All that listens to events, and the stream that it serves, if any. */
+  /** The active subscribers, each with the stream that it feeds, if any. */
   readonly #listening = new Map<SyncSubscriber, WatchStream<SyncEvent> | undefined>()
   #isOpen = true
 

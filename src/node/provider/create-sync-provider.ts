@@ -38,13 +38,15 @@ export function createSyncProvider(given: SyncConfig): MeshSyncProvider {
     syncIntervalMs: config.syncIntervalMs,
     compression: config.enableCompression,
   }
-  // What is wrong shows here, and not at the first connection.
+  // Validate now, so that a bad option fails here rather than at the first `connect`.
   checkOptions(options)
   const source = { identity, open: () => MeshNode.start(options), close: (node: MeshNode) => node.stop() }
   return new MeshSyncProvider(source, { level, maxBatchSize })
 }
 
-/** The options of the node, but for those of the `SyncConfig` itself. @throws ConfigError */
+/**
+ * Derives the node options for a backend type, apart from those that `SyncConfig` sets itself. @throws ConfigError
+ */
 type NodeOptionsOf = (node: SyncNodeOptions, identity: ServerIdentity) => SyncNodeOptions
 
 const BACKENDS = {
@@ -60,7 +62,7 @@ const BACKENDS = {
       return node
     }
     if (!node.listen) return { listen: { host: hostname, port }, ...node }
-    // It listens on one address, and others reach it by another one.
+    // The node listens on one address, and others reach it at the identity's address.
     return port === 0 ? node : { advertise: addressOf(hostname, port), ...node }
   },
   REDIS: (node) => ({ backend: { type: 'redis' }, ...node }),
@@ -70,9 +72,9 @@ const BACKENDS = {
   },
 } satisfies Record<SyncBackendType, NodeOptionsOf>
 
-/** What the MEMORY providers of this process share. */
+/** The backend shared by all MEMORY providers in this process. */
 const THIS_PROCESS = new MemoryBackend()
-/** Nothing that they send leaves the process. */
+/** MEMORY providers need no real secret, because their messages never leave the process. */
 const NO_SECRET = new Uint8Array(32)
 
 function addressOf(hostname: string, port: number): string {

@@ -21,20 +21,20 @@ import type { MeshNode } from '../mesh-node.js'
 import { checkDelta, checkLevelOptions } from './call-options.js'
 import { Connection } from './connection.js'
 
-/** What a provider does where a call does not say it. */
+/** The defaults and limits for a provider's calls. */
 export interface ProviderDefaults {
   readonly level: ConsistencyLevel
-  /** Most events of one `publishBatch`. */
+  /** The most events in one `publishBatch`. */
   readonly maxBatchSize: number
 }
 
 /** Where the node of a provider comes from. */
 export interface NodeSource {
-  /** Under which it takes part. */
+  /** The identity under which the node takes part in the mesh. */
   readonly identity: ServerIdentity
-  /** Gives a node that runs. */
+  /** Returns a running node. */
   open(): Promise<MeshNode>
-  /** The provider needs it no more. */
+  /** Called when the provider no longer needs the node. */
   close(node: MeshNode): Promise<void>
 }
 
@@ -42,14 +42,15 @@ export const DEFAULT_BATCH_SIZE = 1_000
 export const DEFAULT_LEVEL: ConsistencyLevel = 'EVENTUAL'
 
 /**
- * The `SyncProvider` of a node. `MeshNode.provider` is connected as long as its node runs; `disconnect` ends what was begun
- * with the provider, and the node goes on. That of `createSyncProvider` starts a node of its own, and stops it.
+ * The `SyncProvider` implementation on top of a node. `MeshNode.provider` is connected as long as its node runs; its
+ * `disconnect` ends the provider's subscriptions and leaves the node running. A provider from `createSyncProvider`
+ * starts and stops a node of its own.
  */
 export class MeshSyncProvider implements SyncProvider {
   readonly #source: NodeSource
   readonly #defaults: ProviderDefaults
   #connection: Connection | undefined
-  /** Connecting and disconnecting happen one after the other. */
+  /** Serialises `connect` and `disconnect`. */
   #last: Promise<unknown> = Promise.resolve()
 
   /** @internal */
@@ -80,8 +81,7 @@ export class MeshSyncProvider implements SyncProvider {
   }
 
   /**
-   * The node behind this provider, for storages and all else that the contract does not have.
-   * @throws NotConnectedError
+   * The node behind this provider, for storages and other features outside `SyncProvider`. @throws NotConnectedError
    */
   get node(): MeshNode {
     return this.#connected().node
@@ -123,7 +123,7 @@ export class MeshSyncProvider implements SyncProvider {
     if (!Array.isArray(events) || events.length > maxBatchSize)
       throw new InvalidArgumentError(`publishBatch: a list of at most ${maxBatchSize} events`)
     const publications = node.events.publishAll(events)
-    // The last one is durable, and elsewhere, when all are.
+    // Writes are committed and replicated in order, so waiting for the last one covers them all.
     await publications.at(-1)?.receipt.reached(level, patience)
     return publications.map(({ event }) => event)
   }

@@ -23,13 +23,13 @@ export interface SyncConfig {
    * that `node.backend` names; without one, REDIS is the Redis of this machine.
    */
   readonly backendType: SyncBackendType
-  /** How far calls of the provider wait for writes, and how fresh they read, where they do not say it; default EVENTUAL. */
+  /** The consistency level of provider calls that do not specify one. Default EVENTUAL. */
   readonly defaultConsistency?: ConsistencyLevel
   /** How long published events are kept, in milliseconds; default 3,600,000 (one hour). */
   readonly eventRetentionMs?: number
-  /** Most events of one `publishBatch`; default 1,000. */
+  /** The most events in one `publishBatch`. Default 1,000. */
   readonly maxBatchSize?: number
-  /** Comparison and repair with another server this often, in milliseconds; default 1,000. */
+  /** The interval between anti-entropy rounds, in milliseconds. Default 1,000. */
   readonly syncIntervalMs?: number
   /** Whether large messages are compressed; default true. */
   readonly enableCompression?: boolean

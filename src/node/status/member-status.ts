@@ -10,7 +10,7 @@ export interface MemberStatus {
   readonly serverId: string
   /** 'unknown': it is a member, but no heartbeat of it arrived since this node started. */
   readonly status: ServerStatus
-  /** Why it has that status, for people. */
+  /** A human-readable reason for the status. */
   readonly reason: string
   /** How long it has had that status here, in milliseconds. */
   readonly forMs: number
@@ -18,11 +18,11 @@ export interface MemberStatus {
   readonly silentMs: number | undefined
   /** How often it was suspect or dead, and then alive again without a restart. Counted since this node started. */
   readonly flaps: number
-  /** What it may do. `node.raft.view()` shows who has a vote now. */
+  /** The server's role. `node.raft.view()` shows which servers currently vote. */
   readonly role: ServerRole
   /** Whether it is this server. */
   readonly self: boolean
-  /** Whether this server has a link to it on which something arrives. */
+  /** Whether this server has a link to it that is not silent. */
   readonly linked: boolean
   /** `ws://host:port` where others dial it; empty when it only dials. */
   readonly address: string
@@ -36,7 +36,7 @@ export interface MemberStatus {
 
 export function membersOf(core: NodeCore): MemberStatus[] {
   const { directory, gossip } = core
-  // A name that departed is listed while its departure is recent; its cell stays until it is retired.
+  // A departed server is listed only while its departure is recent, although its cell stays until it is retired.
   return [...directory.all()]
     .filter(([serverId, { departed }]) => !departed || gossip.membership.status(serverId) !== 'unknown')
     .map(([serverId, card]) => describeMember(core, serverId, card))

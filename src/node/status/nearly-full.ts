@@ -5,17 +5,17 @@ import type { StrongStatus } from '../../structure/group/strong-status.js'
 import { STATE_MACHINE_LIMITS } from '../../structure/kv/limits.js'
 import { MAX_MEMBERS } from '../../structure/raft/configuration.js'
 
-/** A collection of fixed size, and how much of it is taken. */
+/** The usage of a bounded collection. */
 export interface Fullness {
   /** What it holds, such as 'servers'. */
   readonly what: string
-  /** How many there are. */
+  /** The current number of entries. */
   readonly used: number
-  /** How many there may be. */
+  /** The limit. */
   readonly most: number
 }
 
-/** From this share on, the status of the node warns the operator. */
+/** The fraction of a limit at which the node's status warns the operator. */
 const WARN_FROM = 0.8
 
 export interface Collections {
@@ -26,7 +26,7 @@ export interface Collections {
   readonly strong: StrongStatus | undefined
 }
 
-/** What grows with the mesh and its past and has a bound, where at least 80 % of it is taken (docs/internals/bounds.md). */
+/** Returns the bounded collections that have reached 80% of their limit (docs/internals/bounds.md). */
 export function nearlyFull({ links, members, partitions, strong }: Collections): Fullness[] {
   const all: Fullness[] = [
     { what: 'servers', used: members, most: MAX_SERVERS },

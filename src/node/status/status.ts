@@ -17,22 +17,26 @@ export interface PartitionStatus {
   readonly partition: string
   /** Cells of all replicas. */
   readonly cells: number
-  /** Different keys, such as an item in a storage. One entry has a cell of each replica that wrote it. */
+  /**
+   * The number of distinct keys, such as an item in a storage. An entry has one cell for each replica that wrote to
+   * it.
+   */
   readonly entries: number
-  /** Replica → number up to which everything has been seen. */
+  /** For each replica, the sequence number up to which all of its writes have been seen. */
   readonly versionVector: Readonly<Record<ReplicaId, number>>
   /** False while a catch-up is under way: quantities may lag behind. */
   readonly complete: boolean
   /**
-   * Entries with own writes that have no number yet. Quantities include them, `versionVector` and `checksum` do not,
-   * and no other server has seen them. More than a moment only while numbering is held, or the disk is full.
+   * The number of entries with local writes that have no sequence number yet. Quantities include these writes, but
+   * `versionVector`, `checksum` and other servers do not. They linger only while numbering is held or the disk is
+   * full.
    */
   readonly unnumbered: number
-  /** Over all cells. Two servers with equal version vectors have the same. */
+  /** A checksum over all cells, which is equal on servers with equal version vectors. */
   readonly checksum: number
 }
 
-/** What a node is and how it does. */
+/** A snapshot of a node's identity and health. */
 export interface NodeStatus {
   /** Name of this server. */
   readonly serverId: string
@@ -55,13 +59,13 @@ export interface NodeStatus {
   /** Which peer refuses the name of this server, and why; undefined since a link was opened. */
   readonly nameRefused: string | undefined
   /**
-   * Servers that are missing before this one can take over, or others can drop, what it wrote as former replicas. A
-   * server that never comes back has to depart.
+   * The servers that must report before this server's former replicas can be folded or dropped. A server that will
+   * never return has to be retired.
    */
   readonly formersWaitFor: readonly string[]
-  /** Servers that are missing before this one can free the cells of items that are gone everywhere. */
+  /** The servers whose acknowledgements are needed before the cells of used-up items can be garbage-collected. */
   readonly freeingWaitsFor: readonly string[]
-  /** Servers that are gone for good and not taken over yet, and who is missing for that. */
+  /** The retirements in progress, each with the servers that it is waiting for. */
   readonly retiring: readonly RetirementStatus[]
   /**
    * Replicas of this server that a process on another copy of its data directory may still write. Their rights stay locked
@@ -74,7 +78,7 @@ export interface NodeStatus {
   readonly backend: RelayStatus | undefined
   /** Its second backend, if it has one. */
   readonly secondBackend: RelayStatus | undefined
-  /** How it finds servers over a DHT; undefined when it does not. Links that are open need no DHT. */
+  /** The state of DHT discovery, or undefined if it is not used. Open links do not depend on the DHT. */
   readonly swarm: RelayStatus | undefined
   /** Servers of the mesh that it knows of, itself included. */
   readonly members: number
@@ -97,18 +101,18 @@ export interface NodeStatus {
 export interface RaftView {
   /** Id of the group; fixed when it was founded. */
   readonly groupId: string
-  /** Counts recoveries that gave up lost voters. */
+  /** The number of forced recoveries that have dropped lost voters. */
   readonly epoch: number
   /** 'stopped': this member has found an invariant broken or its journal failed; see `stopped`. */
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'stopped'
   /** Why this member has stopped although its server runs on; undefined while it runs. */
   readonly stopped: string | undefined
   /**
-   * False while the data directory may be an older copy: after a start of the machine, or when it was put back. Until a
-   * majority of the other voters has confirmed this member, decisions need one voter more than a majority.
+   * False while the data directory may be an older copy, as after a reboot or a restore. Until a majority of the
+   * other voters has confirmed this member, a quorum that includes it needs one extra voter.
    */
   readonly confirmed: boolean
-  /** While it is not confirmed: the voters that are away. */
+  /** The unreachable voters, listed while this member is unconfirmed. */
   readonly awaited: readonly string[]
   /** Raft term. */
   readonly term: number
@@ -118,7 +122,7 @@ export interface RaftView {
   readonly commitIndex: number
   /** Log index up to which this member has applied them. */
   readonly appliedIndex: number
-  /** Messages that were not taken because they contradict the membership or the log, by reason. */
+  /** Counts, by reason, of the messages rejected for contradicting the membership or the log. */
   readonly rejections: Readonly<Record<string, number>>
   /** All members, voters first. */
   readonly peers: readonly RaftPeerView[]
@@ -130,11 +134,11 @@ export interface RaftPeerView {
   readonly serverId: string
   /** The replica as which it joined the group. */
   readonly replica: ReplicaId
-  /** True: a voter. False: a learner. */
+  /** True for a voter, false for a learner. */
   readonly voter: boolean
-  /** Log index up to which its log agrees with the leader's. Undefined: only the leader knows. */
+  /** The index up to which the member's log matches the leader's. Defined only on the leader. */
   readonly matchIndex: number | undefined
-  /** Whether it answers the leader. Undefined: only the leader knows. */
+  /** Whether the member is answering the leader. Defined only on the leader. */
   readonly active: boolean | undefined
 }
 

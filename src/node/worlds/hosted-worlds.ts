@@ -13,14 +13,14 @@ import { WorldVisits } from './world-visits.js'
 interface Leaving {
   readonly world: string
   readonly partition: Partition
-  /** Nobody is asked. */
+  /** Skips waiting for another host. */
   readonly force: boolean
   readonly untilMs: number
-  /** Asked at the very end. */
+  /** Checked again immediately before the partition is dropped. */
   readonly mayGo: () => boolean
 }
 
-/** Worlds come to a running node, and go. */
+/** Adds worlds to a running node and drops them. */
 export class HostedWorlds {
   readonly hosts: WorldHosts
   private readonly visits: WorldVisits
@@ -28,7 +28,7 @@ export class HostedWorlds {
   constructor(
     private readonly core: NodeCore,
     { logger, serverId }: Pick<NodeConfig, 'logger' | 'serverId'>,
-    /** The storages of a world are not to be used any more. */
+    /** Called when a world was dropped, so that its storages can be closed. */
     private readonly onDropped: (partition: Partition) => void,
   ) {
     const { durableState, environment, gossip, registry, view } = core
@@ -93,13 +93,13 @@ export class HostedWorlds {
     await this.giveUp(partition, force, untilMs)
   }
 
-  /** All that is here goes to other hosts, then from here. After an error it stays as it was. */
+  /** Hands a partition over to other hosts and then drops it. After an error, it remains hosted as before. */
   private async giveUp(partition: Partition, force: boolean, untilMs: number): Promise<void> {
     const { core, hosts } = this
     const { visited } = core.durableState.partitions
     const world = worldOfPartition(partition.name)!
     const isVisit = visited.has(partition.name)
-    // The application may host it again while this server only visits it.
+    // The application may start hosting the world again while this server is only visiting it.
     const mayGo = () => visited.has(partition.name) === isVisit
     partition.takes = 'merges'
     try {
@@ -117,13 +117,13 @@ export class HostedWorlds {
 
   private async requireOtherHost(world: string, timeoutMs: number): Promise<void> {
     if (this.hosts.others(world).length > 0) return
-    // What is known here may be old.
+    // The local copy of the hosts may be stale.
     await this.core.registry.parts.store.barrier({ timeoutMs })
     if (this.hosts.others(world).length === 0)
       throw new ConflictError(`no other server hosts ${world}: its last copy goes only when forced`)
   }
 
-  /** The last own writes: no further ones are taken. */
+  /** Makes the final local writes, which hand over the rights, and then closes the partition to further changes. */
   private async leave(partition: Partition, force: boolean): Promise<void> {
     const others = () => this.hosts.others(worldOfPartition(partition.name)!)
     const isGiven = await this.core.settlements.leave(
@@ -135,10 +135,13 @@ export class HostedWorlds {
     partition.takes = 'nothing'
   }
 
-  /** Returns false when the upkeep has written something meanwhile: that has to be held elsewhere, too. */
+  /**
+   * Waits for another host to hold the partition, and drops it. Returns false, for a retry, if garbage collection
+   * has written to it in the meantime.
+   */
   private async handOver({ force, mayGo, partition, untilMs, world }: Leaving): Promise<boolean> {
     const { durableState, environment, events, settlements, view } = this.core
-    // After a restart they wait for peers, and would be lost with the partition.
+    // After a restart, unnumbered writes wait for peers. They would be lost with the partition.
     if (durableState.committer.held.count(partition) > 0)
       throw new ConflictError(`writes of this server in ${world} wait for a number: try again later`)
     await durableState.groupOf(partition).numbered.wait()

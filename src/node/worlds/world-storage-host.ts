@@ -2,7 +2,7 @@ import { WorldNotHostedError } from '../../base/model/errors.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import type { Partition } from '../../state/partition/partition.js'
 
-/** The node as the storages of a world see it: it takes their writes only while the world stays here. */
+/** Wraps the node for a world's storages, so that they refuse writes once the world is being dropped. */
 export function worldStorageHost(node: StorageHost, partition: Partition, world: string): StorageHost {
   return {
     environment: node.environment,

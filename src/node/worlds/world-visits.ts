@@ -5,7 +5,7 @@ import { hostPartition } from '../../durable/commit/hosting.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeCore } from '../node-core.js'
 
-/** So long one attempt may wait for the data of the world, and for another host. */
+/** How long one attempt may wait for the world's data, and for another host to take it. */
 const ATTEMPT_MS = 10_000
 const RETRY_MS = 2_000
 
@@ -14,14 +14,14 @@ export interface WorldVisitsOptions {
   readonly logger: Logger
   /** Hands over all that this server has in a partition, and drops it. */
   readonly giveUp: (partition: Partition, untilMs: number) => Promise<void>
-  /** This server exchanges other partitions than before. */
+  /** Tells peers that this server's set of partitions has changed. */
   readonly announce: () => void
 }
 
 /**
- * Rights to items may be granted to a server that has just dropped their world. They count in the quantities, and nobody
- * else can use them. When another host asks for them, this server takes the world in once more, hands them over, and drops
- * it again. The application does not see that.
+ * Recovers rights that were granted to a server just as it dropped their world. Such rights count in the quantity,
+ * but no other server can use them. When another host asks for them, this server *visits* the world: it hosts the
+ * world again, hands the rights over and drops it. Visits are invisible to the application.
  */
 export class WorldVisits {
   private readonly underWay = new Map<string, Promise<void>>()
@@ -33,7 +33,7 @@ export class WorldVisits {
     core.on('stopped', () => {
       this.stopped = true
     })
-    // A visit that the last stop has interrupted.
+    // Resume the visits that the last stop interrupted.
     for (const name of core.durableState.partitions.visited) {
       core.partition(name)!.takes = 'merges'
       this.begin(name)
@@ -45,7 +45,10 @@ export class WorldVisits {
     await this.underWay.get(name)
   }
 
-  /** Who does not know all that this server has written there may ask for what was handed over long ago. */
+  /**
+   * Starts a visit, unless the requester has not seen all of this server's writes and may be asking for rights that
+   * were already handed over.
+   */
   private asked(name: string, known: number): void {
     const { durableState, isWritable } = this.options.core
     const { dropped } = durableState.partitions
