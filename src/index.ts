@@ -1,25 +1,107 @@
 /**
- * Everything that an application imports. Start at `MeshNode.start()`.
+ * Shared item storage for a network of game servers. Each server embeds a node, and the nodes replicate every storage
+ * among themselves. Start with `MeshNode.start()` and `Storage`.
+ *
+ * ```ts
+ * import { MeshNode } from 'silo-mesh'
+ *
+ * await using node = await MeshNode.start({
+ *   clusterId: 'skyblock',
+ *   serverId: 'lobby-1',
+ *   secretFile: './mesh.key',
+ *   dataDir: './data',
+ *   peers: ['ws://10.0.0.6:7001'],
+ * })
+ * await node.ready
+ *
+ * const vault = node.storage('vault')
+ * await vault.deposit('minecraft:diamond', 100).durable
+ *
+ * const withdrawal = await vault.withdraw('minecraft:diamond', 30, { mode: 'backed' })
+ * console.log(withdrawal.amount, vault.quantity('minecraft:diamond'))
+ * ```
  * @module silo-mesh
  */
 
-export type { AuditOutcome, ComparisonOutcome } from './audit/core/report.js'
-export type { AuditEntry } from './audit/item-audit.js'
+// Starting a node
+
+export type { ReplicaId, ServerIdentity } from './base/model/identity.js'
+export type { Logger } from './base/model/logger.js'
 export type {
-  Forgery,
-  MeshAudit,
-  OtherGroupMember,
-  OverdrawnBy,
-  OverdrawnEntry,
-  ReplicaPlace,
-  ServerAudit,
-  ServerBooks,
-  StateDifference,
-} from './audit/mesh-audit.js'
-export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
-export { MemoryBackend } from './backends/memory/memory-backend.js'
+  Durability,
+  LedgerConfigOptions,
+  ListenAddress,
+  MeshNodeOptions,
+  RaftConfigOptions,
+  SwarmConfigOptions,
+} from './node/config/config.js'
+export type { FileText, TextSource, VariableText } from './node/config/text-source.js'
+export { MeshNode } from './node/mesh-node.js'
+export type { NodeEvents } from './node/node-events.js'
+
+// Storages: deposits, reads, batches and consistency levels
+
 export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
+export type { ReadOptions } from './items/levels/fresh-reads.js'
+export type { ReachOptions } from './items/levels/levels.js'
+export type { Amount } from './items/storage/amounts.js'
+export type { BatchOptions, BatchWrite } from './items/storage/batch.js'
+export type { ItemFilter } from './items/storage/item-filter.js'
+export type { ItemPage, ItemQuery } from './items/storage/item-listing.js'
+export type { ItemTransaction, Savepoint, StepOptions } from './items/storage/item-transaction.js'
+export type { ChangeOptions } from './items/storage/item-view.js'
+export type { ByOption } from './items/storage/ledger-recorder.js'
+export type { Receipt } from './items/storage/receipt.js'
+export type { Storage } from './items/storage/storage.js'
+export type { ItemQuantity, QuantityChange } from './items/storage/storage-host.js'
+export type { CounterShareJson, CrdtCounterJson } from './state/counter/counter-json.js'
+export { CrdtCounter } from './state/counter/crdt-counter.js'
+export type { Quantity } from './state/model/rights.js'
+
+// Withdrawals and their conflicts
+
+export {
+  type ConflictContext,
+  type ConflictResolver,
+  earlierTimeResolver,
+  lowerIdResolver,
+  manualResolver,
+  serverPriorityResolver,
+} from './items/withdrawals/core/resolver.js'
+export type { OperationOptions, WithdrawOptions } from './items/withdrawals/withdraw-options.js'
+export type { Withdrawal, WithdrawalCase } from './items/withdrawals/withdrawal.js'
+export type { Settled } from './items/withdrawals/withdrawal-driver.js'
+export type { WithdrawalGroup } from './node/api/withdrawals.js'
+export type {
+  ProvisionalOutcome,
+  ProvisionalState,
+  ProvisionalWithdrawal,
+} from './state/partition/provisional.js'
+
+// Item keys and amounts
+
 export { formatDecimal, parseDecimal } from './base/model/decimal.js'
+export { gameText, type ItemNotation } from './base/model/items/game-text.js'
+export {
+  type ItemTypes,
+  type ItemTypesByName,
+  itemFromJson,
+  itemFromPaper,
+} from './base/model/items/item-from-json.js'
+export { itemFromNbt, type NbtTag } from './base/model/items/item-from-nbt.js'
+export { canonicalItemKey, type ItemKey, PreparedItem, parseItemKey } from './base/model/items/item-key.js'
+export {
+  type ItemCompound,
+  ItemNumber,
+  type ItemNumberType,
+  type ItemValue,
+} from './base/model/items/item-value.js'
+export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
+export type { Renames } from './node/api/renames.js'
+export type { ItemRename, RenameOptions } from './structure/registry/renames.js'
+
+// Errors
+
 export {
   AbortedError,
   AddressInUseError,
@@ -82,6 +164,9 @@ export {
   UnknownBackendError,
   WorldNotHostedError,
 } from './base/model/errors.js'
+
+// Events and shared values
+
 export {
   type ClockOrder,
   compareClocks,
@@ -89,33 +174,141 @@ export {
   type SyncEventType,
   type VectorClock,
 } from './base/model/event.js'
-export type { ReplicaId, ServerIdentity } from './base/model/identity.js'
-export { gameText, type ItemNotation } from './base/model/items/game-text.js'
-export {
-  type ItemTypes,
-  type ItemTypesByName,
-  itemFromJson,
-  itemFromPaper,
-} from './base/model/items/item-from-json.js'
-export { itemFromNbt, type NbtTag } from './base/model/items/item-from-nbt.js'
-export { canonicalItemKey, type ItemKey, PreparedItem, parseItemKey } from './base/model/items/item-key.js'
-export {
-  type ItemCompound,
-  ItemNumber,
-  type ItemNumberType,
-  type ItemValue,
-} from './base/model/items/item-value.js'
-export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
-export type { Lock, LockOptions } from './base/model/lock.js'
-export type { Logger } from './base/model/logger.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
+export { SeenEvents } from './items/events/seen-events.js'
+export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
+export type { Publication } from './items/shared/publications.js'
+export type { Events } from './node/api/events.js'
+export type { StateGroup, StateOptions } from './node/api/state.js'
+
+// Worlds, anchors, transfers and locks
+
+export type { Lock, LockOptions } from './base/model/lock.js'
+export { type Position, WorldPosition } from './base/model/world-position.js'
+export type { PauseReason, TransferProgress } from './items/transfers/transfer-runner.js'
+export type { LockGroup } from './node/api/locks.js'
+export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
+export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
+export type { StrongOptions } from './structure/group/strong-store.js'
+export { type Anchor, type AnchorContent, decodeAnchor } from './structure/registry/anchor.js'
+export type { NearestOptions, WorldBox } from './structure/registry/anchor-search.js'
+export type {
+  AnchorChanges,
+  AnchorDeletionOptions,
+  AnchorFilter,
+  Anchors,
+  NewAnchor,
+  VersionOptions,
+} from './structure/registry/anchors.js'
+export type { StrongReadOptions } from './structure/registry/attempts.js'
+export type { Entity } from './structure/registry/entity.js'
+export type { EntityChange } from './structure/registry/feed.js'
+export type { ItemPattern } from './structure/registry/item-patterns.js'
+export type { Metadata } from './structure/registry/metadata.js'
+export type { Page, PageOptions } from './structure/registry/pages.js'
+export type {
+  NewStorageDefinition,
+  StorageDefinition,
+  StorageDefinitions,
+} from './structure/registry/storages.js'
+export { decodeTransfer, type Transfer, type TransferContent } from './structure/registry/transfer.js'
+export type { OwnedTransfer } from './structure/registry/transfer-ownership.js'
+export type {
+  NewTransfer,
+  TransferChanges,
+  TransferFilter,
+  Transfers,
+} from './structure/registry/transfers.js'
+
+// Game saves: checkpoints and persistence
+
+export type { CheckpointScope } from './durable/checkpoints/scope.js'
+export type {
+  Checkpoint,
+  Checkpoints,
+  LoadedSave,
+  ReconcileOptions,
+} from './items/checkpoints/checkpoints.js'
+export type { ReconcileChoice, ReconcileDecision } from './items/checkpoints/decisions.js'
+export type {
+  CheckpointChange,
+  CheckpointOperation,
+  ReconciledOperation,
+  ReconcileOutcome,
+  Reconciliation,
+  RemainingItems,
+} from './items/checkpoints/reconciliation.js'
+export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
+export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
+export {
+  SyncAwareAnchorRegistry,
+  type SyncAwareRegistry,
+  SyncAwareStorageRegistry,
+  SyncAwareTransferRegistry,
+} from './persistence/registries/sync-aware-registry.js'
+export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './persistence/saved-state.js'
+export { type StateFileOptions, stateFile } from './persistence/state-file.js'
+export {
+  type MergedState,
+  type StateConflict,
+  type StateConflictContext,
+  type StateResolver,
+  SyncAwarePersistence,
+  type SyncAwarePersistenceOptions,
+} from './persistence/sync-aware-persistence.js'
+
+// The backend-independent SyncProvider
+
 export type {
   EventDraft,
   LevelOptions,
   SetStateOptions,
   SyncProvider,
 } from './base/model/sync-provider.js'
-export { type Position, WorldPosition } from './base/model/world-position.js'
+export { createSyncProvider } from './node/provider/create-sync-provider.js'
+export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
+export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
+
+// Operating a mesh: status, members, invites, audits and the ledger
+
+export type { AuditOutcome, ComparisonOutcome } from './audit/core/report.js'
+export type { AuditEntry } from './audit/item-audit.js'
+export type {
+  Forgery,
+  MeshAudit,
+  OtherGroupMember,
+  OverdrawnBy,
+  OverdrawnEntry,
+  ReplicaPlace,
+  ServerAudit,
+  ServerBooks,
+  StateDifference,
+} from './audit/mesh-audit.js'
+export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
+export type { LedgerEntry, LedgerGap, LedgerLine } from './durable/ledger/entry.js'
+export type { LedgerOptions } from './durable/ledger/query.js'
+export type { ServerStatus } from './mesh/gossip/core/membership.js'
+export type { ForgeryState } from './mesh/gossip/core/signed-sum.js'
+export type { RelayStatus, StoredKeysStatus, StoreStatus } from './mesh/link/link-manager-options.js'
+export type { RetirementStatus } from './mesh/membership/retirements.js'
+export type { ServerRole } from './mesh/trust/core/entries.js'
+export type { InviteState } from './mesh/trust/core/rules.js'
+export type { Audits } from './node/api/audits.js'
+export type { CreatedInvite, Invite, InviteOptions, Invites } from './node/api/invites.js'
+export type { Keys, KeyView } from './node/api/keys.js'
+export type { LedgerView } from './node/api/ledger-view.js'
+export type { Members } from './node/api/members.js'
+export type { RaftGroup } from './node/api/raft.js'
+export { type RedeemedOptions, type RedeemOptions, redeemInvite } from './node/api/redeem-invite.js'
+export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-home.js'
+export type { MemberStatus } from './node/status/member-status.js'
+export type { Fullness } from './node/status/nearly-full.js'
+export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
+export type { EndedGroup } from './structure/group/ended-groups.js'
+
+// Backends, and the ports for writing your own
+
+export { MemoryBackend } from './backends/memory/memory-backend.js'
 export type {
   Backend,
   BackendConnectOptions,
@@ -132,6 +325,11 @@ export type {
   MessageStore,
   ServerMessage,
 } from './base/ports/backend.js'
+export type { BackendSettings } from './node/config/backend-settings.js'
+export type { BackendTypeName } from './node/config/backend-types.js'
+
+// Replacing the environment: clock, disk, network and probe
+
 export type {
   AppendFile,
   Channel,
@@ -157,146 +355,3 @@ export type {
   Timer,
 } from './base/ports/environment.js'
 export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
-export type { CheckpointScope } from './durable/checkpoints/scope.js'
-export type { LedgerEntry, LedgerGap, LedgerLine } from './durable/ledger/entry.js'
-export type { LedgerOptions } from './durable/ledger/query.js'
-export type {
-  Checkpoint,
-  Checkpoints,
-  LoadedSave,
-  ReconcileOptions,
-} from './items/checkpoints/checkpoints.js'
-export type { ReconcileChoice, ReconcileDecision } from './items/checkpoints/decisions.js'
-export type {
-  CheckpointChange,
-  CheckpointOperation,
-  ReconciledOperation,
-  ReconcileOutcome,
-  Reconciliation,
-  RemainingItems,
-} from './items/checkpoints/reconciliation.js'
-export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
-export { SeenEvents } from './items/events/seen-events.js'
-export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
-export type { ReadOptions } from './items/levels/fresh-reads.js'
-export type { ReachOptions } from './items/levels/levels.js'
-export type { Publication } from './items/shared/publications.js'
-export type { Amount } from './items/storage/amounts.js'
-export type { BatchOptions, BatchWrite } from './items/storage/batch.js'
-export type { ItemFilter } from './items/storage/item-filter.js'
-export type { ItemPage, ItemQuery } from './items/storage/item-listing.js'
-export type { ItemTransaction, Savepoint, StepOptions } from './items/storage/item-transaction.js'
-export type { ChangeOptions } from './items/storage/item-view.js'
-export type { ByOption } from './items/storage/ledger-recorder.js'
-export type { Receipt } from './items/storage/receipt.js'
-export type { Storage } from './items/storage/storage.js'
-export type { ItemQuantity, QuantityChange } from './items/storage/storage-host.js'
-export type { PauseReason, TransferProgress } from './items/transfers/transfer-runner.js'
-export {
-  type ConflictContext,
-  type ConflictResolver,
-  earlierTimeResolver,
-  lowerIdResolver,
-  manualResolver,
-  serverPriorityResolver,
-} from './items/withdrawals/core/resolver.js'
-export type { OperationOptions, WithdrawOptions } from './items/withdrawals/withdraw-options.js'
-export type { Withdrawal, WithdrawalCase } from './items/withdrawals/withdrawal.js'
-export type { Settled } from './items/withdrawals/withdrawal-driver.js'
-export type { ServerStatus } from './mesh/gossip/core/membership.js'
-export type { ForgeryState } from './mesh/gossip/core/signed-sum.js'
-export type { RelayStatus, StoredKeysStatus, StoreStatus } from './mesh/link/link-manager-options.js'
-export type { RetirementStatus } from './mesh/membership/retirements.js'
-export type { ServerRole } from './mesh/trust/core/entries.js'
-export type { InviteState } from './mesh/trust/core/rules.js'
-export type { Audits } from './node/api/audits.js'
-export type { Events } from './node/api/events.js'
-export type { CreatedInvite, Invite, InviteOptions, Invites } from './node/api/invites.js'
-export type { Keys, KeyView } from './node/api/keys.js'
-export type { LedgerView } from './node/api/ledger-view.js'
-export type { LockGroup } from './node/api/locks.js'
-export type { Members } from './node/api/members.js'
-export type { RaftGroup } from './node/api/raft.js'
-export { type RedeemedOptions, type RedeemOptions, redeemInvite } from './node/api/redeem-invite.js'
-export type { Renames } from './node/api/renames.js'
-export type { StateGroup, StateOptions } from './node/api/state.js'
-export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-home.js'
-export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
-export type { WithdrawalGroup } from './node/api/withdrawals.js'
-export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
-export type { BackendSettings } from './node/config/backend-settings.js'
-export type { BackendTypeName } from './node/config/backend-types.js'
-export type {
-  Durability,
-  LedgerConfigOptions,
-  ListenAddress,
-  MeshNodeOptions,
-  RaftConfigOptions,
-  SwarmConfigOptions,
-} from './node/config/config.js'
-export type { FileText, TextSource, VariableText } from './node/config/text-source.js'
-export { MeshNode } from './node/mesh-node.js'
-export type { NodeEvents } from './node/node-events.js'
-export { createSyncProvider } from './node/provider/create-sync-provider.js'
-export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
-export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
-export type { MemberStatus } from './node/status/member-status.js'
-export type { Fullness } from './node/status/nearly-full.js'
-export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
-export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
-export {
-  SyncAwareAnchorRegistry,
-  type SyncAwareRegistry,
-  SyncAwareStorageRegistry,
-  SyncAwareTransferRegistry,
-} from './persistence/registries/sync-aware-registry.js'
-export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './persistence/saved-state.js'
-export { type StateFileOptions, stateFile } from './persistence/state-file.js'
-export {
-  type MergedState,
-  type StateConflict,
-  type StateConflictContext,
-  type StateResolver,
-  SyncAwarePersistence,
-  type SyncAwarePersistenceOptions,
-} from './persistence/sync-aware-persistence.js'
-export type { CounterShareJson, CrdtCounterJson } from './state/counter/counter-json.js'
-export { CrdtCounter } from './state/counter/crdt-counter.js'
-export type { Quantity } from './state/model/rights.js'
-export type {
-  ProvisionalOutcome,
-  ProvisionalState,
-  ProvisionalWithdrawal,
-} from './state/partition/provisional.js'
-export type { EndedGroup } from './structure/group/ended-groups.js'
-export type { StrongOptions } from './structure/group/strong-store.js'
-export { type Anchor, type AnchorContent, decodeAnchor } from './structure/registry/anchor.js'
-export type { NearestOptions, WorldBox } from './structure/registry/anchor-search.js'
-export type {
-  AnchorChanges,
-  AnchorDeletionOptions,
-  AnchorFilter,
-  Anchors,
-  NewAnchor,
-  VersionOptions,
-} from './structure/registry/anchors.js'
-export type { StrongReadOptions } from './structure/registry/attempts.js'
-export type { Entity } from './structure/registry/entity.js'
-export type { EntityChange } from './structure/registry/feed.js'
-export type { ItemPattern } from './structure/registry/item-patterns.js'
-export type { Metadata } from './structure/registry/metadata.js'
-export type { Page, PageOptions } from './structure/registry/pages.js'
-export type { ItemRename, RenameOptions } from './structure/registry/renames.js'
-export type {
-  NewStorageDefinition,
-  StorageDefinition,
-  StorageDefinitions,
-} from './structure/registry/storages.js'
-export { decodeTransfer, type Transfer, type TransferContent } from './structure/registry/transfer.js'
-export type { OwnedTransfer } from './structure/registry/transfer-ownership.js'
-export type {
-  NewTransfer,
-  TransferChanges,
-  TransferFilter,
-  Transfers,
-} from './structure/registry/transfers.js'

@@ -1,4 +1,5 @@
 import { MeshAuditor } from '../audit/mesh-auditor.js'
+import type { BackendDriver } from '../backends/driver/backend-driver.js'
 import type { JournalPosition } from '../base/model/brand.js'
 import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
@@ -43,9 +44,10 @@ import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
 import { createGossip } from './assembly/create-gossip.js'
 import { createDuplicateServerCheck, createLinks } from './assembly/create-links.js'
-import { createStructure } from './assembly/create-structure.js'
+import { createStructure, type Structure } from './assembly/create-structure.js'
 import { NodeSwarm } from './assembly/create-swarm.js'
 import { createWithdrawalDrivers } from './assembly/create-withdrawal-drivers.js'
+import type { NodeParts } from './assembly/node-parts.js'
 import { NodeTrust } from './assembly/node-trust.js'
 import { type OpenParts, openParts } from './assembly/open-parts.js'
 import type { NodeConfig } from './config/config.js'
@@ -90,8 +92,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private readonly leave: InterruptedLeave | undefined
   readonly startedMs: number
   private readonly startStrong: () => void
+  private readonly backends: readonly BackendDriver[]
+  /** Recomputes the addresses that the link manager dials. */
   readonly targets: Coalesced
-  readonly reachable: Coalesced // Linked servers can be asked for rights.
+  /** Recomputes the linked replicas that can be asked for rights. */
+  readonly reachable: Coalesced
   stopping: Promise<void> | undefined
 
   private constructor(
@@ -100,15 +105,59 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     readonly durableState: DurableState,
     opened: OpenParts,
   ) {
-    const { scheduler } = environment
+    // The order matters: a step may read the parts built before it, and reaches later parts only through callbacks.
     const { shared } = durableState.partitions
+    const names = new RenamedIds()
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
     this.readiness = new Readiness(this.emitter)
     this.directory = new MemberDirectory(shared, config.logger)
-    const names = new RenamedIds()
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
-    this.gossip = createGossip({
+
+    // Replication and membership.
+    this.gossip = this.buildGossip(opened)
+    this.view = this.buildView()
+    this.trust = new NodeTrust(this, opened)
+    this.swarm = this.buildSwarm(opened)
+    this.consistency = this.buildConsistency()
+    this.writerIdentity = this.buildWriterIdentity()
+    this.startupCheck = this.buildStartupCheck()
+
+    // Connections to other servers.
+    this.targets = new Coalesced(environment.scheduler, () => this.updateTargets())
+    this.reachable = new Coalesced(environment.scheduler, () => this.updateReachable())
+    const base = this.baseParts()
+    this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
+    this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
+    this.backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
+    this.links = this.buildLinks(opened)
+    this.presence = this.buildPresence(opened)
+
+    // Items and shared values.
+    this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
+    const parts = this.nodeParts(names)
+    this.settlements = createWithdrawalDrivers(parts)
+    this.garbageCollector = createGarbageCollector(parts)
+    this.state = new SharedState(shared, this.gossip.time, this)
+
+    // The strong group and everything built on it.
+    const structure = this.buildStructure(parts)
+    this.home = structure.home
+    this.strong = structure.strong
+    this.groups = structure.groups
+    this.registry = structure.registry
+    this.transfers = structure.transfers
+    this.retirements = structure.retirements
+    this.departedNames = structure.departedNames
+    this.startStrong = structure.start
+
+    this.auditor = this.buildAuditor()
+    durableState.serve(this)
+  }
+
+  private buildGossip(opened: OpenParts): GossipDriver {
+    const { config, durableState, environment } = this
+    return createGossip({
       config,
       environment,
       durableState,
@@ -131,7 +180,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),
     })
-    this.view = new MeshView(
+  }
+
+  private buildView(): MeshView {
+    const { config, durableState } = this
+    return new MeshView(
       config.serverId,
       this.directory,
       this.gossip.membership,
@@ -140,30 +193,43 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       () => this.groups.knowsRetirements,
       (server) => this.trust.parts.entries.binding(server),
     )
-    this.trust = new NodeTrust(this, opened)
-    const { directory, view } = this
-    const swarmParts = { ...opened, config, environment, directory, view }
-    this.swarm = new NodeSwarm(swarmParts, () => this.targets.ask())
-    this.consistency = new Consistency({
+  }
+
+  private buildSwarm(opened: OpenParts): NodeSwarm {
+    const { config, directory, environment, view } = this
+    return new NodeSwarm({ ...opened, config, environment, directory, view }, () => this.targets.ask())
+  }
+
+  private buildConsistency(): Consistency {
+    const { config, environment } = this
+    return new Consistency({
       serverId: config.serverId,
       gossip: this.gossip,
       view: this.view,
-      scheduler,
+      scheduler: environment.scheduler,
       readiness: this.readiness,
     })
-    this.writerIdentity = new WriterIdentity({
+  }
+
+  private buildWriterIdentity(): WriterIdentity {
+    const { config, durableState, environment } = this
+    return new WriterIdentity({
       durableState,
       formerWrites: this.view.formerWrites,
       logger: config.logger,
-      scheduler,
+      scheduler: environment.scheduler,
       patienceMs: 2 * config.rejoinGraceMs,
       rivals: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
       onMayVote: () => this.startStrong(),
       onIncarnation: (incarnation, before) => this.incarnationChanged(incarnation, before),
     })
-    this.startupCheck = new StartupCheck({
+  }
+
+  private buildStartupCheck(): StartupCheck {
+    const { config, durableState, environment } = this
+    return new StartupCheck({
       partitions: durableState.partitions.byName,
-      scheduler,
+      scheduler: environment.scheduler,
       probe: environment.probe,
       graceMs: config.rejoinGraceMs,
       formerWrites: this.view.formerWrites,
@@ -177,28 +243,23 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         this.consistency.membersMayDiffer()
       },
     })
-    this.targets = new Coalesced(scheduler, () => {
-      const addresses = this.view.addresses(config.peers, backends)
-      this.links.setTargets([...addresses, ...this.swarm.addresses()])
-      this.consistency.membersMayDiffer()
-    })
-    this.reachable = new Coalesced(scheduler, () =>
-      this.settlements.setReachable(this.view.replicasOf(this.links.links.keys())),
-    )
-    const base = { config, environment, durableState, emitter: this.emitter, gossip: this.gossip }
-    this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
-    this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
-    const backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
-    this.links = createLinks({
-      ...base,
+  }
+
+  private buildLinks(opened: OpenParts): LinkManager {
+    return createLinks({
+      ...this.baseParts(),
       ...opened,
       view: this.view,
       trust: this.trust,
-      relays: [this.swarm.relay, ...backends].filter((relay) => relay !== undefined),
+      relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),
       onLinksChanged: () => this.reachable.ask(),
       onLinkLost: (server) => this.groups.linkLost(server),
     })
-    this.presence = new Presence({
+  }
+
+  private buildPresence(opened: OpenParts): Presence {
+    const { config, durableState, environment } = this
+    return new Presence({
       ...config,
       environment,
       durableState,
@@ -207,32 +268,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       address: () => this.links.listenAddress,
       decidesAlone: () => this.strong.decidesAlone,
     })
-    this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
-    const parts = {
-      ...base,
-      view: this.view,
-      names,
-      knowsRenames: () => this.groups.knowsRenames,
-      recorder: this.recorder,
-      canWrite: () => this.isWritable,
-      succession: {
-        due: (partition: Partition) => this.retirements.due(partition),
-        ended: (partition: Partition, last: ReplicaId) => this.retirements.ended(partition, last),
-      },
-    }
-    this.settlements = createWithdrawalDrivers(parts)
-    this.garbageCollector = createGarbageCollector(parts)
-    this.state = new SharedState(shared, this.gossip.time, this)
-    ;({
-      home: this.home,
-      strong: this.strong,
-      groups: this.groups,
-      registry: this.registry,
-      transfers: this.transfers,
-      retirements: this.retirements,
-      departedNames: this.departedNames,
-      start: this.startStrong,
-    } = createStructure({
+  }
+
+  private buildStructure(parts: NodeParts): Structure {
+    const { backends, directory } = this
+    return createStructure({
       ...parts,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
@@ -245,18 +285,42 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       changed: (partition, entry) => this.changedHere(partition, entry),
       membersChanged: () => this.membersChanged(),
       onTaken: (entry) => this.returned.taken(entry),
-    }))
-    const { gossip, groups, settlements } = this
-    this.auditor = new MeshAuditor({
-      ...config,
-      environment,
-      durableState,
-      gossip,
-      groups,
-      settlements,
-      view,
     })
-    durableState.serve(this)
+  }
+
+  private buildAuditor(): MeshAuditor {
+    const { config, durableState, environment, gossip, groups, settlements, view } = this
+    return new MeshAuditor({ ...config, environment, durableState, gossip, groups, settlements, view })
+  }
+
+  private baseParts() {
+    const { config, durableState, emitter, environment, gossip } = this
+    return { config, environment, durableState, emitter, gossip }
+  }
+
+  private nodeParts(names: RenamedIds): NodeParts {
+    return {
+      ...this.baseParts(),
+      view: this.view,
+      names,
+      knowsRenames: () => this.groups.knowsRenames,
+      recorder: this.recorder,
+      canWrite: () => this.isWritable,
+      succession: {
+        due: (partition: Partition) => this.retirements.due(partition),
+        ended: (partition: Partition, last: ReplicaId) => this.retirements.ended(partition, last),
+      },
+    }
+  }
+
+  private updateTargets(): void {
+    const addresses = this.view.addresses(this.config.peers, this.backends)
+    this.links.setTargets([...addresses, ...this.swarm.addresses()])
+    this.consistency.membersMayDiffer()
+  }
+
+  private updateReachable(): void {
+    this.settlements.setReachable(this.view.replicasOf(this.links.links.keys()))
   }
 
   /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */

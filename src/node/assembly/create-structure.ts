@@ -51,7 +51,7 @@ export interface StructureOptions extends NodeParts {
   readonly onTaken: (entry: Retirement) => void
 }
 
-interface Structure {
+export interface Structure {
   readonly home: StoreMigrator
   readonly strong: StrongGroup
   readonly groups: GroupGuard

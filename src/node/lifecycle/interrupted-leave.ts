@@ -1,11 +1,15 @@
 import { NotRunningError, SiloMeshError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Disk } from '../../base/ports/environment.js'
+import type { Disk, Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { readTextFile, removeIfThere, writeTextFile } from '../../base/util/text-file.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
 import { Milestone } from '../../durable/commit/write-group.js'
-import type { NodeCore } from '../node-core.js'
+import type { Retirements } from '../../mesh/membership/retirements.js'
+import type { Registry } from '../../structure/registry/registry.js'
+import type { NodeConfig } from '../config/config.js'
+import type { ReturnedServer } from './returned-server.js'
 
 /** A server writes its replica into this file before it asks the strong group to fence it. */
 export const LEAVING_FILE = 'leaving'
@@ -44,6 +48,17 @@ export async function wasLeaving(
   return false
 }
 
+/** The parts of a node that `InterruptedLeave` uses. It is built before the strong group, so it reads them lazily. */
+export interface InterruptedLeaveParts {
+  readonly config: NodeConfig
+  readonly environment: Environment
+  readonly durableState: DurableState
+  readonly registry: Registry
+  readonly retirements: Retirements
+  readonly returned: ReturnedServer
+  readonly stopping: Promise<void> | undefined
+}
+
 /**
  * A server that stopped in the middle of `leave` may be fenced without knowing it. No other server would accept its new
  * writes, so it takes none until the strong group has answered.
@@ -55,7 +70,7 @@ export class InterruptedLeave {
   readonly stays = new Milestone<undefined>()
   private readonly replica: ReplicaId
 
-  constructor(private readonly core: NodeCore) {
+  constructor(private readonly core: InterruptedLeaveParts) {
     this.replica = core.durableState.incarnation.replica
     this.error = new NotRunningError(
       'this server stopped in the middle of `leave`. It takes no writes until the strong group says whether it is still a member. ' +

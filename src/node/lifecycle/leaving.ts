@@ -1,12 +1,20 @@
 import { DepartureRefusedError, NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { writeTextFile } from '../../base/util/text-file.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
+import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
+import type { LinkManager } from '../../mesh/link/link-manager.js'
+import type { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Retirements } from '../../mesh/membership/retirements.js'
 import { putEntry } from '../../mesh/membership/retirements.js'
+import type { StrongGroup } from '../../structure/group/strong-group.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'
-import type { NodeCore } from '../node-core.js'
+import type { Registry } from '../../structure/registry/registry.js'
+import type { NodeConfig } from '../config/config.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 
 /** How long a leaving server waits for a majority, and for a peer to acknowledge all of its writes. */
@@ -16,8 +24,21 @@ const HELD_MS = 10_000
 const UNCOUNTED_MS = 10_000
 const LOOK_EVERY_MS = 20
 
+/** The parts of a node that are involved in leaving the mesh. */
+export interface LeavingParts {
+  readonly config: NodeConfig
+  readonly environment: Environment
+  readonly durableState: DurableState
+  readonly gossip: GossipDriver
+  readonly links: LinkManager
+  readonly view: MeshView
+  readonly strong: StrongGroup
+  readonly registry: Registry
+  readonly retirements: Retirements
+}
+
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
-export async function requireMayLeave(core: NodeCore): Promise<void> {
+export async function requireMayLeave(core: LeavingParts): Promise<void> {
   const { durableState, links, registry, view } = core
   if ([...links.links.keys()].every((server) => view.isObserver(server)))
     throw new DepartureRefusedError(
@@ -49,13 +70,13 @@ export async function requireMayLeave(core: NodeCore): Promise<void> {
   requireOtherVoters(core)
 }
 
-function isBeingRetired({ config, retirements }: NodeCore): boolean {
+function isBeingRetired({ config, retirements }: LeavingParts): boolean {
   const entry = retirements.get(config.serverId)
   return entry !== undefined && entry.phase !== 'over'
 }
 
 /** Checks that the strong group can still form a majority without this server. */
-function requireOtherVoters({ strong, view }: NodeCore): void {
+function requireOtherVoters({ strong, view }: LeavingParts): void {
   const raft = strong.status()?.raft
   const { learners, voters } = raft?.configuration ?? { learners: [], voters: [] }
   if (!raft || !voters.includes(raft.id)) return
@@ -77,7 +98,7 @@ function requireOtherVoters({ strong, view }: NodeCore): void {
 }
 
 /** Whether, in each partition, another server's journal holds everything that this one wrote. */
-function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
+function isHeld({ durableState, gossip, links, view }: LeavingParts): boolean {
   const { partitions } = durableState
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
     const holds = (server: string) => gossip.replicator.acknowledgements.get(server, name, replica) >= known
@@ -91,7 +112,7 @@ function isHeld({ durableState, gossip, links, view }: NodeCore): boolean {
  * (docs/internals/garbage-collection.md). If the fence cannot be committed, the member cell still shows the
  * departure, and an operator can retire the server.
  */
-export async function leaveMesh(core: NodeCore): Promise<void> {
+export async function leaveMesh(core: LeavingParts): Promise<void> {
   const { config, durableState, environment, registry } = core
   const { clock, scheduler } = environment
   const until = async (isDone: () => boolean, forMs: number) => {
@@ -154,7 +175,7 @@ export async function leaveMesh(core: NodeCore): Promise<void> {
  * Returns whether this server has stopped being a voter. A leader cannot demote itself, so it first transfers
  * leadership.
  */
-function givesUpVote({ durableState, strong }: NodeCore): boolean {
+function givesUpVote({ durableState, strong }: LeavingParts): boolean {
   const { replica } = durableState.incarnation
   const raft = strong.status()?.raft
   if (!raft?.configuration.voters.includes(replica)) return true

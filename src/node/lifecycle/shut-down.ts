@@ -1,19 +1,66 @@
+import type { MeshAuditor } from '../../audit/mesh-auditor.js'
 import { NotRunningError } from '../../base/model/errors.js'
+import type { Coalesced } from '../../base/util/coalesced.js'
 import { pause } from '../../base/util/deadline.js'
+import type { Consistency } from '../../items/levels/consistency.js'
+import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
+import type { TransferRunner } from '../../items/transfers/transfer-runner.js'
+import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
+import type { DepartedNames } from '../../mesh/membership/departed-names.js'
+import type { Presence } from '../../mesh/membership/presence.js'
+import type { StartupCheck } from '../../mesh/membership/startup-check.js'
+import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import { CellKind } from '../../state/model/cell.js'
-import type { NodeCore } from '../node-core.js'
-import { leaveMesh } from './leaving.js'
+import type { GroupGuard } from '../../structure/group/group-guard.js'
+import type { StoreMigrator } from '../../structure/home/store-migrator.js'
+import type { EventParts } from '../assembly/create-events.js'
+import type { GarbageCollector } from '../assembly/create-garbage-collector.js'
+import type { NodeTrust } from '../assembly/node-trust.js'
+import type { NodeEmitter } from '../node-events.js'
+import { type LeavingParts, leaveMesh } from './leaving.js'
+import type { Readiness } from './readiness.js'
 
 /** The time allowed for a peer's first answer and for a change of incarnation. */
 const NUMBERING_MS = 2_000
 const LOOK_EVERY_MS = 10
 
+/** The parts of a node that `shutDown` stops, in addition to those needed for leaving. */
+export interface ShutDownParts extends LeavingParts {
+  readonly auditor: MeshAuditor
+  readonly consistency: Consistency
+  readonly departedNames: DepartedNames
+  readonly emitter: NodeEmitter
+  readonly events: EventParts
+  readonly garbageCollector: GarbageCollector
+  readonly groups: GroupGuard
+  readonly home: StoreMigrator
+  readonly presence: Presence
+  readonly reachable: Coalesced
+  readonly readiness: Readiness
+  readonly recorder: LedgerRecorder | undefined
+  readonly settlements: WithdrawalDrivers
+  readonly startupCheck: StartupCheck
+  readonly targets: Coalesced
+  readonly transfers: TransferRunner
+  readonly trust: NodeTrust
+  readonly writerIdentity: WriterIdentity
+}
+
 /** Stops the parts of a node in order, each before the parts that it depends on. */
-export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
+export async function shutDown(core: ShutDownParts, depart: boolean): Promise<void> {
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
-  const { settlements, startupCheck, targets, transfers, garbageCollector: upkeep } = core
+  const { settlements, startupCheck, targets, transfers, garbageCollector } = core
   if (awaitsNumbering(core)) await untilNumbering(core)
-  for (const part of [startupCheck, upkeep, groups, presence, targets, reachable, transfers, retirements])
+  for (const part of [
+    startupCheck,
+    garbageCollector,
+    groups,
+    presence,
+    targets,
+    reachable,
+    transfers,
+    retirements,
+  ])
     part.stop()
   for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity]) part.stop()
   consistency.stopReads()
@@ -49,26 +96,26 @@ export async function shutDown(core: NodeCore, depart: boolean): Promise<void> {
 }
 
 /** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */
-function awaitsNumbering({ config, durableState, links }: NodeCore): boolean {
+function awaitsNumbering({ config, durableState, links }: ShutDownParts): boolean {
   return config.dataDir === undefined && durableState.committer.numberingHeld && links.links.size > 0
 }
 
 /** Numbering begins at the latest when the grace time for absent peers is over. */
-async function untilNumbering(core: NodeCore): Promise<void> {
+async function untilNumbering(core: ShutDownParts): Promise<void> {
   const { clock, scheduler } = core.environment
   const waitMs = NUMBERING_MS + (unnumberedWrites(core) > 0 ? core.config.rejoinGraceMs : 0)
   const endMs = clock.monotonicMs() + waitMs
   while (awaitsNumbering(core) && clock.monotonicMs() < endMs) await pause(scheduler, LOOK_EVERY_MS)
 }
 
-function reportUnnumbered(core: NodeCore): void {
+function reportUnnumbered(core: ShutDownParts): void {
   const entries = unnumberedWrites(core)
   if (entries > 0)
     core.config.logger.warn({ entries }, 'this memory-only server stops with writes that it could not send')
 }
 
 /** Counts the unnumbered writes, except for the member cell that every server writes at start-up. */
-function unnumberedWrites({ durableState: { committer, partitions } }: NodeCore): number {
+function unnumberedWrites({ durableState: { committer, partitions } }: ShutDownParts): number {
   return [...partitions.byName.values()].flatMap((partition) =>
     [...partition.generationsUnderWay(), ...committer.unnumberedGenerations(partition)]
       .flat()

@@ -2,13 +2,27 @@ import { ConflictError, OverloadedError, WorldNotHostedError } from '../../base/
 import { dropPartition, hostPartition } from '../../durable/commit/hosting.js'
 import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { ReadOptions } from '../../items/levels/fresh-reads.js'
+import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { heldRows } from '../../mesh/membership/core/host-entry.js'
+import type { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Presence } from '../../mesh/membership/presence.js'
 import { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { Registry } from '../../structure/registry/registry.js'
+import type { EventParts } from '../assembly/create-events.js'
 import type { NodeConfig } from '../config/config.js'
 import { MAX_WORLDS } from '../config/node-options.js'
-import type { NodeCore } from '../node-core.js'
-import { WorldVisits } from './world-visits.js'
+import { type VisitParts, WorldVisits } from './world-visits.js'
+
+/** The parts of a node that adding and dropping worlds uses. */
+export interface HostingParts extends VisitParts {
+  readonly events: EventParts
+  readonly gossip: GossipDriver
+  readonly presence: Presence
+  readonly registry: Registry
+  readonly view: MeshView
+  requireWritable(): void
+}
 
 interface Leaving {
   readonly world: string
@@ -26,7 +40,7 @@ export class HostedWorlds {
   private readonly visits: WorldVisits
 
   constructor(
-    private readonly core: NodeCore,
+    private readonly core: HostingParts,
     { logger, serverId }: Pick<NodeConfig, 'logger' | 'serverId'>,
     /** Called when a world was dropped, so that its storages can be closed. */
     private readonly onDropped: (partition: Partition) => void,

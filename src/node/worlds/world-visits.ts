@@ -1,16 +1,28 @@
 import { SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
 import { hostPartition } from '../../durable/commit/hosting.js'
+import type { StorageHost } from '../../items/storage/storage-host.js'
+import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { NodeCore } from '../node-core.js'
 
 /** How long one attempt may wait for the world's data, and for another host to take it. */
 const ATTEMPT_MS = 10_000
 const RETRY_MS = 2_000
 
+/** The parts of a node that a visit uses. */
+export interface VisitParts extends Pick<StorageHost, 'isWritable' | 'read'> {
+  readonly environment: Environment
+  readonly durableState: DurableState
+  readonly settlements: WithdrawalDrivers
+  partition(name: string): Partition | undefined
+  on(name: 'stopped', listener: () => void): void
+}
+
 export interface WorldVisitsOptions {
-  readonly core: NodeCore
+  readonly core: VisitParts
   readonly logger: Logger
   /** Hands over all that this server has in a partition, and drops it. */
   readonly giveUp: (partition: Partition, untilMs: number) => Promise<void>
