@@ -76,6 +76,7 @@ export type {
   ProvisionalOutcome,
   ProvisionalState,
   ProvisionalWithdrawal,
+  WithdrawalCaller,
 } from './state/partition/provisional.js'
 
 // Item keys and amounts
@@ -156,6 +157,11 @@ export {
   type RefusalReason,
   RetirementRefusedError,
   RevisionCompactedError,
+  SaveDamagedError,
+  SaveOwnerRetiredError,
+  SaveOwnerUnavailableError,
+  SaveUnverifiableError,
+  ScopeClosedError,
   ServerRetiredError,
   SiloMeshError,
   StoreWentBackError,
@@ -239,6 +245,15 @@ export type {
   RemainingItems,
 } from './items/checkpoints/reconciliation.js'
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
+export type {
+  NewSave,
+  SaveCorrection,
+  SaveOptions,
+  SaveWriteContext,
+  StoredSave,
+} from './items/saves/save-options.js'
+export type { SaveSession } from './items/saves/save-session.js'
+export type { Saves } from './items/saves/saves.js'
 export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
 export {
   SyncAwareAnchorRegistry,

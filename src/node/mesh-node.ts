@@ -11,6 +11,7 @@ import { INSPECT, inspected } from '../base/util/inspection.js'
 import { WeakValues } from '../base/util/weak-values.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../durable/commit/partitions.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
+import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import { Storage } from '../items/storage/storage.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
@@ -91,6 +92,8 @@ export class MeshNode implements AsyncDisposable {
   readonly ledger: LedgerView
   /** Checkpoints, which reconcile storages with a world or player save after the game rolls back to it. */
   readonly checkpoints: Checkpoints
+  /** Loads and saves players and worlds so that neither a crash nor a change of server duplicates or loses an item. */
+  readonly saves: Saves
   /** This node behind the backend-independent `SyncProvider` interface. It is connected while the node runs. */
   readonly provider: SyncProvider
   /** Storages are held weakly unless they are watched, because an application may open one for every player. */
@@ -123,7 +126,9 @@ export class MeshNode implements AsyncDisposable {
     this.ledger = new LedgerView(core, config.itemNamespace)
     this.provider = MeshSyncProvider.of(this)
     this.#settings = itemSettings(config.itemNamespace, config.itemScales)
-    this.checkpoints = createCheckpoints(core, config.serverId, this.#settings)
+    const { checkpoints, saves } = createCheckpoints(core, this.#settings)
+    this.checkpoints = checkpoints
+    this.saves = saves
     core.changedHere = (partition, entry) => this.#entryChanged(partition, entry)
   }
 

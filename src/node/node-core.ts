@@ -23,7 +23,7 @@ import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
-import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
+import type { GossipDriver, GossipDriverOptions } from '../mesh/gossip/gossip-driver.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
@@ -62,6 +62,7 @@ import { NodeEmitter, type NodeEvents } from './node-events.js'
  */
 export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
+  onSaveMessage: GossipDriverOptions['onSaveMessage'] = () => undefined
   readonly state: SharedState
   readonly events: EventParts
   readonly home: StoreMigrator
@@ -175,6 +176,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       groups: () => this.groups,
       onBorrowMessage: (server, type, tuple) => this.settlements.receive(server, type, tuple),
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
+      onSaveMessage: (server, type, tuple) => this.onSaveMessage(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       isReady: () => this.readiness.reached,
       isObserver: (server) => this.view.isObserver(server),

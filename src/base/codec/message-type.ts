@@ -39,6 +39,10 @@ export const MessageType = {
   secrets: 26,
   /** A replica's checksum at a number, signed by its server. */
   signedSum: 27,
+  /** Asks the server that wrote a game's save to fence its session, or to reconcile the save. */
+  saveRequest: 28,
+  /** The progress of that request, or the corrections for the save. */
+  saveAnswer: 29,
   /** Asks another server to go over its books, and for what it has found so far. */
   audit: 19,
   /** What it has found. */

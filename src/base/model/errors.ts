@@ -609,6 +609,84 @@ export class CheckpointTooOldError extends SiloMeshError {
   readonly retryable = false
 }
 
+/** The save session of this scope has ended, or none is open on this server. The operation or save was refused. */
+export class ScopeClosedError extends SiloMeshError {
+  readonly code = 'SCOPE_CLOSED'
+  readonly retryable = false
+}
+
+/** The stored save cannot be read, or its mark is missing, altered or of another scope. Nothing has changed. */
+export class SaveDamagedError extends SiloMeshError {
+  readonly code = 'SAVE_DAMAGED'
+  readonly retryable = false
+
+  constructor(scope: string, detail: string, options?: ErrorOptions) {
+    super(`the save of ${scope} cannot be loaded: ${detail}; repair or replace it`, options)
+  }
+}
+
+/** The save was not closed cleanly, and the server that wrote it has not reconciled it in time. Try again later. */
+export class SaveOwnerUnavailableError extends SiloMeshError {
+  readonly code = 'SAVE_OWNER_UNAVAILABLE'
+  readonly retryable = true
+  /** The server to wait for. */
+  readonly serverId: string
+  /** 'unreachable': it does not answer. 'busy': it has not finished. 'unknown': it is not a known member of the mesh. */
+  readonly reason: 'unreachable' | 'busy' | 'unknown'
+  /** The mark of the save. The option `accept` takes it only if `reason` is 'unknown'. */
+  readonly mark: string
+
+  constructor(
+    save: { readonly scope: string; readonly serverId: string; readonly mark: string },
+    reason: 'unreachable' | 'busy' | 'unknown',
+    detail: string,
+  ) {
+    super(`the save of ${save.scope} has to wait for server ${save.serverId}: ${detail}`)
+    this.serverId = save.serverId
+    this.reason = reason
+    this.mark = save.mark
+  }
+}
+
+/** The save was not closed cleanly, and the server that wrote it has left the mesh for good. It can only be accepted as it is. */
+export class SaveOwnerRetiredError extends SiloMeshError {
+  readonly code = 'SAVE_OWNER_RETIRED'
+  readonly retryable = false
+  /** The server that wrote the save. */
+  readonly serverId: string
+  /** Pass this as the option `accept` to load the save without reconciliation. */
+  readonly mark: string
+
+  constructor(save: { readonly scope: string; readonly serverId: string; readonly mark: string }) {
+    super(
+      `the save of ${save.scope} cannot be reconciled, because server ${save.serverId} is retired; open it with { accept: error.mark } to load it as it is`,
+    )
+    this.serverId = save.serverId
+    this.mark = save.mark
+  }
+}
+
+/** The save was not closed cleanly, and the server that wrote it no longer knows what followed it. It can only be accepted as it is. */
+export class SaveUnverifiableError extends SiloMeshError {
+  readonly code = 'SAVE_UNVERIFIABLE'
+  readonly retryable = false
+  /** The server that wrote the save. */
+  readonly serverId: string
+  /** Pass this as the option `accept` to load the save without reconciliation. */
+  readonly mark: string
+
+  constructor(
+    save: { readonly scope: string; readonly serverId: string; readonly mark: string },
+    detail: string,
+  ) {
+    super(
+      `server ${save.serverId} cannot reconcile the save of ${save.scope} (${detail}); open it with { accept: error.mark } to load it as it is`,
+    )
+    this.serverId = save.serverId
+    this.mark = save.mark
+  }
+}
+
 /** A saved file is cut off, or its checksum does not fit. The copy in the cluster replaces it, if there is one. */
 export class DamagedStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_DAMAGED'

@@ -1,77 +1,156 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { CheckpointTooOldError, CheckpointUnknownError } from '../../base/model/errors.js'
+import {
+  CheckpointTooOldError,
+  CheckpointUnknownError,
+  InvalidArgumentError,
+  OverloadedError,
+  ScopeClosedError,
+} from '../../base/model/errors.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import type { Quantity } from '../../state/model/rights.js'
+import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { MarkFacts } from './mark.js'
-import { encodeMarks, MAX_MARKS, type Mark, marksFromTuple, type ScopeMarks } from './scope-marks.js'
-import { encodeOperation, operationFromTuple, type ScopedOperation } from './scoped-operation.js'
+import { OperationInterner } from './operation-interner.js'
+import { type CheckpointScope, scopeKeys } from './scope.js'
+import { ScopeFence } from './scope-fence.js'
+import {
+  encodeMarks,
+  MAX_MARKS,
+  type Mark,
+  type MarkKind,
+  marksFromTuple,
+  type ScopeMarks,
+} from './scope-marks.js'
+import { encodeOperation, isUndone, operationFromTuple, type ScopedOperation } from './scoped-operation.js'
 
-/** Changes of items since the oldest mark of one scope. With more, that mark is too old to undo. */
-export const MAX_CHANGES_OF_SCOPE = 65_536
-/** The same for all scopes of a server together. The scope with the most gives way. */
-export const MAX_SCOPED_CHANGES = 262_144
-/** Scopes with marks: a player may return after months. Those touched longest ago go first. */
+/**
+ * The most item changes that are retained since the oldest mark of one scope: 1,000 a second for almost eleven
+ * minutes. Beyond that, the oldest mark is given up.
+ */
+export const MAX_CHANGES_OF_SCOPE = 655_360
+/** The most item changes that are retained for all scopes of a server together. The scope with the most changes gives up its oldest mark. */
+export const MAX_SCOPED_CHANGES = 1_310_720
+/**
+ * The most scopes that have marks, since a player may return after months. The least recently saved scope is evicted
+ * first.
+ */
 export const MAX_SCOPES = 65_536
-/** Operations can be undone for so much running time: less than the outcomes of provisional withdrawals are kept. */
+/**
+ * The running time for which operations can be undone. It is shorter than the retention of the outcomes of
+ * provisional withdrawals, which a reconciliation consults.
+ */
 export const MARK_KEPT_MS = 7 * 24 * 60 * 60 * 1000
 
 interface Followed {
-  readonly marks: readonly Mark[]
-  /** Those since the oldest mark that is kept, by number. */
-  readonly operations: Map<number, Kept>
+  marks: readonly Mark[]
+  /** The operations since the oldest mark that is still kept, by number. */
+  operations: Map<number, Kept>
   changes: number
+  /** The keys of the large items whose texts these operations pin. */
+  pinned: Set<string> | undefined
 }
 
 interface Kept {
   readonly operation: ScopedOperation
-  /** How much was undone as far as the journal has it. Undefined: it does not have the operation yet. */
+  /**
+   * How much of the operation the journal records as undone, or undefined while the operation itself has not been
+   * journalled.
+   */
   journalled: Quantity | undefined
 }
 
 /**
- * The marks of this server's scopes, and the operations since the oldest mark of each. Pure: the caller journals each
- * `ScopeMarks` before it gives it to `apply`. An operation goes into the journal with its own writes, as their note.
+ * The undo log of a server: the marks of each scope, and the operations since the oldest of those marks. It does no
+ * I/O. The caller journals each `ScopeMarks` before passing it to `apply`, and an operation reaches the journal as a
+ * note attached to its own writes.
  *
- * The journal's order is not that of the calls, since each partition has its own queue. So operations are numbered in the
- * order of the calls, and a mark holds the next number.
+ * Each partition has its own queue to the journal, so journal order differs from call order. Operations are
+ * therefore numbered in call order, and a mark stores the number of the next operation.
  */
 export class CheckpointLog {
-  /** Those touched longest ago first. */
+  readonly fence = new ScopeFence()
+  /** Ordered from the least to the most recently saved scope. */
   private readonly scopes = new Map<string, Followed>()
   private next = 1
   private changes = 0
+  private readonly interner = new OperationInterner()
 
-  /** Whether a save may go back to before an operation with these scopes. */
+  /** The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item. */
+  constructor(private readonly definitions = new Definitions()) {}
+
+  /** Whether `node.saves` is in charge of this scope on this server. */
+  isManaged(scope: string): boolean {
+    const kind = this.scopes.get(scope)?.marks.at(-1)?.kind ?? 'manual'
+    return kind !== 'manual' || this.fence.isOpen(scope)
+  }
+
+  /**
+   * Checks that an operation may name these scopes now, and returns their keys.
+   * @throws ScopeClosedError, InvalidArgumentError, OverloadedError
+   */
+  admit(scopes: CheckpointScope | readonly CheckpointScope[]): readonly string[] {
+    const keys = scopeKeys(scopes)
+    const isRevoked = Array.isArray(scopes)
+      ? scopes.some((scope) => this.fence.isRevoked(scope))
+      : this.fence.isRevoked(scopes as CheckpointScope)
+    if (isRevoked) throw new ScopeClosedError(`the save session of ${keys.join(', ')} has ended`)
+    for (const key of keys) {
+      if (!this.isManaged(key)) continue
+      if (!this.fence.isOpen(key))
+        throw new ScopeClosedError(`${key} is not open on this server; open it with node.saves.open()`)
+      // A correction could not be attributed to one of several saves that are loaded independently.
+      if (keys.length > 1)
+        throw new InvalidArgumentError(
+          `scope: ${key} belongs to a save session and must be the only scope of an operation`,
+        )
+      // Giving up the mark instead would leave a save that cannot be reconciled.
+      if ((this.scopes.get(key)?.changes ?? 0) + MAX_BATCH_CHANGES > MAX_CHANGES_OF_SCOPE)
+        throw new OverloadedError(`${key} has too many changes since its last save; call session.save()`)
+    }
+    return keys
+  }
+
+  /** Whether any of these scopes has a mark, so that an operation naming them has to be logged. */
   isFollowed(scopes: readonly string[]): boolean {
     return scopes.some((scope) => this.scopes.has(scope))
   }
 
-  /** Of the next operation. */
+  /** The number that the next operation gets. */
   get nextNumber(): number {
     return this.next
   }
 
-  /** Takes up an operation that is being written, under the next number. The note goes with the write. */
+  /** Logs an operation that is about to be written. The caller attaches the returned note to that write. */
   add(operation: ScopedOperation): JournalNote {
-    const kept: Kept = { operation, journalled: undefined }
+    const kept: Kept = { operation: this.interner.intern(operation), journalled: undefined }
     this.keep(kept)
     return noteOf(kept)
   }
 
-  /** An operation is being undone, or a part of it: `undone` in all. The note goes with the write. */
+  /**
+   * Records that a total of `undone` has been reversed. The caller attaches the returned note to the reversing
+   * write.
+   */
   undo(operation: ScopedOperation, undone: Quantity): JournalNote {
     operation.undone = undone
     return noteOf(this.find(operation) ?? { operation, journalled: undefined })
   }
 
-  /** When a mark of this scope is made: by its text it is later than those before it. */
+  /**
+   * The time for a new mark. It increases strictly within a scope, so that the text of a mark shows whether it has
+   * been superseded.
+   */
   madeMs(scope: string, nowMs: number): number {
     return Math.max(nowMs, (this.scopes.get(scope)?.marks.at(-1)?.madeMs ?? -1) + 1)
   }
 
-  /** What makes a mark: the marks of its scope, and of scopes that are followed no more. */
-  beginning({ madeMs, scope, text }: MarkFacts): ScopeMarks[] {
+  /**
+   * The records that add a mark: the new marks of its scope, preceded by any evictions that make room for the scope.
+   */
+  beginning({ madeMs, scope, text }: MarkFacts, kind: MarkKind = 'manual'): ScopeMarks[] {
     const changed: ScopeMarks[] = []
     const room = MAX_SCOPES - (this.scopes.has(scope) ? 0 : 1)
     for (const other of this.scopes.keys()) {
@@ -79,58 +158,75 @@ export class CheckpointLog {
       if (other !== scope) changed.push({ scope: other, marks: [] })
     }
     const before = this.scopes.get(scope)?.marks ?? []
-    // The first one may be that of the only whole save.
+    // The first mark may belong to the only complete save, so the second one is dropped instead.
     const marks = before.length < MAX_MARKS ? before : [before[0]!, ...before.slice(2)]
-    changed.push({ scope, marks: [...marks, { text, at: this.next, madeMs, isKept: true }] })
+    changed.push({ scope, marks: [...marks, { text, at: this.next, madeMs, isKept: true, kind }] })
     return changed
   }
 
-  /** A save with this mark is on disk, so the marks before it serve no more. */
+  /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
   committing({ scope, text }: MarkFacts): ScopeMarks {
     const { marks } = this.scopes.get(scope)!
     return { scope, marks: marks.slice(marks.findIndex((mark) => mark.text === text)) }
   }
 
-  /** The game has loaded the save with this mark. Later saves belong to a past that is given up. */
+  /** The record for loading a save. It also drops later marks, whose saves belong to an abandoned history. */
   loading(facts: MarkFacts): ScopeMarks {
     const { marks, scope } = this.committing(facts)
     return { scope, marks: marks.slice(0, 1) }
   }
 
-  /** Writes of this server are gone: nobody knows all operations since any mark. */
+  /** The record that ends the reconciliation of a managed mark. */
+  sealing(facts: MarkFacts): ScopeMarks {
+    return { scope: facts.scope, marks: [{ ...this.require(facts), kind: 'sealed' }] }
+  }
+
+  /** The record that frees the operations after a sealed mark. The mark stays, because it keeps the scope fenced. */
+  releasing({ scope, text }: MarkFacts): ScopeMarks {
+    const { marks } = this.scopes.get(scope)!
+    return { scope, marks: marks.map((mark) => (mark.text === text ? { ...mark, isKept: false } : mark)) }
+  }
+
+  /** The records that drop every mark after this server has lost writes, because the log may then be incomplete. */
   losing(): ScopeMarks[] {
     return [...this.scopes.keys()].map((scope) => ({ scope, marks: [] }))
   }
 
   apply({ marks, scope }: ScopeMarks): void {
-    const before = this.scopes.get(scope)
-    this.changes -= before?.changes ?? 0
+    const followed = this.scopes.get(scope) ?? { marks, operations: new Map(), changes: 0, pinned: undefined }
+    const from = firstNumber(marks)
+    const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
+    if (isSealed || from !== firstNumber(followed.marks))
+      this.prune(followed, (operation) => operation.number >= from && !(isSealed && isUndone(operation)))
+    followed.marks = marks
     this.scopes.delete(scope)
     if (marks.length === 0) return
-    const from = firstNumber(marks)
-    const operations = new Map<number, Kept>()
-    let changes = 0
-    for (const [number, kept] of before?.operations ?? []) {
-      if (number < from) continue
-      operations.set(number, kept)
-      changes += kept.operation.changes.length
-    }
-    this.scopes.set(scope, { marks, operations, changes })
-    this.changes += changes
+    this.scopes.set(scope, followed)
     this.next = Math.max(this.next, ...marks.map(({ at }) => at))
   }
 
-  /** The mark of a save, when all operations since are kept. @throws CheckpointUnknownError, CheckpointTooOldError */
+  /**
+   * Finds a mark whose operations are all still retained.
+   * @throws CheckpointUnknownError, CheckpointTooOldError
+   */
   requireKept(facts: MarkFacts, nowMs: number): Mark {
     const mark = this.require(facts)
     if (!mark.isKept) throw new CheckpointTooOldError('too many operations have followed that checkpoint')
-    // A player who returns after months has done nothing since.
-    if (nowMs - mark.madeMs > MARK_KEPT_MS && this.since(facts.scope, mark).length > 0)
+    // Age alone is harmless: a player who returns after months has no operations to undo.
+    // Managed marks never age, since their withdrawals always have their compensations logged.
+    if (
+      mark.kind === 'manual' &&
+      nowMs - mark.madeMs > MARK_KEPT_MS &&
+      this.since(facts.scope, mark).length > 0
+    )
       throw new CheckpointTooOldError('operations followed that checkpoint too long ago')
     return mark
   }
 
-  /** The mark of a save, in any state. @throws CheckpointUnknownError, CheckpointTooOldError */
+  /**
+   * Finds a mark, whether or not its operations are retained.
+   * @throws CheckpointUnknownError, CheckpointTooOldError
+   */
   require({ madeMs, scope, text }: MarkFacts): Mark {
     const marks = this.scopes.get(scope)?.marks ?? []
     const mark = marks.find((each) => each.text === text)
@@ -152,14 +248,16 @@ export class CheckpointLog {
     return operations.filter(({ number }) => number >= at).sort((left, right) => left.number - right.number)
   }
 
-  /** Another of its scopes has a mark after the operation, so a save of that one may contain it. */
+  /**
+   * Whether another scope of the operation has a later mark, so that a save of that scope may contain the operation.
+   */
   isSavedElsewhere({ number, scopes }: ScopedOperation, scope: string): boolean {
     return scopes.some(
       (other) => other !== scope && this.scopes.get(other)?.marks.some(({ at }) => at > number) === true,
     )
   }
 
-  /** Takes a record of the journal; false when it is about something else. */
+  /** Replays a journal record. Returns false if the record is not about checkpoints. */
   replay(type: number, tuple: WireTuple): boolean {
     if (type === MessageType.checkpoints) this.apply(marksFromTuple(tuple))
     else if (type === MessageType.scopedOperation) this.replayOperation(operationFromTuple(tuple))
@@ -167,17 +265,24 @@ export class CheckpointLog {
     return true
   }
 
-  /** All that the journal has of it, for a snapshot. Taken at once, encoded as it is read. */
+  /** The journalled state as records for a snapshot. The state is captured by the call and encoded lazily. */
   records(): Iterable<Uint8Array> {
     const scopes = [...this.scopes].map(([scope, { marks }]) => ({ scope, marks }))
-    const journalled = new Map<ScopedOperation, Quantity>()
+    // Flat arrays, because filling a map with a million operations would stall the event loop.
+    const journalled: ScopedOperation[] = []
+    const undone: Quantity[] = []
+    const shared = new Set<Kept>()
     for (const { operations } of this.scopes.values()) {
-      for (const kept of operations.values())
-        if (kept.journalled !== undefined) journalled.set(kept.operation, kept.journalled)
+      for (const kept of operations.values()) {
+        if (kept.journalled === undefined || shared.has(kept)) continue
+        if (kept.operation.scopes.length > 1) shared.add(kept)
+        journalled.push(kept.operation)
+        undone.push(kept.journalled)
+      }
     }
     return (function* () {
       for (const each of scopes) yield encodeMarks(each)
-      for (const [operation, undone] of journalled) yield encodeOperation(operation, undone)
+      for (const [index, operation] of journalled.entries()) yield encodeOperation(operation, undone[index]!)
     })()
   }
 
@@ -186,7 +291,7 @@ export class CheckpointLog {
     if (known) {
       known.operation.undone = operation.undone
       known.journalled = operation.undone
-    } else this.keep({ operation, journalled: operation.undone })
+    } else this.keep({ operation: this.interner.intern(operation), journalled: operation.undone })
   }
 
   private find({ number, scopes }: ScopedOperation): Kept | undefined {
@@ -198,21 +303,44 @@ export class CheckpointLog {
   }
 
   private keep(kept: Kept): void {
-    const { changes, number, scopes } = kept.operation
+    const { number, scopes } = kept.operation
     this.next = Math.max(this.next, number + 1)
     for (const scope of scopes) {
       const followed = this.scopes.get(scope)
-      // While its marks are all too old, the journal goes on to get the operations: a restart counts them again.
+      // Operations are still journalled after all marks were given up, so that a replay gives them up as well.
       if (!followed || number < firstNumber(followed.marks)) continue
-      followed.operations.set(number, kept)
-      followed.changes += changes.length
-      this.changes += changes.length
+      this.retain(followed, kept)
       if (followed.changes > MAX_CHANGES_OF_SCOPE) this.giveUpOldest(scope)
       if (this.changes > MAX_SCOPED_CHANGES) this.giveUpOldest(this.largest())
     }
   }
 
-  /** Too many operations have followed the oldest mark: it and they go. */
+  private retain(followed: Followed, kept: Kept): void {
+    const { changes, number } = kept.operation
+    followed.operations.set(number, kept)
+    followed.changes += changes.length
+    this.changes += changes.length
+    for (const { item } of changes) {
+      const hash = definitionHash(item)
+      if (hash === undefined || followed.pinned?.has(item) || !this.definitions.has(hash)) continue
+      followed.pinned ??= new Set()
+      followed.pinned.add(item)
+      this.definitions.added(item)
+    }
+  }
+
+  /** Frees the operations of a scope that are no longer needed, and unpins the texts that only they named. */
+  private prune(followed: Followed, isNeeded: (operation: ScopedOperation) => boolean): void {
+    const { operations, pinned } = followed
+    this.changes -= followed.changes
+    followed.operations = new Map()
+    followed.changes = 0
+    followed.pinned = undefined
+    for (const kept of operations.values()) if (isNeeded(kept.operation)) this.retain(followed, kept)
+    for (const item of pinned ?? []) this.definitions.removed(item)
+  }
+
+  /** Gives up the oldest retained mark of a scope, and frees the operations that only this mark needed. */
   private giveUpOldest(scope: string): void {
     const { marks } = this.scopes.get(scope)!
     const oldest = marks.findIndex(({ isKept }) => isKept)
@@ -230,13 +358,13 @@ export class CheckpointLog {
   }
 }
 
-/** Operations before this number are in every save whose mark is kept. */
+/** The number of the first operation that some retained mark still needs. */
 function firstNumber(marks: readonly Mark[]): number {
   return marks.find(({ isKept }) => isKept)?.at ?? Number.POSITIVE_INFINITY
 }
 
 function noteOf(kept: Kept): JournalNote {
-  // What is undone later has a note of its own.
+  // The amount is captured now, because a later undo has its own note.
   const { operation } = kept
   const { undone } = operation
   return {

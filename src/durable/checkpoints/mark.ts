@@ -2,19 +2,22 @@ import { CheckpointForeignError, InvalidArgumentError } from '../../base/model/e
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import { MAX_SCOPE_LENGTH, scopeKey, scopeOfKey } from './scope.js'
 
-/** Longest mark, in UTF-16 units. */
+/** The maximum length of a mark, in UTF-16 code units. */
 export const MAX_MARK_LENGTH = MAX_SERVER_ID_LENGTH + MAX_SCOPE_LENGTH + 32
-/** Bytes that separate the marks of two data directories, as after a backup was put back. */
+/** Random bytes in each mark. They tell apart the marks of two data directories, for example after a restore. */
 export const MARK_RANDOM_BYTES = 6
-/** `mark1:lobby-1:k3f9:9f3a7c21b04e:world:overworld`. The first number is that of the format. */
+/**
+ * Matches `mark1:lobby-1:k3f9:9f3a7c21b04e:world:overworld`: format version, server, running time, random bytes,
+ * scope.
+ */
 const MARK = /^mark1:([A-Za-z0-9][A-Za-z0-9_.-]*):([0-9a-z]{1,10}):[0-9a-f]{12}:((?:world|player):.+)$/u
 
-/** What the text of a mark says. */
+/** A parsed mark. */
 export interface MarkFacts {
   readonly text: string
-  /** Key of its scope. */
+  /** The key of its scope. */
   readonly scope: string
-  /** Running time of its server when it was made. */
+  /** The running time of its server when the mark was made. */
   readonly madeMs: number
 }
 
@@ -28,16 +31,28 @@ export function markText(
 }
 
 /**
- * Reads a mark of this server.
- * @throws InvalidArgumentError for any other text, CheckpointForeignError for the mark of another server
+ * Parses a mark that this server made.
+ * @throws InvalidArgumentError if the text is not a mark, CheckpointForeignError if another server made it
  */
 export function readMark(text: string, serverId: string): MarkFacts {
-  const found = typeof text === 'string' && text.length <= MAX_MARK_LENGTH ? MARK.exec(text) : null
-  if (!found || !isScope(found[3]!))
+  const parsed = parseMark(text)
+  if (!parsed)
     throw new InvalidArgumentError('mark: no text of a checkpoint; pass on what the save contains, unchanged')
-  if (found[1] !== serverId)
-    throw new CheckpointForeignError(`that checkpoint is of server ${found[1]}, and this is ${serverId}`)
-  return { text, scope: found[3]!, madeMs: Number.parseInt(found[2]!, 36) }
+  if (parsed.serverId !== serverId)
+    throw new CheckpointForeignError(
+      `that checkpoint is of server ${parsed.serverId}, and this is ${serverId}; use node.saves for saves that move between servers`,
+    )
+  return parsed.facts
+}
+
+/** Parses the mark of any server. Returns undefined if the text is not a mark. */
+export function parseMark(
+  text: unknown,
+): { readonly serverId: string; readonly facts: MarkFacts } | undefined {
+  const found = typeof text === 'string' && text.length <= MAX_MARK_LENGTH ? MARK.exec(text) : null
+  if (!found || !isScope(found[3]!)) return undefined
+  const facts = { text: found[0], scope: found[3]!, madeMs: Number.parseInt(found[2]!, 36) }
+  return { serverId: found[1]!, facts }
 }
 
 function isScope(key: string): boolean {

@@ -5,28 +5,46 @@ import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
 import { MAX_MARK_LENGTH } from './mark.js'
 import { MAX_SCOPE_LENGTH } from './scope.js'
 
-/** Marks of one scope that were begun and have not been replaced by a committed one. The oldest of the others go first. */
+/** The most marks that a scope has at once. More than one exist only while saves are uncommitted. */
 export const MAX_MARKS = 16
 
-/** A moment of a scope to which a save may go back. */
+/**
+ * 'manual': `node.checkpoints` made the mark. 'managed': a session of `node.saves` made it. 'sealed': a managed mark
+ * whose reconciliation has finished, so that the operations which remain after it will never be undone.
+ */
+export type MarkKind = 'manual' | 'managed' | 'sealed'
+
+/** The journal stores the position in this list. Records of earlier versions have none and are 'manual'. */
+const KINDS: readonly MarkKind[] = ['manual', 'managed', 'sealed']
+
+/** A point in the history of a scope to which a save may return. */
 export interface Mark {
   readonly text: string
   /** Operations from this number on are not in the save. */
   readonly at: number
-  /** Running time of this server. */
+  /** The running time of this server when the mark was made. */
   readonly madeMs: number
-  /** All operations since are kept. False: they were too many. */
+  /** Whether all operations since the mark are still retained. */
   readonly isKept: boolean
+  readonly kind: MarkKind
 }
 
-/** The marks that a scope has from now on, oldest first. Without any it is not followed any more. */
+/**
+ * A journal record that replaces the marks of a scope, oldest first. An empty list removes the scope from the log.
+ */
 export interface ScopeMarks {
   readonly scope: string
   readonly marks: readonly Mark[]
 }
 
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
-  const rows = marks.map(({ at, isKept, madeMs, text }) => [text, at, madeMs, isKept])
+  const rows = marks.map(({ at, isKept, kind, madeMs, text }) => [
+    text,
+    at,
+    madeMs,
+    isKept,
+    KINDS.indexOf(kind),
+  ])
   return encodeMessage([MessageType.checkpoints, scope, rows])
 }
 
@@ -46,5 +64,6 @@ function markFromWire(value: WireValue): Mark {
     at: expectUint(fields[1], 'checkpoints.at'),
     madeMs: expectUint(fields[2], 'checkpoints.made'),
     isKept: expectBoolean(fields[3], 'checkpoints.is_kept'),
+    kind: KINDS[expectUint(fields[4] ?? 0, 'checkpoints.kind', KINDS.length - 1)]!,
   }
 }

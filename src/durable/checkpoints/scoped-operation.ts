@@ -12,7 +12,7 @@ import {
 import type { Quantity } from '../../state/model/rights.js'
 import { MAX_SCOPE_LENGTH, MAX_SCOPES_OF_OPERATION } from './scope.js'
 
-/** Longest text that names an operation in any way. */
+/** The maximum length of an operation's `id`, `by` and `operationId`. */
 const MAX_NAME_LENGTH = 128
 
 /** What an operation did to one item of a storage. */
@@ -24,11 +24,13 @@ export interface ScopedChange {
   readonly withdrawn: Quantity
 }
 
-/** An operation that named scopes. */
+/** An entry of the undo log: an operation that named at least one scope. */
 export interface ScopedOperation {
-  /** Its place in the order of all operations. */
+  /** Its position in the call order of all scoped operations of this server. */
   readonly number: number
-  /** Of a withdrawal that may be provisional, the id of that. */
+  /**
+   * A unique id. A withdrawal that may be provisional, and the compensation of one, use the id of the withdrawal.
+   */
   readonly id: string
   /** Wall time of this server. */
   readonly madeAtMs: number
@@ -36,28 +38,33 @@ export interface ScopedOperation {
   readonly scopes: readonly string[]
   readonly by: string | undefined
   readonly operationId: string | undefined
-  /** It may be a provisional withdrawal: then the cells of the partition say how that ended. */
+  /** Whether it may be a provisional withdrawal, whose outcome has to be looked up in the partition. */
   readonly isWithdrawal: boolean
+  /** Set if the entry records an acknowledged compensation, which is listed as a deposit and never undone. */
+  readonly isCompensation?: true
   readonly partition: string
-  /** The storage whose method was called: it knows the operation id. */
+  /** The storage whose method was called, which is where the operation id is recorded. */
   readonly storage: string
   readonly changes: readonly ScopedChange[]
-  /** Of its only change so many; of several changes all or 0. */
+  /** How much has been undone. A single deposit can be undone in part; anything else has 0 or its whole amount. */
   undone: Quantity
 }
 
-/** How much there is to undo. */
+/** The value that `undone` reaches when the operation is undone completely. */
 export function amountOf({ changes }: ScopedOperation): Quantity {
   const { deposited, withdrawn } = changes[0]!
   return deposited > 0 ? deposited : withdrawn
 }
 
-/** Nothing is left of it. */
+/** Whether the operation has been undone completely. */
 export function isUndone(operation: ScopedOperation): boolean {
   return operation.undone >= amountOf(operation)
 }
 
-/** `undone`: as far as the journal has it, or is about to. */
+/**
+ * Encodes the journal record. `undone` is passed separately because the journal may lag behind the operation in
+ * memory.
+ */
 export function encodeOperation(operation: ScopedOperation, undone: Quantity): Uint8Array {
   const { by, changes, id, isWithdrawal, madeAtMs, number, operationId, partition, scopes } = operation
   const tuple: WireTuple = [
@@ -78,6 +85,7 @@ export function encodeOperation(operation: ScopedOperation, undone: Quantity): U
       wireQuantity(withdrawn),
     ]),
     wireQuantity(undone),
+    ...(operation.isCompensation ? [true] : []),
   ]
   return encodeMessage(tuple, MAX_PARTED_BYTES)
 }
@@ -101,6 +109,7 @@ export function operationFromTuple(tuple: WireTuple): ScopedOperation {
     storage: expectString(fields[9], MAX_NAMESPACE_LENGTH, 'scoped.called'),
     changes: expectArray(fields[10], MAX_BATCH_CHANGES, 'scoped.changes').map(changeFromWire),
     undone: readQuantity(fields[11], 'scoped.undone'),
+    ...(fields[12] === true && { isCompensation: true }),
   }
 }
 

@@ -77,7 +77,7 @@ export class DurableState {
   readonly runningTime: RunningTime
   /** This server's part in the Raft group, as the journal has it. */
   readonly raftDisk = new RaftDisk()
-  readonly checkpoints = new CheckpointLog()
+  readonly checkpoints: CheckpointLog
   readonly subscribers = new SubscriberLog()
   ledger: Ledger | undefined // Undefined: none is kept.
   private journal: Journal | undefined
@@ -100,6 +100,7 @@ export class DurableState {
   ) {
     this.runningTime = new RunningTime(environment.clock)
     this.partitions = new Partitions((...change) => this.owner?.entryChanged(...change), this.runningTime)
+    this.checkpoints = new CheckpointLog(this.partitions.definitions)
     this.committer = new Committer({
       journal: () => this.openJournal,
       partitions: this.partitions.byName,

@@ -10,26 +10,28 @@ import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 
-/** What undoing needs of a node. */
+/** The parts of a node that undoing operations depends on. */
 export interface UndoParts {
   readonly log: CheckpointLog
   readonly host: StorageHost
   readonly settings: ItemSettings
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   readonly operations: (partition: Partition) => IdempotencyStore
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
+  /** Resolves when this server knows every rename that was committed before it started, or the time is up. Never rejects. */
+  readonly learnRenames: (timeoutMs: number) => Promise<void>
 }
 
-/** What checkpoints need of a node. */
+/** The parts of a node that checkpoints depend on. */
 export interface CheckpointParts extends UndoParts {
   readonly serverId: string
   readonly runningTime: RunningTime
   readonly partition: (name: string) => Partition | undefined
-  /** Whether the peers have had their time to say which writes of this server they know. */
+  /** Whether the startup check has finished, in which peers would reveal that this server has lost writes. */
   readonly isCertain: () => boolean
   readonly journal: MarkJournal
   readonly whenDurable: (position: JournalPosition) => Promise<void>
-  /** Those of writes that no flush has taken yet. */
+  /** The group commits of the writes that have not been handed to the journal yet. */
   readonly openGroups: () => readonly WriteGroup[]
 }

@@ -1,32 +1,32 @@
 import { CheckpointForeignError, ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { pause } from '../../base/util/deadline.js'
-import { changeMarks } from '../../durable/checkpoints/change-marks.js'
-import { MARK_RANDOM_BYTES, type MarkFacts, markText, readMark } from '../../durable/checkpoints/mark.js'
+import { type MarkFacts, readMark } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import { Decisions, type ReconcileChoice } from './decisions.js'
 import { inTurns } from './in-turns.js'
+import { beginMark, commitMark } from './marking.js'
 import { describeReconciliation, type Reconciliation } from './reconciliation.js'
-import { Undo } from './undo.js'
+import { rollBack } from './roll-back.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
-/** Between two looks whether this server knows its own writes again. */
+/** The interval at which a reconciliation polls for the end of the startup check. */
 const LOOK_EVERY_MS = 20
 
-/** A moment of a world or a player, to be saved. */
+/** A point in the history of a world or player that is about to be saved. */
 export interface Checkpoint {
   /** Up to 250 characters. Write it into the save. */
   readonly mark: string
   /**
-   * Resolves when the journal holds the mark, and all that was written before it. Wait for it before the new save replaces
-   * the former one: after a crash the save would otherwise contain what the storages have lost.
+   * Resolves when the mark and all earlier writes are in the journal. Wait for it before the new save replaces the
+   * previous one; otherwise a crash could leave a save that reflects operations which the storages have lost.
    * @throws DiskFullError, JournalFailedError, NotRunningError
    */
   readonly durable: Promise<void>
 }
 
-/** Which save the game has loaded. */
+/** Identifies the save that the game has loaded. */
 export interface LoadedSave {
   /** The world or the player. */
   readonly scope: CheckpointScope
@@ -37,15 +37,16 @@ export interface LoadedSave {
 /** Options of `Checkpoints.reconcile()`. */
 export interface ReconcileOptions {
   /**
-   * How long to wait, in milliseconds, until this server knows its own writes again, and for rights that other servers hold;
-   * default 10,000.
+   * How long to wait, in milliseconds, for the node's startup check and for rights that other servers hold. The
+   * default is 10,000.
    */
   readonly timeoutMs?: number
 }
 
 /**
- * `node.checkpoints`: after a crash a game loads the last save of a world or a player, and the storages are ahead of it. Marks
- * in the saves say how far. See docs/guide/saves.md.
+ * `node.checkpoints`: the low-level steps for keeping saves and storages consistent on one server. After a crash the
+ * game loads its last save while the storages are ahead of it, and the mark in the save tells by how much. Prefer
+ * `node.saves`, which performs these steps and also follows a save from server to server. See docs/guide/saves.md.
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts
@@ -58,56 +59,47 @@ export class Checkpoints {
   }
 
   /**
-   * Marks this moment. Call it in the same turn in which the game takes the state that it saves. From now on operations with
-   * this scope are kept until a later mark is committed.
-   * @throws InvalidArgumentError, ConflictError while the scope is reconciled, NotRunningError, DiskFullError,
-   * JournalFailedError, OverloadedError. There is no mark then.
+   * Creates a mark. Call it in the same turn of the event loop in which the game captures the state to save.
+   * Operations with this scope are logged from now on, until a later mark is committed.
+   * @throws InvalidArgumentError, ConflictError while the scope is being reconciled or if `node.saves` manages it,
+   * NotRunningError, DiskFullError, JournalFailedError, OverloadedError. No mark was created.
    */
   begin(scope: CheckpointScope): Checkpoint {
-    const { host, journal, log, openGroups, runningTime, serverId, whenDurable } = this.#parts
     const key = scopeKey(scope)
     this.#requireIdle(key)
-    host.requireWritable()
-    const madeMs = log.madeMs(key, runningTime.nowMs())
-    const random = host.environment.random.bytes(MARK_RANDOM_BYTES)
-    const mark = markText(serverId, { scope: key, madeMs }, random)
-    // Flushes under way are in the journal ahead of the mark.
-    const before = openGroups()
-    const position = changeMarks(journal, log.beginning({ text: mark, scope: key, madeMs }))
+    const { durable, facts } = beginMark(this.#parts, key, 'manual')
     return {
-      mark,
+      mark: facts.text,
       get durable() {
-        return Promise.all([whenDurable(position), ...before.map((group) => group.durable.wait())]).then(
-          () => undefined,
-        )
+        return durable()
       },
     }
   }
 
   /**
-   * The save with this mark is on disk, and replaces the former one. Operations before the mark can no longer be undone.
-   * When the server crashes before the journal has that, nothing is lost: the former marks are still there.
-   * @throws InvalidArgumentError, CheckpointForeignError, CheckpointUnknownError, CheckpointTooOldError, and as `begin`
+   * Declares that the save with this mark is on disk and has replaced the previous one. Operations before the mark
+   * can no longer be undone. A crash before the commit is journalled is harmless, because the earlier marks simply
+   * remain.
+   * @throws InvalidArgumentError, CheckpointForeignError, CheckpointUnknownError, CheckpointTooOldError, and as
+   * `begin`
    */
   commit(mark: string): void {
-    const { host, journal, log, serverId } = this.#parts
-    const facts = readMark(mark, serverId)
+    const facts = readMark(mark, this.#parts.serverId)
     this.#requireIdle(facts.scope)
-    log.require(facts)
-    host.requireWritable()
-    changeMarks(journal, [log.committing(facts)])
+    commitMark(this.#parts, facts)
   }
 
   /**
-   * Brings storages and a loaded save together again. Call it after loading, before anything is done with this scope. It
-   * lists exactly the operations since the mark in the save. 'undo' takes them back in the storages, each once, whatever
-   * crashes. 'keep' changes nothing. A function chooses for each operation, from the newest to the oldest. After a crash it
-   * may be called again with the same id. What was not undone is in `remaining`: the game corrects the save by it.
+   * Makes the storages and a loaded save consistent again. Call it after loading and before any operation with this
+   * scope. It lists exactly the operations since the mark in the save. 'undo' reverses each of them exactly once,
+   * even across further crashes, and 'keep' changes nothing. A function chooses for each operation, newest first;
+   * after a crash it may be asked again about the same id. Whatever was not undone is summed in `remaining`, by
+   * which the game corrects the loaded state.
    *
-   * Resolves when the journal holds what was undone.
-   * @throws InvalidArgumentError, CheckpointForeignError, CheckpointUnknownError, CheckpointTooOldError, ConflictError while
-   * the scope is reconciled: nothing has changed.
-   * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError: call it again with the same save.
+   * The promise resolves when the reversals are durable.
+   * @throws InvalidArgumentError, CheckpointForeignError, CheckpointUnknownError, CheckpointTooOldError,
+   * ConflictError as `begin`. Nothing has changed.
+   * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError. Call it again with the same save.
    */
   async reconcile(
     loaded: LoadedSave,
@@ -138,30 +130,20 @@ export class Checkpoints {
   }
 
   async #reconcile(facts: MarkFacts, decisions: Decisions, untilMs: number): Promise<Reconciliation> {
-    const { host, isCertain, journal, log, partition, runningTime } = this.#parts
+    const { host, isCertain, log, runningTime } = this.#parts
     const { clock, scheduler } = host.environment
     log.requireKept(facts, runningTime.nowMs())
     while (!isCertain() && clock.monotonicMs() < untilMs) {
       host.requireWritable()
       await pause(scheduler, LOOK_EVERY_MS)
     }
-    // Peers may have said meanwhile that writes of this server are gone.
-    const mark = log.requireKept(facts, runningTime.nowMs())
-    const operations = log.since(facts.scope, mark)
-    const decided = await decisions.of(operations, { ...this.#parts, scope: facts.scope, untilMs })
-    host.requireWritable()
-    changeMarks(journal, [log.loading(facts)])
-    const undoable = decided.undoable.map((operation) => ({
-      operation,
-      partition: partition(operation.partition)!,
-    }))
-    await new Undo(this.#parts).run(undoable, untilMs)
-    const partitions = new Set(undoable.map((each) => each.partition))
-    await Promise.all([...partitions].map((each) => host.groupOf(each).durable.wait()))
-    return describeReconciliation(inTurns(scheduler, operations), decided.outcomeOf)
+    const { operations, outcomeOf } = await rollBack(this.#parts, facts, decisions, untilMs)
+    return describeReconciliation(inTurns(scheduler, operations), outcomeOf)
   }
 
   #requireIdle(scope: string): void {
     if (this.#reconciled.has(scope)) throw new ConflictError(`${scope} is being reconciled: wait for that`)
+    if (this.#parts.log.isManaged(scope))
+      throw new ConflictError(`${scope} is managed by node.saves on this server; use its session instead`)
   }
 }

@@ -1,10 +1,10 @@
 import type { Scheduler } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 
-/** Operations that are handled in one turn of the event loop: a millisecond or two. */
+/** The number of operations handled in one turn of the event loop, which takes a millisecond or two. */
 const OPERATIONS_PER_TURN = 256
 
-/** Parts of a long list. Between two of them the game goes on. */
+/** Yields a long list in slices, one for each turn of the event loop, so that the game keeps running. */
 export async function* inTurns<Element>(
   scheduler: Pick<Scheduler, 'soon'>,
   all: readonly Element[],

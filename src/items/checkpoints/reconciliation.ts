@@ -17,29 +17,34 @@ export interface CheckpointChange {
 
 /** A deposit, a withdrawal or a batch that was made after a checkpoint. */
 export interface CheckpointOperation {
-  /** Stays the same: when the operation is listed again, also after a crash, this id shows it. */
+  /** Identifies the operation. It stays the same when the operation is listed again, even after a crash. */
   readonly id: string
   /** Wall time of this server, in milliseconds since the Unix epoch. */
   readonly madeAtMs: number
-  /** Who, as the caller named it. */
+  /** The `by` that the caller gave. */
   readonly by: string | undefined
   /** The operation id that the caller gave. */
   readonly operationId: string | undefined
-  /** The saves that contain its other side. */
+  /** The scopes whose saves contain the game's side of the operation. */
   readonly scopes: readonly CheckpointScope[]
-  /** World of its storages. Undefined: they are shared by all servers. */
+  /** The world of its storages, or undefined if all servers share them. */
   readonly world: string | undefined
   /** One for each item in each storage. */
   readonly changes: readonly CheckpointChange[]
 }
 
 /**
- * - 'undone': the storages are as if it had never happened.
- * - 'kept': that was the choice.
- * - 'items-gone': others have taken the items, or nobody could give the rights to them in time.
- * - 'saved-elsewhere': another of its scopes has a checkpoint after it, so that save may contain it.
- * - 'undecided': a provisional withdrawal that has not been settled in time.
- * - 'not-hosted': this server does not host the world of its storages any more.
+ * The result of reconciling one operation.
+ *
+ * - 'undone': the storages are as if the operation had never happened.
+ * - 'kept': the game chose to keep it.
+ * - 'items-gone': others have taken the items, or their rights could not be borrowed in time.
+ * - 'saved-elsewhere': another of its scopes has a later checkpoint, so that save may contain it.
+ * - 'undecided': it is a provisional withdrawal that was not settled in time.
+ * - 'not-hosted': this server no longer hosts the world of its storages.
+ * - 'compensated': the save contains a withdrawal whose compensation the game acknowledged afterwards. The entry
+ *   lists the
+ *   returned items as deposited, and the game has to take them out of the loaded state again.
  */
 export type ReconcileOutcome =
   | 'undone'
@@ -48,20 +53,21 @@ export type ReconcileOutcome =
   | 'saved-elsewhere'
   | 'undecided'
   | 'not-hosted'
+  | 'compensated'
 
-/** What has become of an operation. */
+/** An operation together with the result of reconciling it. */
 export interface ReconciledOperation extends CheckpointOperation {
   /** Whether it was undone, or why not. */
   readonly outcome: ReconcileOutcome
-  /** How many items of a deposit were taken out again, although not all of them could be. 0 for what is whole. */
+  /** How many items of a deposit were taken back when not all of them could be; otherwise 0. */
   readonly partlyUndone: bigint
 }
 
-/** What one caller did to one item of a storage, as far as it was not undone. */
+/** The total that one caller moved of one item in one storage, as far as it was not undone. */
 export interface RemainingItems extends CheckpointChange {
-  /** Who, as the caller named it. */
+  /** The `by` that the caller gave. */
   readonly by: string | undefined
-  /** World of the storage. Undefined: it is shared by all servers. */
+  /** The world of the storage, or undefined if all servers share it. */
   readonly world: string | undefined
 }
 
@@ -70,8 +76,8 @@ export interface Reconciliation {
   /** Exactly the operations since the checkpoint, oldest first. */
   readonly operations: readonly ReconciledOperation[]
   /**
-   * What was not undone of them, added up by who did it and where. The loaded save knows nothing of it: the game has to
-   * take back what was deposited, and to give again what was withdrawn.
+   * The changes that were not undone, summed by caller, storage and item. The loaded save does not reflect them, so
+   * the game has to remove what was deposited and add what was withdrawn.
    */
   readonly remaining: readonly RemainingItems[]
 }
@@ -94,7 +100,7 @@ export function describeOperation(operation: ScopedOperation): CheckpointOperati
   })
 }
 
-/** A part of the operations at a time, since there may be many. */
+/** Builds the result slice by slice, because there may be hundreds of thousands of operations. */
 export async function describeReconciliation(
   operations: AsyncIterable<readonly ScopedOperation[]>,
   outcomeOf: (operation: ScopedOperation) => ReconcileOutcome,
@@ -129,7 +135,7 @@ function addRemaining(
   }
 }
 
-/** Only what was put in by one change can be taken out in part. */
+/** Whether the operation can be undone in part, which is true only of a single deposit. */
 export function canPart({ changes }: ScopedOperation): boolean {
   return changes.length === 1 && changes[0]!.withdrawn === 0
 }

@@ -7,25 +7,43 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { WithdrawalCaller } from '../../state/partition/provisional.js'
 import type { AlsoWrite } from '../withdrawals/core/withdraw-request.js'
 
-/** Which saves an operation concerns: part of the options of every write. */
+/** The option of every write that ties it to a save of the game. */
 export interface ScopeOption {
   /**
-   * The save that contains the other side of the operation: the world of the chest, or the player with the inventory.
-   * After a crash, `node.checkpoints.reconcile()` can undo the operation. Several: the operation is undone or kept whole.
+   * The save that contains the game's side of the operation: the world of the chest, or the player with the
+   * inventory. If a crash takes the game back to an earlier save, the operation is undone. With `node.saves`, pass
+   * `session.scope`; the operation is refused with ScopeClosedError once that session has ended. With
+   * `node.checkpoints`, an operation may name several scopes and is then undone or kept as a whole.
    */
   readonly scope?: CheckpointScope | readonly CheckpointScope[]
 }
 
-/** What a caller says of an operation. */
+/** The options with which a caller attributes an operation. */
 interface Caller {
   readonly by?: string | undefined
   readonly operationId?: string | undefined
   readonly scope?: ScopeOption['scope'] | undefined
 }
 
-/** Notes the operations of a storage that name scopes, for the checkpoints of these. */
+/** The arguments of `ScopedWrites.alsoWrite`. */
+interface ScopedWithdrawal {
+  readonly entry: EntryRow
+  readonly withdrawn: Quantity
+  readonly caller: Caller | undefined
+  readonly record: AlsoWrite | undefined
+  readonly withdrawalId?: string
+}
+
+/** What a provisional withdrawal remembers of its caller, or undefined if the caller gave no attribution. */
+export function withdrawalCaller({ by, operationId, scope }: Caller = {}): WithdrawalCaller | undefined {
+  if (by === undefined && operationId === undefined && scope === undefined) return undefined
+  return { by, operationId, scopes: scope === undefined ? [] : scopeKeys(scope) }
+}
+
+/** Enters the scoped operations of one storage into the undo log. */
 export class ScopedWrites {
   private series: string | undefined
   private made = 0
@@ -37,13 +55,20 @@ export class ScopedWrites {
     private readonly environment: Pick<Environment, 'clock' | 'random'>,
   ) {}
 
-  /** The writes of an operation that is about to be made, and with them its note when it needs one. */
+  /**
+   * Returns the writes of an operation with its journal note attached, if it needs one.
+   * @throws ScopeClosedError and the other errors of `CheckpointLog.admit`
+   */
   noted(writes: readonly OwnWrite[], caller: Caller | undefined): readonly OwnWrite[] {
-    const note = this.note(writes, caller)
+    if (caller?.scope === undefined) return writes
+    const note = this.note(writes, caller, this.log.admit(caller.scope))
     return note ? writes.map((write, index) => (index === 0 ? { ...write, note } : write)) : writes
   }
 
-  /** What goes into one batch with a withdrawal: `record`, of its operation id, and its note. */
+  /**
+   * Returns what is written atomically with a withdrawal: the record of its operation id and its journal note.
+   * @throws ScopeClosedError and the other errors of `CheckpointLog.admit`
+   */
   alsoWrite(
     entry: EntryRow,
     withdrawn: Quantity,
@@ -52,20 +77,46 @@ export class ScopedWrites {
     withdrawalId?: string,
   ): AlsoWrite | undefined {
     if (caller?.scope === undefined) return record
+    const scopes = this.log.admit(caller.scope)
     return () => ({
       ...(record?.() ?? { entry }),
-      note: this.note([{ entry, withdrawn }], caller, withdrawalId),
+      note: this.note([{ entry, withdrawn }], caller, scopes, withdrawalId),
     })
   }
 
-  /** `withdrawalId`: of a withdrawal that may be provisional. */
-  note(
+  /**
+   * Runs a withdrawal that may wait for rights, passing `withdraw` what `alsoWrite` would return. If the scope has been
+   * closed by the time the rights arrive, the same write puts the items back, because no save could contain them.
+   * @throws ScopeClosedError and the other errors of `CheckpointLog.admit`. Nothing was taken.
+   */
+  async borrowing<Made>(
+    { caller, entry, record, withdrawalId, withdrawn }: ScopedWithdrawal,
+    withdraw: (alsoWrite: AlsoWrite | undefined) => Promise<Made>,
+  ): Promise<Made> {
+    const alsoWrite = this.alsoWrite(entry, withdrawn, caller, record, withdrawalId)
+    const scope = caller?.scope
+    if (scope === undefined) return withdraw(alsoWrite)
+    let refusal: unknown
+    const made = await withdraw(() => {
+      try {
+        this.log.admit(scope)
+      } catch (error) {
+        refusal = error
+        return { entry, deposited: withdrawn }
+      }
+      return alsoWrite!()
+    })
+    if (refusal !== undefined) throw refusal
+    return made
+  }
+
+  /** `withdrawalId` is given for a withdrawal that may be provisional. */
+  private note(
     writes: readonly OwnWrite[],
-    caller: Caller | undefined,
+    caller: Caller,
+    scopes: readonly string[],
     withdrawalId?: string,
   ): JournalNote | undefined {
-    if (caller?.scope === undefined) return undefined
-    const scopes = scopeKeys(caller.scope)
     if (!this.log.isFollowed(scopes)) return undefined
     const { environment, partition } = this
     const { table } = partition
@@ -89,7 +140,7 @@ export class ScopedWrites {
     })
   }
 
-  /** Random numbers for each operation would take longer than all the rest. */
+  /** Ids share one random prefix, because drawing random bytes would cost more than the rest of an operation. */
   private nextId(): string {
     this.series ??= uuidV7(this.environment)
     this.made += 1

@@ -25,21 +25,40 @@ interface Need {
 }
 
 /**
- * Undoes operations, the newest first: then what an earlier one needs is there again. Each is one batch with the note that
- * says so, so it is undone once, whatever crashes (U1). It is made within this server's rights, so no quantity falls
- * below zero. What other servers hold of the rights is borrowed.
+ * Undoes operations newest first, so that the items which an earlier operation needs are back in place. Each
+ * reversal is one atomic batch with the note that records it, so it happens exactly once across crashes (invariant
+ * U1). Reversals stay within this server's escrow rights, so no quantity falls below zero; missing rights are
+ * borrowed.
  */
 export class Undo {
   constructor(private readonly parts: UndoParts) {}
 
-  /** Resolves when nothing more can be undone, or the time is over. What is left has `undone` below its amount. */
+  /**
+   * Resolves when nothing more can be undone or the time is up. Operations that remain have `undone` below their
+   * amount.
+   */
   async run(newestFirst: readonly Undoable[], untilMs: number): Promise<void> {
     let left = await this.pass(newestFirst)
-    while (left.length > 0 && (await this.borrow(left, untilMs))) left = await this.pass(left)
-    for (const each of left) if (canPart(each.operation)) this.undo(each, this.spendableOf(each))
+    if (left.length === 0) return
+    // Just after a restart, the items may be under a new name that this server has yet to learn again.
+    const { host, learnRenames } = this.parts
+    const renamesKnown = learnRenames(Math.max(0, untilMs - host.environment.clock.monotonicMs()))
+    left = await this.borrowAndPass(left, untilMs)
+    if (left.length === 0) return
+    await renamesKnown
+    left = await this.borrowAndPass(await this.pass(left), untilMs)
+    for await (const some of inTurns(host.environment.scheduler, left))
+      for (const each of some) if (canPart(each.operation)) this.undo(each, this.spendableOf(each))
   }
 
-  /** Undoes what the rights here allow, and returns the rest. */
+  /** Borrows and undoes for as long as rights keep arriving, and returns the operations that remain. */
+  private async borrowAndPass(operations: Undoable[], untilMs: number): Promise<Undoable[]> {
+    let left = operations
+    while (left.length > 0 && (await this.borrow(left, untilMs))) left = await this.pass(left)
+    return left
+  }
+
+  /** Undoes what the local rights allow, and returns the other operations. */
   private async pass(operations: readonly Undoable[]): Promise<Undoable[]> {
     const left: Undoable[] = []
     for await (const some of inTurns(this.parts.host.environment.scheduler, operations))
@@ -47,12 +66,12 @@ export class Undo {
     return left
   }
 
-  /** All of it that is left, or `most` of a deposit. False: the rights do not allow it, and nothing has changed. */
+  /** Undoes the rest of an operation, or at most `most` of a deposit. Returns false if nothing could be changed. */
   private undo({ operation, partition }: Undoable, most?: Quantity): boolean {
     const { host, log, operations, recorder } = this.parts
     const all = subtractQuantities(amountOf(operation), operation.undone)
     const amount = most === undefined ? all : lesser(most, all)
-    if (amount <= 0) return false
+    if (amount <= 0 || partition.takes !== 'everything') return false
     host.requireWritable()
     const place = this.placeOf(partition, operation)
     const writes = canPart(operation)
@@ -63,7 +82,7 @@ export class Undo {
     const undone = addQuantities(operation.undone, amount)
     const note = log.undo(operation, undone)
     const { operationId, storage } = operation
-    // The game may make the operation again, under the same id.
+    // The operation id is freed, because the game may repeat the operation.
     const isWhole = undone >= amountOf(operation)
     const forgotten =
       operationId !== undefined && isWhole ? [operations(partition).undone(storage, operationId)] : []
@@ -87,19 +106,19 @@ export class Undo {
     }
   }
 
-  /** Brings rights here that these operations lack. False: none came, or none are missing. */
+  /** Borrows the rights that these operations lack. Returns whether any arrived. */
   private async borrow(operations: readonly Undoable[], untilMs: number): Promise<boolean> {
     const { environment } = this.parts.host
     const came = await Promise.all(
       this.needsOf(operations).map((need) => {
         const timeoutMs = untilMs - environment.clock.monotonicMs()
-        return timeoutMs > 0 && this.borrowOne(need, timeoutMs)
+        return timeoutMs > 0 && need.partition.takes === 'everything' && this.borrowOne(need, timeoutMs)
       }),
     )
     return came.includes(true)
   }
 
-  /** Takes items out and puts them back in one write, as soon as the rights are here: what stays is the rights. */
+  /** Borrows rights by a backed withdrawal that deposits the same amount in the same write. */
   private async borrowOne({ amount, entry, partition }: Need, timeoutMs: number): Promise<boolean> {
     const { host, withdrawals } = this.parts
     const driver = withdrawals(partition)
@@ -116,12 +135,12 @@ export class Undo {
       })
       return true
     } catch {
-      // What has come of the rights is here all the same.
+      // Any rights that arrived before the failure stay here and serve a partial undo.
       return false
     }
   }
 
-  /** Rights that it takes to undo all of them, whatever their order. */
+  /** The rights needed to undo all of these operations in any order. */
   private needsOf(operations: readonly Undoable[]): readonly Need[] {
     const needs = new Map<string, Need>()
     for (const { operation, partition } of operations) {

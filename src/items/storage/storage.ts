@@ -6,7 +6,7 @@ import { CrdtCounter } from '../../state/counter/crdt-counter.js'
 import { counterOf } from '../../state/counter/entry-counter.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { ScopedWrites } from '../checkpoints/scoped-writes.js'
+import { ScopedWrites, withdrawalCaller } from '../checkpoints/scoped-writes.js'
 import { checkReadOptions, type ReadOptions } from '../levels/fresh-reads.js'
 import {
   type CheckedWithdrawOptions,
@@ -209,10 +209,13 @@ export class Storage {
     const entry = this.#knownEntry(key, quantity)
     const id = this.#host.withdrawalId()
     const record = call && (() => this.#named.record(call, id))
-    const alsoWrite = this.#scoped.alsoWrite(entry, quantity, options, record, id)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
     const made = await this.#named.alone(call, () =>
-      this.#withdrawals.withdrawBacked(place, quantity, id, { timeoutMs, signal, alsoWrite }),
+      this.#scoped.borrowing(
+        { entry, withdrawn: quantity, caller: options, record, withdrawalId: id },
+        (alsoWrite) =>
+          this.#withdrawals.withdrawBacked(place, quantity, id, { timeoutMs, signal, alsoWrite }),
+      ),
     )
     return this.#withdrawn(entry, quantity, made.group, made, options)
   }
@@ -265,7 +268,7 @@ export class Storage {
     const record = call && (() => this.#named.record(call, id))
     const alsoWrite = this.#scoped.alsoWrite(entry, quantity, who, record, id)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
-    const made = this.#withdrawals.withdrawOptimistic(place, quantity, id, alsoWrite)
+    const made = this.#withdrawals.withdrawOptimistic(place, quantity, id, alsoWrite, withdrawalCaller(who))
     return this.#withdrawn(entry, quantity, made.group, made, who)
   }
 

@@ -7,12 +7,14 @@ import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
+import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import {
   isUndecided,
   outcomeOf,
   type ProvisionalOutcome,
   type ProvisionalWithdrawal,
+  type WithdrawalCaller,
 } from '../../state/partition/provisional.js'
 import {
   answersFromTuple,
@@ -155,8 +157,14 @@ export class WithdrawalDriver {
   }
 
   /** @throws InsufficientQuantityError */
-  withdrawOptimistic(place: ItemPlace, amount: Quantity, id: string, alsoWrite?: AlsoWrite): MadeWithdrawal {
-    const request = { ...place, amount, id, mode: 'optimistic', untilMs: 0 } as const
+  withdrawOptimistic(
+    place: ItemPlace,
+    amount: Quantity,
+    id: string,
+    alsoWrite?: AlsoWrite,
+    caller?: WithdrawalCaller,
+  ): MadeWithdrawal {
+    const request = { ...place, amount, id, mode: 'optimistic', untilMs: 0, caller } as const
     const made = this.begin({ ...request, ...(alsoWrite && { alsoWrite }) })
     if (made === 'waiting') throw new OverloadedError('an optimistic withdrawal never waits')
     return made
@@ -227,6 +235,12 @@ export class WithdrawalDriver {
     return [...this.settlement.index.unfinished()].filter(({ state }) => isUndecided(state))
   }
 
+  /** This server's withdrawals that are undecided, or compensated and not yet acknowledged. */
+  unfinished(): ProvisionalWithdrawal[] {
+    const { index } = this.settlement
+    return [...index.unfinished()].filter(({ id }) => index.find(id) !== undefined)
+  }
+
   parked(): ProvisionalWithdrawal[] {
     return this.settlement.parked()
   }
@@ -236,7 +250,7 @@ export class WithdrawalDriver {
   }
 
   acknowledge(id: string): boolean {
-    const known = this.settlement.acknowledge(id, this.nowMs())
+    const known = this.settlement.acknowledge(id, this.nowMs(), this.options.acknowledgementNote)
     if (known) this.options.groupOf(this.options.partition)
     return known
   }
@@ -410,6 +424,8 @@ export interface WithdrawalDriverOptions {
   readonly send: (replica: ReplicaId, message: Uint8Array) => void
   /** Called when a withdrawal of this server has been compensated. */
   readonly onCompensated: (withdrawal: ProvisionalWithdrawal) => void
+  /** Returns a journal note to write atomically with the acknowledgement of a compensation. */
+  readonly acknowledgementNote?: (withdrawal: ProvisionalWithdrawal) => JournalNote | undefined
   readonly onParked: (withdrawal: ProvisionalWithdrawal) => void
   readonly onSettled: (withdrawal: ProvisionalWithdrawal) => void
 }

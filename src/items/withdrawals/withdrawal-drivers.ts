@@ -3,11 +3,13 @@ import type { WireTuple } from '../../base/codec/wire-value.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { Environment } from '../../base/ports/environment.js'
+import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
+import { compensationNote } from '../checkpoints/compensation-note.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import { askedReplica, asksFromTuple, borrowHeader } from './borrow-messages.js'
 import { ItemEntries } from './core/item-entries.js'
@@ -31,6 +33,8 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   readonly recorder: LedgerRecorder | undefined
   readonly conditions: (partition: Partition) => SettlementConditions
   readonly names: ItemNames
+  /** The undo log, which records acknowledged compensations. */
+  readonly checkpoints: CheckpointLog
   /** Sends to a server, if it is linked. */
   readonly send: (server: string, message: Uint8Array) => void
   /** Whether local writes can reach the journal, without which rights must not move. */
@@ -170,6 +174,11 @@ export class WithdrawalDrivers {
     return this.all().flatMap((withdrawals) => withdrawals.open().map(this.describe))
   }
 
+  /** This server's withdrawals that are undecided, or compensated and not yet acknowledged. */
+  unfinished(): ProvisionalWithdrawal[] {
+    return this.all().flatMap((withdrawals) => withdrawals.unfinished())
+  }
+
   conflicts(): WithdrawalCase[] {
     return this.all().flatMap((withdrawals) => withdrawals.parked().map(this.describe))
   }
@@ -200,6 +209,8 @@ export class WithdrawalDrivers {
       groupOf,
       send: (replica, message) => send(serverOfReplica(replica), message),
       onCompensated: (withdrawal) => emitter.emit('compensated', this.describe(withdrawal)),
+      acknowledgementNote: (withdrawal) =>
+        compensationNote(options.checkpoints, partition.name, withdrawal, environment.clock.wallMs()),
       onParked: (withdrawal) => {
         recorder?.settled(this.describe(withdrawal), world)
         emitter.emit('conflict', this.describe(withdrawal))

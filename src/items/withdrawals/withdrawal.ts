@@ -1,5 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { WriteGroup } from '../../durable/commit/write-group.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import { Receipt, type ReceiptHost } from '../storage/receipt.js'
@@ -79,10 +80,30 @@ export interface WithdrawalCase {
   readonly madeAtMs: number
   /** Its present state; see `ProvisionalState`. */
   readonly state: ProvisionalWithdrawal['state']
+  /** The `by` that the caller gave, if any. */
+  readonly by?: string
+  /** The operation id that the caller gave, if any. */
+  readonly operationId?: string
+  /** The scope that the caller gave, if any; a list only if it named several. */
+  readonly scope?: CheckpointScope | readonly CheckpointScope[]
 }
 
 export function describeCase(withdrawal: ProvisionalWithdrawal): WithdrawalCase {
   const { id, replica, storage, item, amount, madeAtMs, state } = withdrawal
   const serverId = serverOfReplica(replica)
-  return jsonSafe({ id, serverId, storage, item, amount: BigInt(amount), madeAtMs, state })
+  const { by, operationId, scopes = [] } = withdrawal.caller ?? {}
+  return jsonSafe({
+    id,
+    serverId,
+    storage,
+    item,
+    amount: BigInt(amount),
+    madeAtMs,
+    state,
+    ...(by !== undefined && { by }),
+    ...(operationId !== undefined && { operationId }),
+    ...(scopes.length > 0 && {
+      scope: scopes.length === 1 ? scopeOfKey(scopes[0]!) : scopes.map(scopeOfKey),
+    }),
+  })
 }

@@ -50,6 +50,8 @@ export interface GossipDriverOptions {
   readonly onBorrowMessage: (server: string, type: number, tuple: WireTuple) => void
   /** A question about this server's books, or an answer to one. */
   readonly onAuditMessage: (server: string, type: number, tuple: WireTuple) => void
+  /** Handles a message about the handover of a game's save. */
+  readonly onSaveMessage: (server: string, type: number, tuple: WireTuple) => void
   readonly onStatusChange: (change: StatusChange) => void
   /** Nothing arrives on the link to that server, or something does again. */
   readonly onSilence: (server: string, isSilent: boolean) => void
@@ -269,6 +271,10 @@ export class GossipDriver {
       case MessageType.audit:
       case MessageType.auditAnswer:
         this.options.onAuditMessage(peer.server, message.type, message.decode())
+        return true
+      case MessageType.saveRequest:
+      case MessageType.saveAnswer:
+        this.options.onSaveMessage(peer.server, message.type, message.decode())
         return true
       case MessageType.positionsRequest:
         this.reads.onRequest(peer, positionsRequestFromTuple(message.decode()))

@@ -1,12 +1,29 @@
+import { prepareItem } from '../../base/model/items/item-key.js'
+import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
+import type { SaveParts } from '../../items/saves/save-parts.js'
+import { Saves } from '../../items/saves/saves.js'
 import type { ItemSettings } from '../../items/storage/amounts.js'
 import type { NodeCore } from '../node-core.js'
 
-/** The checkpoints of a node, with what they need to know of it. */
-export function createCheckpoints(core: NodeCore, serverId: string, settings: ItemSettings): Checkpoints {
-  const { durableState, recorder, settlements } = core
-  return new Checkpoints({
-    serverId,
+/** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
+export function createCheckpoints(
+  core: NodeCore,
+  settings: ItemSettings,
+): { checkpoints: Checkpoints; saves: Saves } {
+  const parts = checkpointParts(core, settings)
+  const saves = new Saves(saveParts(core, parts))
+  core.onSaveMessage = (server, type, tuple) => saves.receive(server, type, tuple)
+  core.on('incarnation', () => saves.marksLost())
+  core.on('stopped', () => saves.stopped())
+  return { checkpoints: new Checkpoints(parts), saves }
+}
+
+function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointParts {
+  const { config, durableState, recorder, settlements } = core
+  let knowsRenames = false
+  return {
+    serverId: config.serverId,
     settings,
     recorder,
     host: core,
@@ -16,8 +33,38 @@ export function createCheckpoints(core: NodeCore, serverId: string, settings: It
     withdrawals: (partition) => settlements.of(partition),
     operations: (partition) => core.operations(partition),
     isCertain: () => !durableState.committer.numberingHeld,
+    learnRenames: async (timeoutMs) => {
+      if (knowsRenames) return
+      // Without a quorum the undo goes by the renames known here, and reports what it could not take back.
+      knowsRenames = await core.registry.parts.store.barrier({ timeoutMs }).then(
+        () => true,
+        () => false,
+      )
+    },
     journal: durableState,
     whenDurable: (position) => durableState.whenDurable(position),
     openGroups: () => durableState.openGroups(),
-  })
+  }
+}
+
+function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
+  const { config, directory, durableState, gossip, registry, settlements, view } = core
+  const { definitions } = durableState.partitions
+  return {
+    ...parts,
+    logger: config.logger,
+    unfinishedWithdrawals: (scope) =>
+      settlements.unfinished().filter(({ caller }) => caller?.scopes.includes(scope)),
+    acknowledge: (id) => settlements.acknowledge(id),
+    describeItem: (key) => {
+      const item = registry.names.current(key)
+      const hasText = definitions.textOf(item) !== undefined
+      return { item, text: hasText ? prepareItem(item, config.itemNamespace, definitions.textOf).text : item }
+    },
+    linkTo: (server) => gossip.replicator.peers.get(server)?.link,
+    standingOf: (server) => {
+      if (view.hasDeparted(server)) return 'departed'
+      return directory.get(server) ? 'member' : 'unknown'
+    },
+  }
 }

@@ -14,7 +14,13 @@ type Callbacks = Pick<
 > &
   Pick<
     GossipDriverOptions,
-    'onBorrowMessage' | 'onAuditMessage' | 'knownServers' | 'isReady' | 'isFormer' | 'isObserver'
+    | 'onBorrowMessage'
+    | 'onAuditMessage'
+    | 'onSaveMessage'
+    | 'knownServers'
+    | 'isReady'
+    | 'isFormer'
+    | 'isObserver'
   >
 
 export interface NodeGossipOptions extends Callbacks {

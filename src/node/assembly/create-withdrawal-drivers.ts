@@ -21,6 +21,7 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
       knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
     }),
     names: parts.names,
+    checkpoints: durableState.checkpoints,
     groupOf: (partition) => durableState.groupOf(partition),
     send: (server, message) => parts.gossip.replicator.peers.get(server)?.link.sendControl(message),
     canWrite: parts.canWrite,

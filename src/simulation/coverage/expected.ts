@@ -53,6 +53,8 @@ export const EXPECTED = {
     definitionRequest: 'must occur',
     secrets: 'must occur',
     signedSum: 'must occur',
+    saveRequest: 'not yet: no workload opens saves',
+    saveAnswer: 'not yet: no workload opens saves',
   } satisfies Record<LinkMessage, Expectation>,
 
   /** Sent by members of the Raft group. */

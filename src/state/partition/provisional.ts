@@ -1,4 +1,11 @@
-import { bigintToWire, expectBigint, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import {
+  bigintToWire,
+  expectArray,
+  expectBigint,
+  expectString,
+  expectTuple,
+  expectUint,
+} from '../../base/codec/expect.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { isReplicaId, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
@@ -51,7 +58,23 @@ export interface ProvisionalWithdrawal {
   readonly madeAtMs: number
   /** What has become of it. */
   readonly state: ProvisionalState
+  /** Absent if the caller gave no attribution. */
+  readonly caller?: WithdrawalCaller
 }
+
+/** The attribution of a provisional withdrawal, which tells the game whom a compensation concerns. */
+export interface WithdrawalCaller {
+  /** The `by` that the caller gave. */
+  readonly by: string | undefined
+  /** The operation id that the caller gave. */
+  readonly operationId: string | undefined
+  /** The scopes that the caller gave, each as `world:<id>` or `player:<id>`. */
+  readonly scopes: readonly string[]
+}
+
+/** Generous bounds for reading an attribution. The options of a withdrawal have tighter ones. */
+const MAX_CALLER_TEXT_LENGTH = 256
+const MAX_CALLER_SCOPES = 16
 
 /**
  * How long a cell lives after it was last written. Its server writes a cell that is still needed again after half of
@@ -84,8 +107,10 @@ export function provisionalToValue(
   expiresAtMs: number,
   writer: ReplicaId,
 ): ObjectValue {
-  const { state, item, amount, madeAtMs, replica } = withdrawal
+  const { state, item, amount, madeAtMs, replica, caller } = withdrawal
   const value = [expiresAtMs, STATES.indexOf(state), item, bigintToWire(BigInt(amount)), madeAtMs] as const
+  // The attribution comes last, where versions that do not know it ignore it.
+  if (caller) return [...value, replica, [caller.by ?? null, caller.operationId ?? null, [...caller.scopes]]]
   return replica === writer ? value : [...value, replica]
 }
 
@@ -105,6 +130,18 @@ export function provisionalFromValue(
     item: expectString(fields[2], MAX_KEY_LENGTH, 'provisional.item'),
     amount: narrowQuantity(expectBigint(fields[3], 'provisional.amount')),
     madeAtMs: expectUint(fields[4], 'provisional.madeAt'),
+    ...(fields.length > 6 && { caller: callerOf(fields[6]) }),
+  }
+}
+
+function callerOf(value: WireValue | undefined): WithdrawalCaller {
+  const [by, operationId, scopes] = expectTuple(value, 3, 'provisional.caller')
+  const text = (field: WireValue | undefined) =>
+    expectString(field, MAX_CALLER_TEXT_LENGTH, 'provisional.caller')
+  return {
+    by: by === null ? undefined : text(by),
+    operationId: operationId === null ? undefined : text(operationId),
+    scopes: expectArray(scopes, MAX_CALLER_SCOPES, 'provisional.scopes').map(text),
   }
 }
 

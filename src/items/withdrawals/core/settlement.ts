@@ -126,8 +126,17 @@ export class Settlement {
       return { type: 'waiting' }
     }
     const replica = this.partition.ownReplica.replica
-    const { madeAtMs = nowMs } = request
-    const withdrawal = { id, replica, storage, item, amount, madeAtMs, state: 'open' } as const
+    const { caller, madeAtMs = nowMs } = request
+    const withdrawal = {
+      id,
+      replica,
+      storage,
+      item,
+      amount,
+      madeAtMs,
+      state: 'open',
+      ...(caller && { caller }),
+    } as const
     const writes = [{ entry, withdrawn: amount }, this.index.write(withdrawal, nowMs)]
     this.partition.own.batch(alsoWrite ? [...writes, alsoWrite()] : writes)
     this.evaluate(entry, nowMs)
@@ -258,11 +267,15 @@ export class Settlement {
   }
 
   /** The application has taken note of a compensation. Returns false when there is none of that id. */
-  acknowledge(id: string, nowMs: number): boolean {
+  acknowledge(
+    id: string,
+    nowMs: number,
+    noteOf?: (withdrawal: ProvisionalWithdrawal) => OwnWrite['note'],
+  ): boolean {
     const withdrawal = this.index.find(id)
     if (withdrawal?.state !== 'compensated') return false
-    const { entry, object } = this.index.write({ ...withdrawal, state: 'acknowledged' }, nowMs)
-    this.partition.own.setObject(entry, object!)
+    const write = this.index.write({ ...withdrawal, state: 'acknowledged' }, nowMs)
+    this.partition.own.batch([{ ...write, note: noteOf?.(withdrawal) }])
     return true
   }
 

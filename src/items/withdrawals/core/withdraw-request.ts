@@ -1,6 +1,6 @@
 import type { Quantity } from '../../../state/model/rights.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
-import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
+import type { ProvisionalWithdrawal, WithdrawalCaller } from '../../../state/partition/provisional.js'
 import type { ItemPlace } from './effects.js'
 
 /** Builds an extra write for the withdrawal's batch. It runs only on success, so a refusal leaves nothing behind. */
@@ -16,6 +16,8 @@ export interface WithdrawRequest extends ItemPlace {
   /** The deadline until which a `backed` withdrawal waits for rights. */
   readonly untilMs: number
   readonly alsoWrite?: AlsoWrite
+  /** Stored with the withdrawal if it becomes provisional. */
+  readonly caller?: WithdrawalCaller | undefined
 }
 
 export type WithdrawOutcome =

@@ -1,0 +1,37 @@
+import type { JournalPosition } from '../../base/model/brand.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { MARK_RANDOM_BYTES, type MarkFacts, markText } from '../../durable/checkpoints/mark.js'
+import type { MarkKind } from '../../durable/checkpoints/scope-marks.js'
+import type { CheckpointParts } from './checkpoint-parts.js'
+
+/** A mark that has been appended to the journal. */
+export interface NewMark {
+  readonly facts: MarkFacts
+  /** Resolves when the mark and all earlier writes are durable. */
+  durable(): Promise<void>
+}
+
+/** Marks the present moment of a scope. @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError */
+export function beginMark(parts: CheckpointParts, scope: string, kind: MarkKind): NewMark {
+  const { host, journal, log, openGroups, runningTime, serverId, whenDurable } = parts
+  host.requireWritable()
+  const madeMs = log.madeMs(scope, runningTime.nowMs())
+  const random = host.environment.random.bytes(MARK_RANDOM_BYTES)
+  const facts = { text: markText(serverId, { scope, madeMs }, random), scope, madeMs }
+  // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
+  const earlier = openGroups()
+  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind))
+  return {
+    facts,
+    durable: async () => {
+      await Promise.all([whenDurable(position), ...earlier.map((group) => group.durable.wait())])
+    },
+  }
+}
+
+/** Drops the marks before this one. @throws CheckpointUnknownError, CheckpointTooOldError, and as `beginMark` */
+export function commitMark({ host, journal, log }: CheckpointParts, facts: MarkFacts): void {
+  log.require(facts)
+  host.requireWritable()
+  changeMarks(journal, [log.committing(facts)])
+}

@@ -1,0 +1,65 @@
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { CheckpointParts } from './checkpoint-parts.js'
+import type { Decided, Decisions } from './decisions.js'
+import { Undo } from './undo.js'
+
+/** The operations since a mark, oldest first, and what has become of each. */
+export interface RolledBack extends Pick<Decided, 'outcomeOf'> {
+  readonly operations: readonly ScopedOperation[]
+}
+
+/**
+ * Takes the storages back to a mark as far as the decisions and the available rights allow, and resolves when that is
+ * durable. It can be repeated after any failure, because the log records what has been undone.
+ * @throws CheckpointUnknownError, CheckpointTooOldError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError
+ */
+export async function rollBack(
+  parts: CheckpointParts,
+  facts: MarkFacts,
+  decisions: Decisions,
+  untilMs: number,
+): Promise<RolledBack> {
+  const { host, journal, log, openGroups, partition, runningTime, whenDurable, withdrawals } = parts
+  const { scope } = facts
+  const operations = withoutCancelledCompensations(
+    log.since(scope, log.requireKept(facts, runningTime.nowMs())),
+  )
+  const decided = await decisions.of(operations.listed, {
+    ...parts,
+    scope,
+    untilMs,
+    compensated: operations.compensated,
+  })
+  host.requireWritable()
+  // The marks are dropped if it turned out in the meantime that this server has lost writes.
+  log.require(facts)
+  changeMarks(journal, [log.loading(facts)])
+  // The loaded save never had these items. An acknowledgement after the next save would be logged as taking them back.
+  for (const operation of decided.compensated) {
+    const home = partition(operation.partition)
+    if (home && !log.isSavedElsewhere(operation, scope)) withdrawals(home).acknowledge(operation.id)
+  }
+  const undoable = decided.undoable.flatMap((operation) => {
+    const home = partition(operation.partition)
+    return home ? [{ operation, partition: home }] : []
+  })
+  await new Undo(parts).run(undoable, untilMs)
+  // An earlier attempt may have left reversals that are not durable yet, so the wait covers every write so far.
+  await Promise.all(openGroups().map((group) => group.durable.wait()))
+  log.require(facts)
+  await whenDurable(changeMarks(journal, [log.loading(facts)]))
+  return { operations: operations.listed, outcomeOf: decided.outcomeOf }
+}
+
+/** A withdrawal and its compensation cancel out if both follow the mark. Only the withdrawal is listed then, as undone. */
+function withoutCancelledCompensations(operations: readonly ScopedOperation[]) {
+  const compensated = new Set(operations.filter((each) => each.isCompensation).map(({ id }) => id))
+  if (compensated.size === 0) return { listed: operations, compensated }
+  const withdrawn = new Set(operations.filter((each) => each.isWithdrawal).map(({ id }) => id))
+  return {
+    listed: operations.filter((each) => !(each.isCompensation && withdrawn.has(each.id))),
+    compensated,
+  }
+}

@@ -1,0 +1,73 @@
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import { armLimit } from '../../base/util/deadline.js'
+import {
+  answerFromTuple,
+  encodeAnswer,
+  encodeRequest,
+  type HandoverAnswer,
+  type HandoverRequest,
+  requestFromTuple,
+} from './handover-messages.js'
+import type { SaveOwner } from './save-owner.js'
+import type { SaveParts } from './save-parts.js'
+
+/** How long one copy of a request waits for its answer. */
+const ANSWER_TIMEOUT_MS = 1_000
+/** Larger answers use the bulk queue of the link, so that they neither delay heartbeats nor overflow the control queue. */
+const MAX_CONTROL_ANSWER_BYTES = 4_096
+
+/** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
+export class HandoverChannel {
+  /** At most one request waits for each scope that is being opened. */
+  private readonly waiting = new Map<string, (answer: HandoverAnswer) => void>()
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly owner: SaveOwner,
+  ) {}
+
+  /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
+  async ask(request: HandoverRequest, signal?: AbortSignal): Promise<HandoverAnswer | undefined> {
+    const { host, linkTo, serverId } = this.parts
+    if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
+    const link = linkTo(request.mark.owner)
+    if (!link) return undefined
+    link.sendControl(encodeRequest(request))
+    if (request.step === 'release') return undefined
+    const key = keyOf(request)
+    let disarm: (() => void) | undefined
+    try {
+      return await new Promise<HandoverAnswer | undefined>((resolve) => {
+        this.waiting.set(key, resolve)
+        disarm = armLimit(host.environment.scheduler, { timeoutMs: ANSWER_TIMEOUT_MS, signal }, () =>
+          resolve(undefined),
+        )
+      })
+    } finally {
+      disarm?.()
+      this.waiting.delete(key)
+    }
+  }
+
+  /** @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): void {
+    const request = requestFromTuple(tuple)
+    if (type === MessageType.saveAnswer) {
+      if (request.mark.owner === server) this.waiting.get(keyOf(request))?.(answerFromTuple(tuple))
+      return
+    }
+    if (request.mark.owner !== this.parts.serverId) return
+    const answer = this.owner.answer(request, server)
+    if (request.step === 'release') return
+    const message = encodeAnswer(request, answer)
+    const link = this.parts.linkTo(server)
+    // A full bulk queue drops the answer, and the asker repeats its request.
+    if (message.length > MAX_CONTROL_ANSWER_BYTES) link?.sendBulk(message)
+    else link?.sendControl(message)
+  }
+}
+
+function keyOf({ mark, offset, step }: HandoverRequest): string {
+  return `${step} ${offset} ${mark.text}`
+}

@@ -1,0 +1,110 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import {
+  bigintToWire,
+  expectArray,
+  expectBigint,
+  expectBoolean,
+  expectString,
+  expectTuple,
+  expectUint,
+} from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
+import { MAX_ITEM_TEXT_LENGTH } from '../../base/model/items/item-printer.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
+import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_PARTITION_LENGTH } from '../../state/model/limits.js'
+import { MAX_SAVE_MARK_LENGTH, parseSaveMark, type SaveMark } from './save-mark.js'
+import type { SaveCorrection } from './save-options.js'
+
+/** The most corrections in one answer. */
+export const MAX_PAGE_CORRECTIONS = 256
+const MAX_DETAIL_LENGTH = 512
+
+/** The wire carries positions in these lists. */
+const STEPS = ['fence', 'reconcile', 'release'] as const
+const STATUSES = ['done', 'busy', 'unverifiable'] as const
+
+/**
+ * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
+ *
+ * - 'fence': end the session that wrote the mark, so that it never writes again.
+ * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
+ * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
+ */
+export interface HandoverRequest {
+  readonly step: (typeof STEPS)[number]
+  readonly mark: SaveMark
+  readonly offset: number
+}
+
+export type HandoverAnswer =
+  | { readonly status: 'done'; readonly corrections: readonly SaveCorrection[]; readonly hasMore: boolean }
+  /** `detail` is a clause for an error message. */
+  | { readonly status: 'busy' | 'unverifiable'; readonly detail: string }
+
+export function encodeRequest({ mark, offset, step }: HandoverRequest): Uint8Array {
+  return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset])
+}
+
+/** An answer repeats its request in place of an id, since an answer to an earlier copy of the request is just as good. */
+export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: HandoverAnswer): Uint8Array {
+  const head = [
+    MessageType.saveAnswer,
+    STEPS.indexOf(step),
+    mark.text,
+    offset,
+    STATUSES.indexOf(answer.status),
+  ] as const
+  const body =
+    answer.status === 'done'
+      ? [answer.corrections.map(correctionToWire), answer.hasMore]
+      : [answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')]
+  return encodeMessage([...head, ...body], MAX_PARTED_BYTES)
+}
+
+/** Reads a request, or the request that an answer repeats. @throws FrameError */
+export function requestFromTuple(tuple: WireTuple): HandoverRequest {
+  const fields = expectTuple(tuple, 4, 'save')
+  const mark = parseSaveMark(expectString(fields[2], MAX_SAVE_MARK_LENGTH, 'save.mark'))
+  if (!mark) throw new FrameError('save.mark: not the mark of a save')
+  const step = STEPS[expectUint(fields[1], 'save.step', STEPS.length - 1)]!
+  return { step, mark, offset: expectUint(fields[3], 'save.offset') }
+}
+
+/** @throws FrameError */
+export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
+  const fields = expectTuple(tuple, 6, 'save_answer')
+  const status = STATUSES[expectUint(fields[4], 'save_answer.status', STATUSES.length - 1)]!
+  if (status !== 'done')
+    return { status, detail: expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail') }
+  const corrections = expectArray(fields[5], MAX_PAGE_CORRECTIONS, 'save_answer.corrections').map(
+    correctionFromWire,
+  )
+  const hasMore = expectBoolean(fields[6], 'save_answer.has_more')
+  if (hasMore && corrections.length === 0)
+    throw new FrameError('save_answer: an empty page cannot have a successor')
+  return { status, corrections, hasMore }
+}
+
+function correctionToWire({ amount, by, item, storage, text, world }: SaveCorrection): WireValue {
+  const size = bigintToWire(amount < 0n ? -amount : amount)
+  return [amount > 0n, size, item, text === item ? null : text, by ?? null, storage, world ?? null]
+}
+
+function correctionFromWire(value: WireValue): SaveCorrection {
+  const fields = expectTuple(value, 7, 'correction')
+  const optional = (index: number, maxLength: number, name: string) =>
+    fields[index] === null ? undefined : expectString(fields[index], maxLength, name)
+  const size = expectBigint(fields[1], 'correction.amount')
+  const item = expectString(fields[2], MAX_KEY_LENGTH, 'correction.item')
+  return jsonSafe({
+    amount: expectBoolean(fields[0], 'correction.is_given') ? size : -size,
+    item,
+    text: optional(3, MAX_ITEM_TEXT_LENGTH, 'correction.text') ?? item,
+    by: optional(4, MAX_ACTOR_LENGTH, 'correction.by'),
+    storage: expectString(fields[5], MAX_NAMESPACE_LENGTH, 'correction.storage'),
+    world: optional(6, MAX_PARTITION_LENGTH, 'correction.world'),
+  })
+}

@@ -1,0 +1,135 @@
+import {
+  AbortedError,
+  SaveDamagedError,
+  SaveOwnerRetiredError,
+  SaveOwnerUnavailableError,
+  SaveUnverifiableError,
+} from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import type { HandoverChannel } from './handover-channel.js'
+import { markOfStored, type SaveMark } from './save-mark.js'
+import type { CheckedSaveOptions, SaveCorrection, StoredSave } from './save-options.js'
+import type { SaveParts } from './save-parts.js'
+
+/** The pause before a request is repeated doubles from the first value to the second. */
+const FIRST_PAUSE_MS = 10
+const MAX_PAUSE_MS = 250
+
+/** A stored save that is consistent with the storages once its corrections are applied. */
+export interface ClaimedSave<State> {
+  readonly state: State | undefined
+  readonly mark: SaveMark | undefined
+  readonly corrections: readonly SaveCorrection[]
+}
+
+/** How far the handover of one stored save has come. It starts over whenever the stored mark changes. */
+interface Handover {
+  readonly mark: SaveMark
+  stage: 'fence' | 'reconcile' | 'done'
+  corrections: SaveCorrection[]
+  /** Set when the owner can never reconcile this save. */
+  refusal?: Error
+}
+
+/**
+ * The side of a handover that runs on the server which opens a save.
+ *
+ * The save is read again after every answer. This matters most between the fence and the reconciliation: until the
+ * former session is fenced it may still replace the save, and undoing back to a replaced save would reverse operations
+ * that the stored one contains. Reading again also ends the wait when an unreachable owner writes a clean save.
+ */
+export class SaveLoader<State> {
+  private pauseMs = FIRST_PAUSE_MS
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
+    private readonly scope: string,
+    private readonly options: CheckedSaveOptions<State>,
+    /** The monotonic time after which the loader stops waiting for the owner. */
+    private readonly untilMs: number,
+  ) {}
+
+  /** @throws as `Saves.open` */
+  async load(): Promise<ClaimedSave<State>> {
+    let handover: Handover | undefined
+    for (;;) {
+      const stored = await this.read()
+      const mark = markOfStored(stored, this.scope)
+      if (mark === undefined || mark.isClean) return { state: stored?.state, mark, corrections: [] }
+      if (handover?.mark.text !== mark.text) handover = { mark, stage: 'fence', corrections: [] }
+      if (handover.refusal) {
+        if (this.options.accept !== mark.text) throw handover.refusal
+        const fields = { scope: this.scope, serverId: mark.owner }
+        this.parts.logger.warn(
+          fields,
+          'a save was accepted without reconciliation; items may be doubled or lost',
+        )
+        return { state: stored?.state, mark, corrections: [] }
+      }
+      if (handover.stage === 'done') return { state: stored?.state, mark, corrections: handover.corrections }
+      await this.advance(handover)
+    }
+  }
+
+  private async read(): Promise<StoredSave<State> | undefined> {
+    this.requireWanted()
+    let stored: StoredSave<State> | undefined
+    try {
+      stored = await this.options.read()
+    } catch (cause) {
+      this.requireWanted()
+      throw new SaveDamagedError(this.scope, `read() failed with ${String(cause)}`, { cause })
+    }
+    this.requireWanted()
+    return stored
+  }
+
+  /** Sends the next request, and waits a moment if it brought no progress. */
+  private async advance(handover: Handover): Promise<void> {
+    const { corrections, mark } = handover
+    const step = handover.stage === 'fence' ? 'fence' : 'reconcile'
+    const answer = await this.channel.ask({ step, mark, offset: corrections.length }, this.options.signal)
+    const facts = { scope: this.scope, serverId: mark.owner, mark: mark.text }
+    if (answer?.status === 'done') {
+      corrections.push(...answer.corrections)
+      if (!answer.hasMore) handover.stage = step === 'fence' ? 'reconcile' : 'done'
+      this.pauseMs = FIRST_PAUSE_MS
+    } else if (answer?.status === 'unverifiable')
+      handover.refusal = new SaveUnverifiableError(facts, answer.detail)
+    else if (answer) await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', answer.detail))
+    else {
+      const standing = this.parts.standingOf(mark.owner)
+      if (standing === 'departed') handover.refusal = new SaveOwnerRetiredError(facts)
+      else if (standing === 'member')
+        await this.wait(() => new SaveOwnerUnavailableError(facts, 'unreachable', 'it is down or cut off'))
+      else {
+        const error = new SaveOwnerUnavailableError(facts, 'unknown', 'this server has not heard of it')
+        // The save may come from a mesh that no longer exists, where there is no server to retire.
+        if (this.options.accept === mark.text && this.isLate) handover.refusal = error
+        else await this.wait(() => error)
+      }
+    }
+  }
+
+  private get isLate(): boolean {
+    return this.parts.host.environment.clock.monotonicMs() >= this.untilMs
+  }
+
+  private async wait(timeoutError: () => Error): Promise<void> {
+    this.requireWanted()
+    if (this.isLate) throw timeoutError()
+    await pause(this.parts.host.environment.scheduler, this.pauseMs, this.options.signal)
+    this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS)
+  }
+
+  private requireWanted(): void {
+    requireNotAborted(this.options.signal, this.scope)
+    this.parts.host.requireWritable()
+  }
+}
+
+/** @throws AbortedError */
+export function requireNotAborted(signal: AbortSignal | undefined, scope: string): void {
+  if (signal?.aborted) throw new AbortedError(`opening the save of ${scope} was aborted`)
+}

@@ -1,0 +1,72 @@
+import { SaveDamagedError } from '../../base/model/errors.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+
+export const SESSION_ID_BYTES = 6
+/** The maximum length of the mark that a session writes into a save, in UTF-16 code units. */
+export const MAX_SAVE_MARK_LENGTH = MAX_MARK_LENGTH + 40
+const CHECKSUM_LENGTH = 8
+/** Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`. The checksum covers all that follows it. */
+const SAVE_MARK = /^save1:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
+
+/** The parsed mark of a save that a session wrote. */
+export interface SaveMark {
+  readonly text: string
+  /** The server that wrote the save, and that alone knows what was done after it. */
+  readonly owner: string
+  readonly session: string
+  /** Whether the scope was fenced at this mark with nothing left to settle, so that the save needs no reconciliation. */
+  readonly isClean: boolean
+  readonly checkpoint: MarkFacts
+}
+
+export function makeSaveMark(fields: Omit<SaveMark, 'text'>): SaveMark {
+  const body = `${fields.isClean ? 'closed' : 'open'}:${fields.session}:${fields.checkpoint.text}`
+  return { ...fields, text: `save1:${checksumOf(body)}:${body}` }
+}
+
+/** Returns undefined unless the value is an intact mark. */
+export function parseSaveMark(text: unknown): SaveMark | undefined {
+  const found = typeof text === 'string' && text.length <= MAX_SAVE_MARK_LENGTH ? SAVE_MARK.exec(text) : null
+  if (!found || found[1] !== checksumOf(found[2]!)) return undefined
+  const inner = parseMark(found[5])
+  if (!inner) return undefined
+  return {
+    text: found[0],
+    owner: inner.serverId,
+    session: found[4]!,
+    isClean: found[3] === 'closed',
+    checkpoint: inner.facts,
+  }
+}
+
+/**
+ * Returns the mark of what the game's `read` returned, or undefined for no save and for a save that never had a mark.
+ * @throws SaveDamagedError
+ */
+export function markOfStored(stored: unknown, scope: string): SaveMark | undefined {
+  if (stored === undefined) return undefined
+  if (typeof stored !== 'object' || stored === null || (stored as { state?: unknown }).state === undefined)
+    throw new SaveDamagedError(scope, 'read() must return { state, mark }, or undefined if there is no save')
+  const { mark: text } = stored as { mark?: unknown }
+  if (text === null) return undefined
+  if (text === undefined)
+    throw new SaveDamagedError(
+      scope,
+      'it has no mark (read() must return mark: null for a save that never had one)',
+    )
+  if (parseMark(text))
+    throw new SaveDamagedError(
+      scope,
+      'its mark was made by node.checkpoints (reconcile it there first, then let read() return mark: null)',
+    )
+  const mark = parseSaveMark(text)
+  if (!mark) throw new SaveDamagedError(scope, 'its mark is truncated or altered')
+  if (mark.checkpoint.scope !== scope)
+    throw new SaveDamagedError(scope, `it belongs to ${mark.checkpoint.scope}`)
+  return mark
+}
+
+function checksumOf(body: string): string {
+  return contentHash(body).slice(0, CHECKSUM_LENGTH)
+}

@@ -1,0 +1,128 @@
+import { CheckpointTooOldError, CheckpointUnknownError, SiloMeshError } from '../../base/model/errors.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
+import type { Mark } from '../../durable/checkpoints/scope-marks.js'
+import { isUndecided } from '../../state/partition/provisional.js'
+import { Decisions } from '../checkpoints/decisions.js'
+import { rollBack } from '../checkpoints/roll-back.js'
+import { netChanges } from './corrections.js'
+import { type HandoverAnswer, type HandoverRequest, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
+import type { SaveMark } from './save-mark.js'
+import type { SaveCorrection } from './save-options.js'
+import type { SaveParts } from './save-parts.js'
+
+/** How long a reconciliation waits for rights before it turns the rest into corrections. A player is waiting. */
+const BORROW_TIMEOUT_MS = 3_000
+/** A page of corrections ends once its item texts have this many characters. */
+const PAGE_CHARACTERS = 32_768
+const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false }
+
+/** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
+export interface HeldScope {
+  readonly id: string
+  /** Closes the session, if it is open, because `server` is opening the same scope. */
+  surrender(server: string): void
+}
+
+/**
+ * The side of a handover that runs on the server which wrote a save. It answers every request at once and works in the
+ * background, so it keeps no state about askers, and a lost message or a restart only causes another request.
+ *
+ * A reconciliation ends by sealing the mark in the journal. No corrections leave the server before the seal is durable,
+ * and nothing is undone after it, so everybody who loads that save gets the same corrections (invariant U2).
+ */
+export class SaveOwner {
+  /** The scopes whose reconciliation is running. */
+  private readonly running = new Set<string>()
+  /** The scopes whose seal has been appended and is not known to be durable. */
+  private readonly unsynced = new Set<string>()
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly sessionOf: (scope: string) => HeldScope | undefined,
+  ) {}
+
+  isReconciling(scope: string): boolean {
+    return this.running.has(scope)
+  }
+
+  /** Handles a request of `asker`, which is this server itself when a save returns to it. */
+  answer(request: HandoverRequest, asker: string): HandoverAnswer {
+    try {
+      if (request.step === 'fence') return this.fence(request.mark, asker)
+      this.parts.host.requireWritable()
+      if (request.step === 'release') return this.release(request.mark.checkpoint)
+      return this.reconcile(request, asker)
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      const isFinal = error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError
+      return { status: isFinal ? 'unverifiable' : 'busy', detail: error.message }
+    }
+  }
+
+  private fence({ checkpoint, session: id }: SaveMark, asker: string): HandoverAnswer {
+    const session = this.sessionOf(checkpoint.scope)
+    if (session?.id !== id) return DONE
+    session.surrender(asker)
+    return busy('it is writing the last save of its session')
+  }
+
+  private reconcile({ mark: { checkpoint }, offset }: HandoverRequest, asker: string): HandoverAnswer {
+    const { isCertain, log, runningTime, serverId, unfinishedWithdrawals } = this.parts
+    const { scope } = checkpoint
+    if (asker !== serverId && this.sessionOf(scope)) return busy('it is opening the save itself')
+    if (this.running.has(scope)) return busy('it is undoing the operations since the save')
+    // A restored directory knows the mark but not all that followed it, and only the peers can reveal that.
+    if (!isCertain()) return busy('it has just started and has yet to hear from its peers')
+    const mark = log.requireKept(checkpoint, runningTime.nowMs())
+    if (mark.kind === 'sealed' && !this.unsynced.has(scope)) return this.page(scope, mark, offset)
+    const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
+    if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
+    this.running.add(scope)
+    this.seal(checkpoint, mark)
+      .catch((error: unknown) =>
+        this.parts.logger.warn({ scope, error }, 'the reconciliation of a save was interrupted'),
+      )
+      .finally(() => this.running.delete(scope))
+    return busy('it is undoing the operations since the save')
+  }
+
+  private async seal(checkpoint: MarkFacts, mark: Mark): Promise<void> {
+    const { acknowledge, host, journal, log, unfinishedWithdrawals, whenDurable } = this.parts
+    if (mark.kind !== 'sealed') {
+      // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
+      for (const { id } of unfinishedWithdrawals(checkpoint.scope)) acknowledge(id)
+      const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
+      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
+    }
+    const position = changeMarks(journal, [log.sealing(checkpoint)])
+    this.unsynced.add(checkpoint.scope)
+    await whenDurable(position)
+    this.unsynced.delete(checkpoint.scope)
+  }
+
+  private page(scope: string, mark: Mark, offset: number): HandoverAnswer {
+    const changes = netChanges(this.parts.log.since(scope, mark))
+    const corrections: SaveCorrection[] = []
+    let characters = 0
+    for (const change of changes.slice(offset, offset + MAX_PAGE_CORRECTIONS)) {
+      const correction = jsonSafe({ ...change, ...this.parts.describeItem(change.item) })
+      corrections.push(correction)
+      characters += correction.text.length
+      if (characters >= PAGE_CHARACTERS) break
+    }
+    return { status: 'done', corrections, hasMore: offset + corrections.length < changes.length }
+  }
+
+  private release(checkpoint: MarkFacts): HandoverAnswer {
+    const { journal, log } = this.parts
+    const { isKept, kind } = log.require(checkpoint)
+    if (isKept && kind === 'sealed') changeMarks(journal, [log.releasing(checkpoint)])
+    return DONE
+  }
+}
+
+function busy(detail: string): HandoverAnswer {
+  return { status: 'busy', detail }
+}
