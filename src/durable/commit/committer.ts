@@ -24,9 +24,9 @@ export interface CommitterPorts {
   readonly soon: (task: () => void) => void
   /** The journal is in memory only. */
   readonly keepsNothing?: boolean
-  /** For writes without a number. */
+  /** Returns the id and expiry for a new set of unnumbered writes. */
   readonly nextId: NextId
-  /** Own writes are durable, numbered and part of the state: they may leave the server now. */
+  /** Called when local writes are durable, numbered and part of the state, and so may be replicated. */
   readonly committed: (partition: Partition, deltas: readonly EncodedDelta[]) => void
   /** Default `MAX_SEALED_GENERATIONS`. */
   readonly maxSealedGenerations?: number
@@ -36,7 +36,7 @@ interface NumberedFlight {
   readonly partition: Partition
   readonly flush: PreparedFlush
   readonly encoded: readonly EncodedDelta[]
-  /** All writes that had to wait for this number have one now. */
+  /** Set if this flush numbers the last writes of an unnumbered buffer, and reached when it lands. */
   readonly reached: Milestone<WritePosition> | undefined
 }
 
@@ -44,34 +44,34 @@ interface NumberedFlight {
 interface Flight {
   readonly position: JournalPosition
   readonly numbered: readonly NumberedFlight[]
-  /** Journalled without a number. */
+  /** The generations that are being journalled without sequence numbers. */
   readonly held: readonly Generation[]
 }
 
 /**
- * With more changes than this, a group commit waits a few turns of the event loop for further writes. Under such a load
- * most writes go to the same entries. An entry that is written twice is then numbered, encoded and stored once. On an
- * idle machine a turn takes microseconds, so a single burst does not wait noticeably.
+ * Above this many changes, a group commit waits a few turns of the event loop for further writes. Under such load
+ * most writes hit the same entries, and coalescing them saves numbering, encoding and storing each twice. On an idle
+ * machine a turn takes microseconds, so a single burst is not noticeably delayed.
  */
 const GATHER_ABOVE_CHANGES = 1024
 const GATHER_TURNS = 3
 
 /** Full generations of one partition that may wait for their flush: about four million changed entries. */
 export const MAX_SEALED_GENERATIONS = 256
-/** When more than this waits for the disk, no further flush begins: remote deltas need space too. */
+/** No new flush begins while this many bytes await the disk, which leaves room for deltas from peers. */
 const MAX_FLUSH_BACKLOG_BYTES = MAX_PENDING_BYTES / 2
 
 /**
- * Takes own writes to the journal in group commits, and into the shared state once they are durable (invariant J1:
- * persist before gossip).
+ * Writes local changes to the journal in group commits, and applies them to the replicated state once they are
+ * durable (invariant J1: persist before gossip).
  *
- * A restarted server may have lost writes that its peers have. Until it has heard from them, numbering is *held*: own
- * writes are journalled as changes without a number. They are durable at once, yet no dot can be used twice (invariant
- * I2). `openNumbering` then numbers them, oldest first.
+ * A restarted server may have lost writes that its peers still have. Until it has heard from them, numbering is
+ * *held*: local writes are journalled as changes without sequence numbers. They are durable right away, yet no dot
+ * can be used twice (invariant I2). `openNumbering` later numbers them, oldest first.
  */
 export class Committer {
   private readonly groups = new Map<Generation, WriteGroup>()
-  /** The entry of `groups` that was used last: nearly every write belongs to it, and saves a lookup. */
+  /** Caches the last used entry of `groups`, to which nearly every write belongs. */
   private latest: { readonly generation: Generation; readonly group: WriteGroup } | undefined
   /** Per partition the group of its newest write. */
   private readonly newest = new WeakMap<Partition, WriteGroup>()
@@ -81,12 +81,12 @@ export class Committer {
   private scheduled = false
   private gatheredTurns = 0
   private holding = false
-  /** The journal has failed or is about to close: what is not on its way by now never will be. */
+  /** Set when the journal has failed or is closing, after which no new flush begins. */
   private ended = false
-  /** As whom writes without a number are journalled, when that is not whom the partitions write as. */
+  /** Overrides the replica under which unnumbered writes are journalled. */
   journalsAs: ReplicaId | undefined
   readonly held: UnnumberedQueue
-  /** Own writes of several partitions that are durable together. */
+  /** Links the generations of different partitions that must become durable together. */
   readonly joined = new JoinedGenerations()
   private readonly idleWaiters: (() => void)[] = []
   private readonly landingWaiters: (() => void)[] = []
@@ -97,8 +97,8 @@ export class Committer {
   }
 
   /**
-   * The group that the newest write of this partition belongs to, and sees to its flush. Without a write since
-   * the last flush that is the group of that flush, or one that has everything behind it.
+   * Returns the write group of the partition's newest write, and schedules its flush. If nothing was written since
+   * the last flush, it returns that flush's group, or one that is already durable and numbered.
    */
   groupOf(partition: Partition): WriteGroup {
     const generation = partition.own.openGeneration
@@ -107,7 +107,7 @@ export class Committer {
 
   private findGroup(partition: Partition, generation: Generation): WriteGroup {
     if (generation.length === 0) {
-      // What was written in a generation of its own waits for its flush, too.
+      // The open generation is empty, but sealed ones may still need a flush.
       if (!partition.own.isEmpty) this.schedule()
       return this.newest.get(partition) ?? this.durableGroup(partition)
     }
@@ -131,7 +131,7 @@ export class Committer {
     return group
   }
 
-  /** Further writes must be refused for a while. */
+  /** Whether writes must be refused until the journal catches up. */
   get isOverloaded(): boolean {
     return this.overloaded.size > 0 || this.held.isFull
   }
@@ -153,13 +153,16 @@ export class Committer {
   get isIdle(): boolean {
     if (this.flight) return false
     if (this.isWaiting) return true
-    // Opened for numbering while a group commit was under way: those that waited still have to be taken up.
+    // Numbering was opened during a group commit, and the held writes have yet to be numbered.
     if (!this.holding && this.held.isWaiting) return false
     for (const partition of this.ports.partitions.values()) if (!partition.own.isEmpty) return false
     return true
   }
 
-  /** Without a disk nothing is gained by a record without a number, so writes stay where they are. */
+  /**
+   * Whether a memory-only server is holding numbering. It gains nothing from unnumbered records, so its writes stay
+   * queued.
+   */
   private get isWaiting(): boolean {
     return this.holding && this.ports.keepsNothing === true
   }
@@ -168,18 +171,18 @@ export class Committer {
     this.holding = true
   }
 
-  /** From now on writes are numbered, those that waited first. */
+  /** Resumes numbering, beginning with the writes that were held. */
   openNumbering(): void {
     this.holding = false
     this.schedule()
   }
 
-  /** Own writes of a partition that wait for a number, but for those that wait in its own queue. */
+  /** Returns a partition's unnumbered writes, except those still in the partition's own queue. */
   unnumberedGenerations(partition: Partition): Generation[] {
     return this.held.generations(partition)
   }
 
-  /** Entries with own writes that have no number, once for each generation that they are in. */
+  /** Counts the entries with unnumbered local writes, once for each generation in which they appear. */
   unnumberedEntries(partition: Partition): number {
     const flying = this.flight?.numbered.filter((numbered) => numbered.partition === partition) ?? []
     const generations = [...partition.own.generations(), ...flying.map(({ flush }) => flush.generation)]
@@ -207,7 +210,7 @@ export class Committer {
   }
 
   private shouldGather(): boolean {
-    // With more than one generation the oldest is full: nothing can join it any more.
+    // With several generations queued, the oldest is sealed and waiting would add nothing to it.
     if (this.gatheredTurns === GATHER_TURNS || this.groups.size > 1) return false
     let changes = 0
     for (const { own } of this.ports.partitions.values()) changes += own.openGeneration.length
@@ -251,7 +254,7 @@ export class Committer {
   }
 
   private run(): void {
-    // A turn that was asked for before the end may come after it; the journal takes nothing more then.
+    // A run that was scheduled before the journal closed may fire after it.
     if (this.ended) return
     if (this.isWaiting) {
       for (const { durable } of this.groups.values()) durable.reach(undefined)
@@ -294,7 +297,8 @@ export class Committer {
     const next = this.nextGenerations(partitions, ({ own }) => own.generations()[0])
     for (const partition of partitions) {
       if (!this.joined.mayGo(partition, next)) continue
-      // From here on a snapshot must carry them: their records are in the segment that it would replace.
+      // From here on a snapshot must include these writes, because their records are in the segment that it
+      // replaces.
       const added = this.held.add(partition, this.journalsAs ?? partition.ownReplica.replica)
       if (!added) continue
       this.joined.gone(added.generation)
@@ -307,7 +311,7 @@ export class Committer {
     if (records.length > 0) this.flight = { position: journal.append(records), numbered: [], held }
   }
 
-  /** Only asked for while any of them wait for each other. */
+  /** Returns each partition's next generation, which is needed only while some generations are joined. */
   private nextGenerations(
     partitions: readonly Partition[],
     nextOf: (partition: Partition) => Generation | undefined,

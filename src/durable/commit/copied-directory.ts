@@ -6,17 +6,19 @@ import type { DirectoryPlace, Disk } from '../../base/ports/environment.js'
  */
 export const MOVED_FILE = 'moved'
 
-/** How a data directory came to be where it is, since its server ran last. */
+/** What has happened to a data directory since its server last ran. */
 export type Move = 'none' | 'moved' | 'copied'
 
-/** The two are not one directory: the process that wrote in the first one may still write there, or again. */
+/** Whether these are different directories, in which case the process that used the first may still write there. */
 export function isElsewhere(before: DirectoryPlace, now: DirectoryPlace): boolean {
   const differs = (part: 'machine' | 'node' | 'born') =>
     before[part] !== '' && now[part] !== '' && before[part] !== now[part]
   return differs('machine') || differs('node') || differs('born') || haveOtherAdapters(before, now)
 }
 
-/** A machine may lose an adapter or get one. A clone has none of those of the original. */
+/**
+ * Detects a cloned machine. A machine may gain or lose a network adapter, but a clone shares none with its original.
+ */
 function haveOtherAdapters(
   { adapters: before = '' }: DirectoryPlace,
   { adapters: now = '' }: DirectoryPlace,
@@ -25,7 +27,7 @@ function haveOtherAdapters(
   return before !== '' && now !== '' && !before.split(' ').some((adapter) => known.has(adapter))
 }
 
-/** `before`: where the directory was when its journal was written last. */
+/** Detects a move or copy. `before` is where the directory was when its journal was last written. */
 export async function findMove(
   disk: Disk,
   directory: string,

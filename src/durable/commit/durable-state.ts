@@ -44,23 +44,26 @@ import { RunningTime, ranBefore } from './running-time.js'
 import { SNAPSHOT_MIN_BYTES, writeSnapshot } from './snapshotter.js'
 import type { WriteGroup } from './write-group.js'
 
-/** A backup older than this, in running time, is no longer recognised as holding writes that were numbered since. */
+/**
+ * How long numbering markers are kept, in running time. In an older backup, unnumbered writes are no longer
+ * recognised as already numbered.
+ */
 const BACKUP_AGE_MS = 30 * 24 * 60 * 60 * 1000
 
 export interface DurableStateOptions {
   readonly serverId: string
-  /** Undefined: memory only. */
+  /** Undefined for a memory-only server. */
   readonly dataDir: string | undefined
   readonly worlds: readonly string[]
-  /** Undefined: no ledger is kept. */
+  /** Undefined if the node keeps no ledger. */
   readonly ledger: { readonly retentionMs: number; readonly maxBytes: number } | undefined
   readonly logger: Logger
 }
 
 export interface DurableStateOwner {
-  /** `writer`: whose cell has changed, when it was one cell. */
+  /** `writer` is the replica whose cell changed, if the change came from a single cell. */
   entryChanged(partition: Partition, entry: EntryRow, writer?: ReplicaState): void
-  /** Own writes may leave the server now. */
+  /** Called when local writes are durable and may be replicated. */
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void
   /** Everything journalled up to this position survives a crash. */
   durable(position: JournalPosition): void
@@ -68,8 +71,8 @@ export interface DurableStateOwner {
 }
 
 /**
- * The state of this server and its journal: replayed at the start, written by group commit, shortened by
- * snapshots. Owns the incarnation under which this server writes.
+ * A server's state together with its journal. The state is replayed at start-up and written by group commit, and
+ * snapshots keep the journal short. This class also owns the incarnation under which the server writes.
  */
 export class DurableState {
   readonly partitions: Partitions
@@ -79,14 +82,17 @@ export class DurableState {
   readonly raftDisk = new RaftDisk()
   readonly checkpoints: CheckpointLog
   readonly subscribers = new SubscriberLog()
-  ledger: Ledger | undefined // Undefined: none is kept.
+  ledger: Ledger | undefined // Undefined if the node keeps no ledger.
   private journal: Journal | undefined
   private current: Incarnation | undefined
   private place: DirectoryPlace | undefined
   private earlier: EarlierWriters | undefined
-  /** The original of this directory may be written as well: nothing may be numbered before a new incarnation is taken. */
+  /**
+   * Set if the directory is a copy whose original may still be in use. Nothing may be numbered until a new
+   * incarnation is taken.
+   */
   isCopy = false
-  private isAlone = false // An operator has said at this start that no other process has the name.
+  private isAlone = false // An operator has declared, in this run, that no other process has this name.
   private journalError: SiloMeshError | undefined
   private stopped = false
   private lastSnapshotBytes = 0
@@ -154,7 +160,7 @@ export class DurableState {
     return this.committer.groupOf(partition)
   }
 
-  /** Those of writes that no flush has taken yet. */
+  /** Returns the write groups that have not been flushed yet. */
   openGroups(): WriteGroup[] {
     return [...this.partitions.byName.values()]
       .filter(({ own }) => !own.isEmpty)
@@ -188,14 +194,15 @@ export class DurableState {
   }
 
   /**
-   * From now on this server writes as a new replica (invariant I1): a peer knew writes of the old one that are
-   * gone here. Waits for a flush under way; writes that are not numbered yet become the new replica's. `writtenElsewhere`:
-   * replicas of this server that another process may still write. `after`: the latest one that peers know.
+   * Switches to a new replica because a peer knows writes of the old one that are missing here (invariant I1). It
+   * waits for any flush in progress, and unnumbered writes pass to the new replica. `writtenElsewhere` lists this
+   * server's replicas that another process may still write, and `after` is the latest replica that peers know.
    */
   async takeNewIncarnation(writtenElsewhere: readonly ReplicaId[], after?: ReplicaId): Promise<Incarnation> {
     await this.committer.whenLanded()
     this.requireWritable()
-    // Nobody knows which operations the lost writes were, nor whether this copy is an older one.
+    // The checkpoint log may now have a gap: the lost operations are unknown, as is whether this copy is an older
+    // one.
     changeMarks(this, this.checkpoints.losing())
     const others = this.isAlone ? [] : writtenElsewhere.filter((other) => !this.earlier?.replicas.has(other))
     this.isAlone = false
@@ -209,7 +216,7 @@ export class DurableState {
     return this.current
   }
 
-  /** This directory goes on as the one that it is a copy of: its original is gone for good. */
+  /** Lets a copied directory continue as the same replica, because its original is gone for good. */
   settleInPlace(): void {
     if (!this.isCopy) return
     this.isCopy = false
@@ -218,7 +225,10 @@ export class DurableState {
     this.note(this.current)
   }
 
-  /** The name is this process's alone. `willChange`: a new incarnation is about to be taken, which leaves nothing either. */
+  /**
+   * Records that no other process uses this server's name. With `willChange`, this also applies to the incarnation
+   * about to be taken.
+   */
   takeOver(willChange: boolean): Promise<void> {
     this.requireWritable()
     this.isAlone = willChange
@@ -251,7 +261,7 @@ export class DurableState {
       this.committer.failed(new NotRunningError('the node stopped before this write was durable'), true)
     }
     await this.snapshotting
-    // While the directory is this server's: the journal gives it up.
+    // Close the ledger first, because closing the journal releases the lock on the directory.
     await this.ledger?.close()
     await this.openJournal.close()
   }
@@ -302,7 +312,7 @@ export class DurableState {
     }
   }
 
-  /** Whether the directory is another one than that in which `before` was written. */
+  /** Determines whether the directory was moved or copied since `before` was recorded. */
   private async findMove(before: Incarnation | undefined): Promise<Move> {
     const { dataDir } = this.config
     const { disk, machineMemory } = this.environment
@@ -312,7 +322,7 @@ export class DurableState {
     return findMove(disk, dataDir, before?.place, this.place)
   }
 
-  /** The journal says where the directory is now: the operator's word for it has served. */
+  /** Removes the operator's `moved` file once the journal has recorded the directory's new location. */
   private async endMove(): Promise<void> {
     await this.openJournal.whenDurable(this.openJournal.appended)
     await this.environment.disk.remove(`${this.config.dataDir}/${MOVED_FILE}`)
@@ -330,7 +340,7 @@ export class DurableState {
     const before = replay.incarnation
     this.isCopy = move === 'copied'
     this.isAlone = move === 'moved'
-    // Of a copy the place is noted with its new incarnation: until then a restart must find that it is one.
+    // A copy records its location only with its new incarnation, so that an earlier restart still detects the copy.
     this.current = before
       ? {
           replica: before.replica,
@@ -344,8 +354,8 @@ export class DurableState {
     this.committer.adoptUnnumbered(replay.unnumberedWrites())
     // A fresh name separates the writes made here from those that the original had journalled without a number.
     if (this.isCopy) this.committer.journalsAs = this.freshReplica()
-    // The directory may have lost writes since its last run, even all of them; its peers would know (invariant I2).
-    // Even of a new one: they may know a later replica of this server.
+    // Only peers can tell whether the directory has lost writes since its last run (invariant I2). That applies even
+    // to a new directory, because they may know a later replica of this server.
     this.committer.holdNumbering()
   }
 
@@ -404,7 +414,7 @@ export class DurableState {
   }
 }
 
-/** For observers: own writes are durable, and have their numbers. */
+/** Reports to the probe that local writes are durable and numbered. */
 export function reportCommitted(
   probe: Probe | undefined,
   partition: string,
@@ -417,7 +427,10 @@ export function reportCommitted(
   }
 }
 
-/** Later than `after`, and than every incarnation of this server in the partitions, whatever the clock says. */
+/**
+ * Returns a replica id that sorts after `after` and after every known incarnation of this server, whatever the clock
+ * says.
+ */
 export function freshReplica(
   serverId: string,
   environment: Pick<Environment, 'clock' | 'random'>,

@@ -1,20 +1,20 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { DirectoryPlace, MachineMemory } from '../../base/ports/environment.js'
 
-/** The oldest go first. */
+/** The most replicas remembered. The oldest are dropped first. */
 const MAX_WRITERS = 64
 
 /**
- * As which replicas earlier processes wrote in this data directory. The machine remembers them outside of the directory, so
- * backups that were put back into the directory do not hide them. The process that has the directory now knows that all of
- * them have ended. One entry a path, until the machine restarts.
+ * Remembers the replicas under which earlier processes wrote in this data directory. The record is kept outside the
+ * directory, so restoring a backup does not erase it, and the process that now holds the directory's lock knows that
+ * they have all ended. There is one record per path, which lasts until the machine restarts.
  */
 export class EarlierWriters {
-  /** Empty: the machine has started since, or nobody ran here. */
+  /** Empty if the machine has restarted since, or no process has run here. */
   readonly replicas: ReadonlySet<ReplicaId>
   private readonly name: string
   private readonly directory: string
-  /** This process's own are among them; the latest is the last. */
+  /** The earlier replicas followed by this process's own, latest last. */
   private writers: readonly ReplicaId[]
 
   constructor(

@@ -9,7 +9,10 @@ import { partitionOfWorld } from './partitions.js'
 
 type Durables = Pick<DurableState, 'append' | 'committer' | 'incarnation' | 'partitions'>
 
-/** The shared partition, and the worlds in the options of this server. One that it only visited when it stopped stays now. */
+/**
+ * Hosts the shared partition and the configured worlds. A configured world that was only being visited becomes fully
+ * hosted.
+ */
 export function hostConfigured(durableState: Durables, worlds: readonly string[]): void {
   void durableState.partitions.shared
   for (const name of worlds.map(partitionOfWorld)) {
@@ -19,7 +22,7 @@ export function hostConfigured(durableState: Durables, worlds: readonly string[]
 }
 
 /**
- * From now on this server hosts the partition, also when it only visited it before. Returns where the journal says so.
+ * Starts hosting a partition, or turns a visit into hosting, and returns the journal position of that record.
  * @throws OverloadedError, JournalFailedError: nothing has changed
  */
 export function hostPartition(durableState: Durables, name: string, isVisit = false): JournalPosition {
@@ -37,8 +40,9 @@ export function hostPartition(durableState: Durables, name: string, isVisit = fa
 }
 
 /**
- * Drops a partition that takes nothing any more. `mayGo` is asked at the very moment at which it would go. Returns where the
- * journal says so, or undefined when it stays. A crash before that is durable leaves the partition as it was.
+ * Drops a partition that no longer accepts changes, checking `mayGo` at the last moment. Returns the journal
+ * position of the record, or undefined if the partition stays. A crash before the record is durable leaves the
+ * partition as it was.
  */
 export async function dropPartition(
   durableState: Durables,

@@ -3,7 +3,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Generation, OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 
-/** One generation of each partition in it. */
+/** A set of joined generations, one per participating partition. */
 type Group = ReadonlyMap<Partition, Generation>
 
 /** What a write of one counter does. */
@@ -14,11 +14,11 @@ export interface PlainChange {
 }
 
 /**
- * Own writes of two partitions that go into the journal with one append: a crash leaves both or neither. The generations that
- * they are in wait for each other.
+ * Makes writes to several partitions atomic across a crash, by journalling their generations in one append.
  *
- * None waits for ever. A generation joins others only while all of them still take writes. So the groups have one order, and each
- * partition flushes its generations in that order.
+ * Joined generations wait for each other but cannot deadlock. A generation joins a group only while all of its
+ * members are still open, so the groups are totally ordered and each partition flushes its generations in that
+ * order.
  */
 export class JoinedGenerations {
   private readonly groups = new Map<Generation, Group>()
@@ -44,13 +44,16 @@ export class JoinedGenerations {
     this.join(first, second)
   }
 
-  /** Whether the next generation of a partition may be flushed: those that it waits for are next in theirs. */
+  /**
+   * Whether a partition's next generation may be flushed, which requires every generation joined to it to be next
+   * too.
+   */
   mayGo(partition: Partition, next: ReadonlyMap<Partition, Generation | undefined>): boolean {
     const group = this.groups.get(next.get(partition)!)
     return !group || [...group].every(([member, generation]) => next.get(member) === generation)
   }
 
-  /** It is on its way to the journal, with those that it has waited for. */
+  /** Forgets a generation that is being journalled with the rest of its group. */
   gone(generation: Generation): void {
     this.groups.delete(generation)
   }
@@ -64,7 +67,7 @@ export class JoinedGenerations {
     for (const generation of group.values()) this.groups.set(generation, group)
   }
 
-  /** When one generation of a group is full, the others take nothing more either. */
+  /** Seals the partition's open generation if any generation joined to it has been sealed. */
   private leaveClosedGroup({ own }: Partition): void {
     const group = this.groups.get(own.openGeneration)
     if (group && [...group].some(([member, generation]) => member.own.openGeneration !== generation))

@@ -9,14 +9,17 @@ import type { Cell } from '../../state/model/cell.js'
 import { MAX_DELTA_CELLS, MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
 
 const MAX_PLACE_PART_LENGTH = 64
-/** Each is the work of a person; the oldest go first. */
+/**
+ * The most replicas listed in `elsewhere`. Each results from someone copying the directory; the oldest are dropped
+ * first.
+ */
 export const MAX_ELSEWHERE = 64
 
 /** Which replica this server writes as, and how often that replica has been started. */
 export interface Incarnation {
   readonly replica: ReplicaId
   readonly starts: number
-  /** Where the data directory was. Undefined without one, and in records of before this was written. */
+  /** Where the data directory was. Undefined for a memory-only server and in records of older versions. */
   readonly place?: DirectoryPlace | undefined
   /** Replicas of this server that a process on another data directory may still write. */
   readonly elsewhere?: readonly ReplicaId[]
@@ -66,7 +69,10 @@ function placeFromTuple(value: WireValue): DirectoryPlace {
   return { machine: machine!, node: node!, born: born!, adapters }
 }
 
-/** A record of the journal. Too large for one when it has a large batch: then its parts are. */
+/**
+ * Encodes unnumbered writes for the journal. With a large batch the result exceeds one record and must be split into
+ * parts.
+ */
 export function encodeUnnumbered({ partition, replica, cells }: UnnumberedWrites): Uint8Array {
   const tuple: WireTuple = [MessageType.unnumbered, partition, replica, cells.map(cellToTuple)]
   return encodeMessage(tuple, MAX_PARTED_BYTES)
@@ -81,11 +87,14 @@ export function unnumberedFromTuple(tuple: WireTuple): UnnumberedWrites {
   }
 }
 
-/** From here on the server hosts the partition, or has dropped all of it but the cells of `keeps`, its own replica. */
+/**
+ * Records that the server hosts a partition or, if `keeps` is set, has dropped all of it except the cells of that
+ * replica, its own.
+ */
 export interface HostingRecord {
   readonly partition: string
   readonly keeps: ReplicaId | undefined
-  /** It hosts the partition only until it has handed over what is left there: see `Partitions.visited`. */
+  /** Whether the partition is hosted only to hand over stranded rights; see `Partitions.visited`. */
   readonly isVisit: boolean
 }
 

@@ -23,13 +23,13 @@ export function worldOfPartition(name: string): string | undefined {
 export class Partitions {
   readonly byName = new Map<string, Partition>()
   /**
-   * Of each world that was dropped, the cells that this server has written there. Should it host the world again, it goes
-   * on with the next number. Without them it would use numbers twice (invariant I2).
+   * This server's own cells of each dropped world. If it hosts the world again, they let it continue with the next
+   * sequence number instead of reusing numbers (invariant I2).
    */
   readonly dropped = new Map<string, Partition>()
   /**
-   * Partitions that this server had dropped, and hosts once more only to hand over rights that were granted to it too late.
-   * For everybody else it does not host them.
+   * The dropped partitions that this server is hosting again only to hand over rights that were granted to it too
+   * late. Other servers do not count it as a host.
    */
   readonly visited = new Set<string>()
   readonly definitions = new Definitions()
@@ -60,7 +60,7 @@ export class Partitions {
     return partition
   }
 
-  /** A copy of what `replica` has written in a partition, a piece a step. The partition must not change meanwhile. */
+  /** Copies one replica's cells, yielding after each delta. The partition must not change in the meantime. */
   *copyOf(partition: Partition, replica: ReplicaId): Generator<void, Partition> {
     const copy = this.create(partition.name)
     let from = 0
@@ -73,7 +73,7 @@ export class Partitions {
     return copy
   }
 
-  /** Gives up a partition, but for the copy. */
+  /** Drops a partition and keeps only `copy`. */
   drop(partition: Partition, copy: Partition): void {
     this.byName.delete(partition.name)
     this.visited.delete(partition.name)
@@ -81,7 +81,7 @@ export class Partitions {
     this.forgetDefinitions(partition)
   }
 
-  /** This server writes as this replica from now on: numbers of earlier ones are never used again. */
+  /** Discards the dropped partitions' cells of earlier replicas, whose sequence numbers will never be continued. */
   writeAs(replica: ReplicaId): void {
     for (const [name, copy] of this.dropped) {
       if (copy.known(replica) > 0) continue
@@ -90,7 +90,7 @@ export class Partitions {
     }
   }
 
-  /** Nobody uses it any more. */
+  /** Releases a discarded partition's references to item definitions. */
   private forgetDefinitions({ table }: Partition): void {
     for (const { entries, kind } of table.namespaces.values()) {
       if (kind !== CellKind.counter) continue

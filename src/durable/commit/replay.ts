@@ -18,7 +18,7 @@ import {
 import type { Partitions } from './partitions.js'
 
 interface RecordTaker {
-  /** False: the record is about something else. */
+  /** Returns false if the record is not of a type that this taker handles. */
   replay(type: number, tuple: WireTuple): boolean
 }
 
@@ -34,7 +34,7 @@ export class Replay {
 
   constructor(
     private readonly partitions: Partitions,
-    /** They take the records about the Raft group and about checkpoints. */
+    /** The handlers for records of the Raft group, checkpoints and subscribers. */
     private readonly others: readonly RecordTaker[],
   ) {}
 
@@ -44,8 +44,8 @@ export class Replay {
   }
 
   /**
-   * The last record has been taken. A snapshot leaves out the rest of a replica that is dropped while it is written; of
-   * any other a gap is damage.
+   * Checks the replay after the last record. A gap is allowed only for a replica that was dropped while a snapshot
+   * was being written; any other gap is corruption.
    * @throws InvariantViolation
    */
   end(): void {
@@ -105,13 +105,16 @@ export class Replay {
     }
   }
 
-  /** These may be all that the journal has of a world. */
+  /** Also hosts the partition, because these may be the journal's only records of that world. */
   private takeUnnumbered(writes: UnnumberedWrites): void {
     this.partitions.host(writes.partition)
     this.unnumbered.push(writes)
   }
 
-  /** A world may have been dropped while a snapshot was written, so that this has only the later part of its deltas. */
+  /**
+   * Applies a hosting record. A drop excuses gaps, because a snapshot taken meanwhile may lack the world's earlier
+   * deltas.
+   */
   private takeHosting({ isVisit, keeps, partition: name }: HostingRecord): void {
     const partition = this.partitions.host(name)
     if (isVisit) this.partitions.visited.add(name)

@@ -17,7 +17,9 @@ export class RunningTime {
     this.startedMs = clock.monotonicMs()
   }
 
-  /** `ranMs` is how long earlier starts have run according to the journal. A crash may lose a part of it. */
+  /**
+   * Continues from the running time of earlier starts, as recorded in the journal. A crash may have lost part of it.
+   */
   resume(ranMs: number): void {
     this.ranMs = ranMs
   }

@@ -9,7 +9,7 @@ const FORMER_FILE = 'retired-before'
 const MAX_FILE_BYTES = 64 * 1024
 const JOURNAL_FILE = /^(journal|snapshot)-/
 
-/** What the journal of a retired replica held stays in a directory of its own. */
+/** Returns the directory in which a retired replica's journal is preserved. */
 export function formerDirectory(directory: string, replica: ReplicaId): string {
   return `${directory}/retired-${incarnationOfReplica(replica)}`
 }
@@ -21,8 +21,8 @@ export async function formerReplicasOf(disk: Disk, directory: string): Promise<R
 }
 
 /**
- * Before the journal is opened: when this server was retired, moves its journal aside. A crash meanwhile only makes the next start
- * go on with it. Returns the last replica that was retired.
+ * Moves the journal aside if this server was retired, and must run before the journal is opened. After a crash, the
+ * next start resumes the move. Returns the last retired replica.
  * @throws DirectoryInUseError, DiskError
  */
 export async function setRetiredAside(disk: Disk, directory: string): Promise<ReplicaId | undefined> {

@@ -23,10 +23,15 @@ export interface SnapshotSource {
   readonly partitions: Partitions
   readonly incarnation: () => Incarnation
   readonly runningTime: RunningTime
-  /** As of the call, however late they are read; without what has a number by then. */
+  /**
+   * Captures the unnumbered writes at the time of the call. Those that are numbered before they are read are
+   * skipped.
+   */
   readonly unnumberedWrites: () => readonly Iterable<UnnumberedWrites>[]
-  /** What else the journal has: of the Raft group, and of checkpoints. */
-  readonly others: readonly { /** As of the call. */ records(): Iterable<Uint8Array> }[]
+  /** The journal's other contents: the Raft group, checkpoints and subscribers. */
+  readonly others: readonly {
+    /* Captures the records at the time of the call. */ records(): Iterable<Uint8Array>
+  }[]
   readonly soon: (task: () => void) => void
 }
 
@@ -41,7 +46,7 @@ export async function writeSnapshot(source: SnapshotSource): Promise<number> {
   const before = source.journal.appended
   const unnumbered = source.unnumberedWrites()
   const incarnation = source.incarnation()
-  // What the next segment leaves out because the journal has it already: a definition is journalled once.
+  // Capture the definitions now. Each is journalled only once, so the next segment will not repeat them.
   const definitions = source.partitions.definitions.records()
   const others = source.others.map((other) => other.records())
   const writer = await opening
@@ -91,7 +96,7 @@ function* encodeAll(writes: Iterable<UnnumberedWrites>): IterableIterator<Uint8A
   for (const each of writes) yield encodeUnnumbered(each)
 }
 
-/** All partitions, and what is kept of dropped ones. A world may be dropped or hosted again meanwhile. */
+/** Yields all hosted partitions and the remains of dropped ones, even if worlds are dropped or added meanwhile. */
 function* unwritten({ byName, dropped }: Partitions): IterableIterator<Partition> {
   const written = new Set<Partition>()
   for (;;) {
@@ -102,7 +107,7 @@ function* unwritten({ byName, dropped }: Partitions): IterableIterator<Partition
   }
 }
 
-/** As of now. A later change is in the journal's next segment. */
+/** Returns the current hosting records. Later changes go into the journal's next segment. */
 function hostingRecords({ byName, dropped, shared, visited }: Partitions): Uint8Array[] {
   const hosted = [...byName.keys()].filter((name) => name !== SHARED_PARTITION)
   return [
@@ -115,7 +120,7 @@ function hostingRecords({ byName, dropped, shared, visited }: Partitions): Uint8
   ].map((tuple) => encodeMessage(tuple))
 }
 
-/** Records for one turn each: about as many bytes as a delta has. */
+/** Groups records into runs of about one delta's size, each to be written in one turn of the event loop. */
 function* inRuns(records: Iterable<Uint8Array>): IterableIterator<Uint8Array[]> {
   let run: Uint8Array[] = []
   let bytes = 0

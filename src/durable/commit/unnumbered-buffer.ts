@@ -20,26 +20,27 @@ import type { UnnumberedWrites } from './journal-records.js'
 import { Milestone, type WritePosition } from './write-group.js'
 
 /**
- * Changes that wait for a number. `inOneFlush`: most that are numbered at once, but for the rest of a batch.
- * `ofEarlierStarts`: with more of them, writes are refused. Changes of one start are merged. Those of two starts are not: the
- * earlier ones may come from an older copy of the directory, and have numbers already. The simulator uses smaller limits.
+ * Limits on unnumbered changes, which the simulator lowers. `inOneFlush` is the most that one flush numbers, apart
+ * from finishing a batch. Beyond `ofEarlierStarts` changes from earlier starts, writes are refused. Changes are
+ * coalesced within one start but not across starts, because earlier ones may come from an older copy of the
+ * directory and be numbered already.
  */
 export const HELD_LIMITS = { inOneFlush: MAX_GENERATION_CHANGES, ofEarlierStarts: 4_000_000 }
 
-/** What all journal records of these writes say. */
+/** The fields shared by all journal records of one buffer. */
 export interface HeldOrigin {
   readonly partition: Partition
-  /** As whom this server wrote when it journalled them. */
+  /** The replica under which the writes were journalled. */
   readonly replica: ReplicaId
-  /** Numbered together with the writes: see numbered-marks.ts. */
+  /** The key of the marker cells that are numbered with the writes; see numbered-marks.ts. */
   readonly id: string
   /** Until when the id must be known, in running time. */
   readonly expiresAtMs: number
-  /** They are of an earlier start of this server, or of the one whose directory was copied. */
+  /** Whether the writes come from an earlier start of this server, or of the server whose directory was copied. */
   readonly isAdopted: boolean
 }
 
-/** Kinds whose changes say the same in any order, or whose last one counts. */
+/** The kinds whose changes can be coalesced, because they commute or the last one wins. */
 const MERGED_KINDS: ReadonlySet<number> = new Set([
   CellKind.counter,
   CellKind.register,
@@ -49,22 +50,22 @@ const MERGED_KINDS: ReadonlySet<number> = new Set([
   CellKind.operation,
 ])
 
-/** Each is written once, and goes when its time is over. */
+/** The kinds that are written once and removed when they expire. */
 const EXPIRING_KINDS: ReadonlySet<number> = new Set([CellKind.event, CellKind.operation])
 
 /**
- * Own writes of one partition that are durable and have no number. Each entry has one change, however often it was written:
- * a server may be alone for weeks. An entry that is written again takes the place of its last write, and leaves the batch
- * of the one before. That is also how numbered cells behave.
+ * Holds one partition's local writes that are durable but have no sequence number. Writes are coalesced to one
+ * change per entry, because a server may be isolated for weeks. As with numbered cells, a rewritten entry moves to
+ * the position of its last write and leaves its previous batch.
  */
 export class UnnumberedBuffer {
-  /** They all have numbers from then on. */
+  /** Reached when all of the buffer's writes are numbered. */
   readonly numbered = new Milestone<WritePosition>()
   private readonly changes = new Map<EntryRow, OwnChange>()
-  /** As whom this server has begun to number them. */
+  /** The replica under which numbering has begun. */
   private begunAs: ReplicaId | undefined
   private isClosed = false
-  /** Forgotten, and perhaps still in the hands of a snapshot. Their rows may be used again. */
+  /** Expired changes that a running snapshot may still refer to, although their rows may have been reused. */
   private readonly expired = new WeakSet<OwnChange>()
 
   constructor(readonly origin: HeldOrigin) {}
@@ -77,26 +78,29 @@ export class UnnumberedBuffer {
     return this.begunAs === this.origin.partition.ownReplica.replica
   }
 
-  /** Another process may still write as their replica, and numbers them then. Until that is known they stay (I6). */
+  /**
+   * Whether another process may still write as these writes' replica, and number them itself. They stay here until
+   * that is resolved (I6).
+   */
   get isLeft(): boolean {
     const { partition, replica } = this.origin
     return partition.writtenElsewhere.has(replica)
   }
 
-  /** What they add to the own rights to an entry. */
+  /** Returns what the buffered writes add to the local rights to an entry. */
   rightsTo(entry: EntryRow): Quantity {
     const change = this.changes.get(entry)
     if (!change) return 0
     return [...(change.granted?.values() ?? [])].reduce(subtractQuantities, counterContribution(change))
   }
 
-  /** Whether later writes of this server may be merged with these. */
+  /** Whether a later generation may be coalesced into this buffer. */
   takes(generation: Generation, replica: ReplicaId): boolean {
     if (this.isClosed || this.origin.isAdopted || replica !== this.origin.replica) return false
     return this.isMergeable(generation)
   }
 
-  /** Once they are in the journal, or about to be. */
+  /** Adds a generation that is in the journal or about to be appended. */
   add(generation: Generation): void {
     if (!this.isMergeable(generation)) this.isClosed = true
     for (const change of numberingOrder(generation)) {
@@ -107,7 +111,7 @@ export class UnnumberedBuffer {
     }
   }
 
-  /** Grants and what folds write are numbered as they were written; few are under way when numbering stops. */
+  /** Grants and fold writes must be numbered exactly as written. Few of them are pending when numbering is held. */
   private isMergeable(generation: Generation): boolean {
     const { table } = this.origin.partition
     return generation.every(
@@ -120,7 +124,9 @@ export class UnnumberedBuffer {
     return [...this.changes.values()]
   }
 
-  /** Forgets what turns out to be part of numbered writes. They came from peers, or were in the journal. */
+  /**
+   * Drops the changes that turn out to be in numbered cells already, whether those came from peers or the journal.
+   */
   dropNumbered(): void {
     const { id, partition } = this.origin
     const isNumbered = areNumbered(partition.table, id) ? () => true : numberedPart(partition.table, id)
@@ -129,7 +135,7 @@ export class UnnumberedBuffer {
     if (numbered.length > 0) partition.forgetUnnumbered(numbered)
   }
 
-  /** Forgets operation ids and events whose time is over. No other server knows them. One look a step. */
+  /** Drops expired operation ids and events, which no other server has seen. It yields once per change examined. */
   *forgetExpired(nowMs: number): Generator<undefined> {
     const { own, table } = this.origin.partition
     for (const change of this.changes.values()) {
@@ -145,12 +151,13 @@ export class UnnumberedBuffer {
     }
   }
 
-  /** The oldest changes, as many as one flush takes. They belong to that flush, which must become durable. */
+  /** Removes and returns the oldest changes, up to one flush's worth. The caller must make that flush durable. */
   take(): Generation {
     const { partition } = this.origin
     const taken: OwnChange[] = []
     if (!this.isBegun) {
-      // A cell that is written between the two marks without its change would pass for numbered: these come before.
+      // Page out long grant lists before the first marker. A cell written after it without its change would pass for
+      // numbered.
       const long = longLists(this.generation(), partition.table)
       if (long.length > 0) return long.map((entry) => ({ ...emptyChange(entry), isTouched: true }))
       this.isClosed = true
@@ -179,7 +186,7 @@ export class UnnumberedBuffer {
     return withOwnSpans(taken)
   }
 
-  /** An earlier start of this server has numbered a part of them. */
+  /** Whether an earlier start of this server has already numbered part of the buffer. */
   private hasBegunBefore(): boolean {
     const { id, partition } = this.origin
     const { ownReplica, table } = partition
@@ -193,7 +200,7 @@ export class UnnumberedBuffer {
     return { ...emptyChange(table.entry(table.namespace(kind, ''), id)), object: [expiresAtMs] }
   }
 
-  /** For a snapshot: as they are now, however late they are read. It skips what has a number by then. */
+  /** Captures the buffer for a snapshot. Changes that are numbered before the result is read are skipped. */
   records(): Iterable<UnnumberedWrites> {
     return this.recordsOf(this.generation())
   }
@@ -236,7 +243,10 @@ function include(change: OwnChange, before: OwnChange): void {
   change.compensated = addQuantities(change.compensated, before.compensated)
 }
 
-/** Copies whose batches name only those that are still in them; a snapshot may be reading the originals. */
+/**
+ * Copies the changes with spans that list only the remaining members, because a snapshot may be reading the
+ * originals.
+ */
 function withOwnSpans(changes: readonly OwnChange[]): OwnChange[] {
   let batch: OwnChange['span']
   let span: OwnChange['span']

@@ -13,24 +13,24 @@ import type { UnnumberedWrites } from './journal-records.js'
 import { asRecord, HELD_LIMITS, UnnumberedBuffer } from './unnumbered-buffer.js'
 import type { Milestone, WritePosition } from './write-group.js'
 
-/** A fresh id, and until when it must be known. */
+/** Returns an id for a new buffer, and the running time until which its marker cells must be kept. */
 export type NextId = () => { readonly id: string; readonly expiresAtMs: number }
 
 /** One flush of writes that had no number. */
 export interface HeldFlush {
   readonly generation: Generation
-  /** Reached with this flush: it is the last one. */
+  /** Set if this flush is the buffer's last, and reached when it lands. */
   readonly numbered: Milestone<WritePosition> | undefined
 }
 
-/** Own writes that wait for a number, in the order in which they get it. */
+/** Queues the local writes that await sequence numbers, in the order in which they will be numbered. */
 export class UnnumberedQueue {
   private held: UnnumberedBuffer[] = []
   private adopted = 0
 
   constructor(private readonly nextId: NextId) {}
 
-  /** Too much is left of earlier starts: only a link with the peers helps. */
+  /** Whether too many writes from earlier starts are waiting. Only contact with peers can drain them. */
   get isFull(): boolean {
     return this.adopted > HELD_LIMITS.ofEarlierStarts
   }
@@ -40,7 +40,10 @@ export class UnnumberedQueue {
     return this.held.some(({ isLeft }) => !isLeft)
   }
 
-  /** Takes a generation that is about to be journalled as `replica`. Returns its records, and where its number will be known. */
+  /**
+   * Takes a generation that is about to be journalled as `replica`. Returns its records and the milestone of its
+   * numbering.
+   */
   add(partition: Partition, replica: ReplicaId) {
     const taken = partition.takeUnnumbered()
     if (!taken) return undefined
@@ -67,7 +70,7 @@ export class UnnumberedQueue {
     const mark = cells.find((cell): cell is ObjectCell => cell.kind === CellKind.unnumberedRecord)
     const { id, expiresAtMs } = mark ? { id: mark.key, expiresAtMs: mark.value[0] } : this.nextId()
     if (areNumbered(table, id)) return
-    // This server may have stopped while it numbered them.
+    // The server may have stopped partway through numbering these writes.
     const isNumbered = numberedPart(table, id)
     const left = cells.filter((cell) => cell !== mark && !isNumbered(table.entryFor(cell)))
     if (left.length === 0) return
@@ -81,7 +84,7 @@ export class UnnumberedQueue {
     partition.own.withheld.find ??= (entry) => this.withheld(partition, entry)
   }
 
-  /** The rights in writes that are left to another process. */
+  /** Returns the rights contained in writes that another process may still number. */
   private withheld(partition: Partition, entry: EntryRow): Withheld | undefined {
     if (partition.writtenElsewhere.size === 0) return undefined
     const left = this.of(partition).filter(({ isLeft }) => isLeft)
@@ -107,7 +110,7 @@ export class UnnumberedQueue {
     return undefined
   }
 
-  /** Those of a partition, each entry once for every start that has written it. */
+  /** Returns a partition's buffered changes, one generation per buffer. */
   generations(partition: Partition): Generation[] {
     return this.of(partition).map((held) => held.generation())
   }
@@ -121,7 +124,7 @@ export class UnnumberedQueue {
     for (const held of this.of(partition)) yield* held.forgetExpired(nowMs)
   }
 
-  /** Where writes of an earlier run, journalled by a former incarnation, still have no number. */
+  /** Returns the partitions that still have unnumbered writes journalled by a former incarnation. */
   formerPartitions(): ReadonlySet<Partition> {
     const former = this.held.filter(({ isLeft, origin: { isAdopted, partition, replica } }) => {
       return isAdopted && !isLeft && replica !== partition.ownReplica.replica

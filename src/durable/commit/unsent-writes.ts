@@ -11,19 +11,22 @@ import { Replayer } from '../journal/replayer.js'
 import { unnumberedFromTuple } from './journal-records.js'
 import { worldOfPartition } from './partitions.js'
 
-/** What a retired server had done, and no other server knew. */
+/** A change made by a retired server that never reached another server. */
 export interface UnsentWrite {
   /** 'items': a storage. 'state': a shared value. */
   readonly type: 'items' | 'state'
-  /** Undefined: shared by all servers. */
+  /** Undefined for the shared partition. */
   readonly world: string | undefined
   /** Id of the storage; empty for a shared value. */
   readonly storage: string
   /** Canonical item key, or the key of the shared value. */
   readonly key: string
-  /** Items that were put in, less those that were taken out. */
+  /** The amount deposited minus the amount withdrawn. */
   readonly change: bigint
-  /** False: the journal had forgotten what the mesh knew. `change` is all that this server ever did with the item. */
+  /**
+   * False if the journal no longer shows the value that the mesh knew. `change` is then this server's lifetime total
+   * for the item.
+   */
   readonly isExact: boolean
 }
 

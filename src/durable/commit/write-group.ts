@@ -10,15 +10,15 @@ export interface WritePosition {
 interface MilestoneWaiter<T> {
   readonly resolve: (value: T) => void
   readonly reject: (error: Error) => void
-  /** Waits on when a failure is not final. */
+  /** Whether the waiter keeps waiting through a failure that is not final. */
   readonly isPatient: boolean
 }
 
-/** A promise that exists only once somebody asks: most receipts are never looked at. */
+/** A lazy promise, which allocates nothing until someone waits. Most receipts are never awaited. */
 export class Milestone<T> {
   private outcome: { value: T } | { error: Error } | undefined
   private waiters: Set<MilestoneWaiter<T>> | undefined
-  /** Those who waited for this one wait there. */
+  /** The milestone to which this one's waiters were moved. */
   private successor: Milestone<T> | undefined
 
   get reached(): boolean {
@@ -31,13 +31,13 @@ export class Milestone<T> {
     for (const { resolve } of this.takeWaiters()) resolve(value)
   }
 
-  /** Those who wait for `other` wait for this one from now on. */
+  /** Takes over the waiters of `other`. */
   admit(other: Milestone<T>): void {
     for (const waiter of other.takeWaiters()) this.add(waiter)
     other.successor = this
   }
 
-  /** Rejects those who wait now. Unless `final`, later askers wait again, and the patient ones wait on. */
+  /** Rejects the current waiters. Unless the failure is `final`, patient waiters stay and new ones may wait. */
   fail(error: Error, final: boolean): void {
     if (this.outcome) return
     if (final) this.outcome = { error }
@@ -52,7 +52,7 @@ export class Milestone<T> {
     return this.promise(false)
   }
 
-  /** The same for somebody who may give up: after `leave` nothing is kept of the wait, and the promise stays open. */
+  /** Like `wait`, but cancellable. After `leave` the waiter is forgotten and the promise never settles. */
   waitUntilLeft(): { readonly reached: Promise<T>; readonly leave: () => void } {
     let waiter: MilestoneWaiter<T> | undefined
     const reached = this.promise(false, (added) => {
@@ -61,7 +61,7 @@ export class Milestone<T> {
     return { reached, leave: () => waiter && this.remove(waiter) }
   }
 
-  /** Rejects only when it can never be reached any more: for what is to follow however long it takes. */
+  /** Waits through temporary failures, such as a full disk, and rejects only on a final one. */
   waitOut(): Promise<T> {
     return this.promise(true)
   }
@@ -94,16 +94,21 @@ export class Milestone<T> {
 }
 
 /**
- * All writes of one flush share their fate: one group of them is what receipts point to, so that a deposit
- * costs one small object.
+ * The progress shared by all writes of one flush. Receipts point to it, so a deposit allocates only one small
+ * object.
  */
 export class WriteGroup {
-  /** The journal holds it (with durability 'memory': it has been applied for good). */
+  /**
+   * Reached when the journal holds the writes or, with durability 'memory', when they have been applied for good.
+   */
   readonly durable = new Milestone<undefined>()
-  /** It has a number and may leave the server. Usually the same moment; later after a restart. */
+  /**
+   * Reached when the writes have sequence numbers and may be replicated. That is later than `durable` only while
+   * numbering is held.
+   */
   numbered = new Milestone<WritePosition>()
 
-  /** Its writes were merged with others that get their numbers together. */
+  /** Shares the `numbered` milestone of the buffer into which this group's writes were coalesced. */
   waitFor(others: Milestone<WritePosition>): void {
     others.admit(this.numbered)
     this.numbered = others

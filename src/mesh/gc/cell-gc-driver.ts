@@ -11,22 +11,22 @@ export interface CellGcDriverOptions {
   readonly acknowledgements: () => Acknowledgements
   /** Servers that host a partition, as far as known, this one included. */
   readonly knownServers: (partition: string) => readonly string[]
-  /** Own writes get numbers, and the journal takes them. */
+  /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
-  /** Own writes that wait for a number outside of the partition. */
+  /** Returns the unnumbered local writes that are held outside the partition. */
   readonly unnumbered: (partition: Partition) => readonly Generation[]
-  /** Sees to the flush of what was written. */
+  /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
 }
 
-/** How often a server goes over its cells to free some. Simulated runs do so more often. */
+/** How often a server scans its cells for garbage. The simulator shortens the interval. */
 export const CELL_FREEING = { passMs: 60_000 }
 
 const TICK_MS = 100
 /** Cells and entries that are looked at in one turn: a millisecond or two. */
 const CELLS_PER_TURN = 2_000
 
-/** Frees the cells of items that are gone everywhere, a few at a time (docs/internals/garbage-collection.md). */
+/** Garbage-collects the cells of used-up items, a few at a time (docs/internals/garbage-collection.md). */
 export class CellGcDriver {
   private readonly work = new WeakMap<Partition, CellGc>()
   private timer: Timer | undefined
@@ -48,7 +48,7 @@ export class CellGcDriver {
     this.timer?.cancel()
   }
 
-  /** Servers that have to hold what this one has written last before it can go on. */
+  /** Lists the servers whose acknowledgements are needed before collection can continue. */
   waitingFor(): string[] {
     const servers = new Set<string>()
     for (const partition of this.options.partitions.values()) {

@@ -21,13 +21,15 @@ export interface ExpiryDriverOptions {
   readonly shortestRetentionMs: number
   /** How long shared state that has expired stays, for servers that are cut off. */
   readonly stateRetentionMs: number
-  /** How fast this server counts the running time of another replica: 0 when that is not its affair. */
+  /**
+   * The rate at which this server advances another replica's running time, or 0 if it is not responsible for that.
+   */
   readonly paceOf: (replica: ReplicaId, partition: Partition) => number
-  /** Own writes get numbers, and the journal takes them. */
+  /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
-  /** Forgets what has expired among own writes that wait for a number: one look a step. */
+  /** Drops expired unnumbered writes, yielding once per change examined. */
   readonly forgetUnnumbered: (partition: Partition, nowMs: number) => Iterator<undefined>
-  /** Sees to the flush of what was written. */
+  /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
 }
 
@@ -35,15 +37,15 @@ export interface ExpiryDriverOptions {
 const MIN_PASS_MS = 100
 const MAX_PASS_MS = 60_000
 const PASSES_PER_RETENTION = 16
-/** The running time of a server is written at least this often while anything waits for it: a crash takes no more. */
+/** While cells wait to expire, the running time is written at least this often, which bounds what a crash loses. */
 const MAX_UNTOLD_MS = 10 * 60_000
 /** Cells that are looked at in one turn of the event loop: a fraction of a millisecond. */
 const CELLS_PER_TURN = 2_000
 
 /**
- * Forgets what has been kept for long enough: operation ids, events, outcomes of withdrawals. This server says how far its
- * running time has come, in a clock cell, and everybody drops its cells by that (invariant K1, state/partition/writer-clocks.ts). For servers that
- * are gone it may fall to this one to go on counting.
+ * Expires operation ids, events and withdrawal outcomes. This server publishes its running time in a clock cell, by
+ * which every server drops its expired cells (invariant K1, state/partition/writer-clocks.ts). It may also be
+ * responsible for advancing the clocks of servers that are gone.
  */
 export class ExpiryDriver {
   private readonly witnessed = new WeakMap<Partition, WitnessedTimes>()
@@ -75,7 +77,7 @@ export class ExpiryDriver {
     this.began.set(ownReplica, clocks.beganMs(ownReplica.replica) ?? this.options.runningTime.nowMs())
   }
 
-  /** One partition after the other; then the next pass waits for its time. */
+  /** Sweeps the partitions one after another, and then schedules the next pass. */
   private sweep([partition, ...others]: readonly Partition[]): void {
     if (!partition) {
       this.start()
@@ -96,7 +98,7 @@ export class ExpiryDriver {
     work()
   }
 
-  /** Says how far running times have come, where cells wait for it. */
+  /** Publishes the running times for which cells are waiting. */
   private reportTimes(partition: Partition, waiting: ReadonlyMap<ReplicaState, number>): void {
     const { clocks, own, ownReplica } = partition
     const awaited = new AwaitedTimes(partition, waiting)
@@ -113,7 +115,7 @@ export class ExpiryDriver {
       const isOwn = state === ownReplica
       const time = isOwn ? { timeMs: nowMs, pace: 1 } : times.of(state)
       const reportedMs = clocks.timeOf(state.replica, state.known)
-      // The first time comes at once: others could not go on from where it began.
+      // Write the first reading immediately, because other servers need a starting point to continue the clock.
       const isFirst = isOwn && clocks.beganMs(state.replica) === undefined
       if (time && (isFirst || this.isDue(time, reportedMs, leftMs)))
         this.write(partition, state, Math.floor(time.timeMs))
@@ -130,8 +132,8 @@ export class ExpiryDriver {
   }
 
   /**
-   * A running time is written when a cell may go. It is also written now and then before, since a restart goes on from
-   * the written time. At first that is often, so that servers with short lives make progress as well.
+   * Whether to write a running time: when a cell can expire, and periodically before that, because a restart resumes
+   * from the written time. The period is short at first, so that short-lived servers also make progress.
    */
   private isDue({ timeMs, pace }: WitnessedTime, reportedMs: number, leftMs: number): boolean {
     const passedMs = Math.floor(timeMs) - reportedMs

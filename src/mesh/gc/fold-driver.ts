@@ -1,3 +1,19 @@
+/**
+ * The drivers of garbage collection. They supply the pure logic in state/gc with time and with the acknowledgements
+ * of other servers.
+ *
+ * - Every restart without its disk leaves a server with a former replica. `FoldDriver` folds it after a grace
+ *   period, once every known server has reported how much of it it holds, and drops it once every known server holds
+ *   the fold.
+ * - Every used-up item leaves counter cells. `CellGcDriver` zeroes and removes them; each zeroing step waits until
+ *   every known server has acknowledged the previous one.
+ * - Operation ids, events and withdrawal outcomes accumulate with use. `ExpiryDriver` expires them by running time
+ *   and waits for no acknowledgement.
+ *
+ * A known server that is away therefore delays the first two until it returns or is retired. See
+ * docs/internals/garbage-collection.md.
+ */
+
 import { incarnationOfReplica, type ReplicaId } from '../../base/model/identity.js'
 import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
@@ -24,16 +40,16 @@ export interface FoldDriverOptions {
   /** How long ago a replica must have ended before it is folded: see `FoldDriver`. */
   readonly graceMs: number
   readonly formerWrites: FormerWritesBarrier
-  /** When the live server started that has run for longest, this one aside. */
+  /** Returns the start time of the longest-running live server other than this one. */
   readonly oldestStartMs: () => number
   readonly acknowledgements: () => Acknowledgements
   /** Servers that host a partition, as far as known, this one included. */
   readonly knownServers: (partition: string) => readonly string[]
-  /** Own writes get numbers, and the journal takes them. */
+  /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
-  /** Sees to the flush of what was written. */
+  /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
-  /** Servers that are gone for good, and that this one takes over. */
+  /** Says which retired servers this server must take over. */
   readonly succession: Succession
 }
 
@@ -48,17 +64,18 @@ interface Work {
 }
 
 /**
- * Handles the former replicas of this server. It begins once every other known server has reported how far it knows
- * them, and all of that is here. This replica then claims the rights that they have left (state/gc/rights-reclaimer.ts).
- * After the grace time it folds them into itself (state/model/fold.ts). It drops the folded replicas of any server once every
- * known server holds their successor's cells.
+ * Folds this server's former replicas. It begins once every other known server has reported how much of them it
+ * holds, and all of that has arrived here. The current replica then claims their remaining rights
+ * (state/gc/rights-reclaimer.ts) and, after the grace period, folds them into itself (state/model/fold.ts). Any
+ * server's folded replicas are dropped once every known server holds their successor's cells.
  *
- * The grace time is for servers that no present server knows. Such a server joined through a replica that kept nothing
- * on disk, and went away before any other server knew it. What it holds of the former replicas still counts when it
- * comes before they are folded, and is refused after they were dropped.
+ * The grace period protects servers that no current member knows of, because they joined through a memory-only
+ * replica and went away before anyone else met them. Writes of the former replicas that only they hold still count
+ * if they arrive before the fold, and are refused after the replicas are dropped.
  *
- * A server may restart more often than that, for years. Then the run of another live server counts, to which such a server
- * could have come. The former replicas must have ended as long ago: the next one has the time of its beginning in its name.
+ * A server may keep restarting more often than the grace period. The period therefore also counts as over if another
+ * live server, which the unknown one could have contacted, has run that long, and the former replica ended that long
+ * ago. Its end is read from the timestamp in its successor's id.
  */
 export class FoldDriver {
   private readonly work = new WeakMap<Partition, Work>()
@@ -91,7 +108,9 @@ export class FoldDriver {
     this.timer?.cancel()
   }
 
-  /** Servers that have not confirmed yet what is folded here: as long as they are away, former replicas stay. */
+  /**
+   * Lists the servers whose reports or acknowledgements are missing, and that therefore keep former replicas alive.
+   */
   waitingFor(): string[] {
     const servers = new Set<string>()
     for (const partition of this.options.partitions.values()) {
@@ -120,7 +139,7 @@ export class FoldDriver {
   private moveOn(partition: Partition, hasFormers: boolean, last: ReplicaId | undefined): void {
     const { flush, formerWrites, meshTime, probe } = this.options
     const { fold, retiredGrants, rights } = this.workOf(partition)
-    // What this server's former replicas had begun is known once all of them is here.
+    // Takeovers begun by this server's former replicas are known only once all of their writes have arrived.
     const mayTakeOver = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
     this.takeOvers.begin(partition, fold, mayTakeOver)
     if (retiredGrants.isDue && formerWrites.areKnown(partition)) retiredGrants.step(CELLS_PER_TURN)
@@ -143,9 +162,11 @@ export class FoldDriver {
     if (!partition.own.isEmpty) flush(partition)
   }
 
-  /** Nobody holds more of the former replicas than is here (invariant F3). */
+  /**
+   * Whether a fold may begin, which requires that no known server holds more of the former replicas (invariant F3).
+   */
   private mayBegin(partition: Partition, fold: FoldWriter, last: ReplicaId): boolean {
-    // One after the other: each new fold goes through all cells again.
+    // Run one fold at a time, because each new fold rescans all cells.
     if (fold.last !== undefined && (isUpTo(last, fold.last) || !fold.isReleased())) return false
     if (partition.folds.isReleased(last)) return false
     return this.options.formerWrites.areKnown(partition) && fold.formers().every(isComplete)
@@ -177,7 +198,7 @@ export class FoldDriver {
     return [...replicas].sort()
   }
 
-  /** A replica that began before this time of the mesh has outlived the grace time. */
+  /** Returns the mesh time before which a replica must have ended for its grace period to be over. */
   private oldestStart(): number {
     const { clock, graceMs, meshTime, partitions } = this.options
     const nowMs = clock.monotonicMs()
@@ -202,7 +223,10 @@ export class FoldDriver {
   }
 }
 
-/** Replicas of one server, in their order, whose successors began before a time. A clock that was never set says nothing. */
+/**
+ * Returns those of a server's sorted replicas whose successor began before `timeMs`. Timestamps from a clock that
+ * was never set are ignored.
+ */
 export function endedBefore(replicas: readonly ReplicaId[], timeMs: number): ReplicaId[] {
   return replicas.filter((_, place) => {
     const next = replicas[place + 1]

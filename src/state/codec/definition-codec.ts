@@ -9,17 +9,17 @@ import {
   MAX_ITEM_BYTES,
 } from '../../base/model/items/large-item.js'
 
-/** The data of a large item as it travels and as it is journalled. `text` is UTF-8; undefined: the sender has none. */
+/** A large item's data, as sent and journalled. `text` is UTF-8, or undefined if the sender does not have it. */
 export interface Definition {
   readonly hash: string
   readonly text: Uint8Array | undefined
 }
 
-/** Most hashes in one request; who needs more sends several. */
+/** The most hashes in one request. A server that needs more sends several requests. */
 export const MAX_HASHES_ASKED = 1024
 
 export function encodeDefinition({ hash, text }: Definition): Uint8Array {
-  // The largest one is a little more than one message, and travels in parts.
+  // The largest definition slightly exceeds one message, and is sent in parts.
   return encodeMessage([MessageType.definition, hash, text ?? null], MAX_PARTED_BYTES)
 }
 

@@ -87,7 +87,7 @@ export function deltaFromTuple(tuple: WireTuple): Delta {
   }
 }
 
-/** Rights are claimed of earlier replicas of the same server only. */
+/** Rejects claims (negative grants) on anything but an earlier replica of the same server. */
 function requireOwnClaims({ value: { granted } }: CounterCell, replica: ReplicaId): void {
   for (const [former, amount] of granted) {
     if (amount >= 0 || (former !== replica && isUpTo(former, replica))) continue
@@ -134,7 +134,7 @@ export function cellToTuple(cell: Cell): WireTuple {
   const isPlain = passed === undefined && taken === undefined
   if (isPlain && compensated === 0 && granted.length === 0) return totals
   const grants: WireValue[] = []
-  // A claim is negative, and never large.
+  // Claims are negative grants, and always fit a safe integer.
   for (const [replica, amount] of granted)
     grants.push(replica, amount < 0 ? Number(amount) : wireQuantity(amount))
   const whole = [...totals, wireQuantity(compensated), grants]
@@ -189,7 +189,9 @@ function readGrant(value: WireValue | undefined): number | bigint {
 
 type Passed = Pick<CounterValue, 'passed' | 'taken'>
 
-/** Two flat lists: giver, number, receiver, amount; then giver, number. */
+/**
+ * Encodes two flat lists: (giver, number, receiver, amount) for passed items, and (giver, number) for taken ones.
+ */
 export function passedToWire({ passed = [], taken = [] }: Passed): WireValue[] {
   const given = passed.flatMap(({ amount, giver, number, receiver }) => {
     return [giver, number, receiver, wireQuantity(amount)]

@@ -10,9 +10,10 @@ import { cellToTuple } from './delta-codec.js'
 const writer = new CborWriter()
 
 /**
- * Encodes a delta as the message for peers and journals, of at most `MAX_PARTED_BYTES`. The bytes equal those of
- * `encodeMessage(deltaToTuple(delta))`, which remains the definition. This function takes 0.17 us of CPU a cell, where the definition takes 0.39 (decision
- * 26). Every own write and every loaded cell passes through here.
+ * Encodes a delta for peers and the journal, in at most `MAX_PARTED_BYTES`. The bytes equal those of
+ * `encodeMessage(deltaToTuple(delta))`, which is the reference implementation. This specialised encoder exists
+ * because every local write and every loaded cell passes through it: it takes 0.17 us of CPU per cell rather than
+ * 0.39.
  * @throws InvalidArgumentError as `encodeMessage` does
  */
 export function encodeDelta(delta: Delta): Uint8Array {
@@ -60,7 +61,7 @@ function writeCounter({ kind, number, namespace, key, value }: CounterCell): voi
   writer.array(2 * granted.length)
   for (const [replica, amount] of granted) {
     writer.text(replica)
-    // A claim is negative, and never large.
+    // Claims are negative grants, and always fit a safe integer.
     if (amount < 0) writer.integer(Number(amount))
     else writeQuantity(amount)
   }

@@ -3,7 +3,7 @@ import { type Cell, isCounterCell } from '../model/cell.js'
 
 const SHORT_TEXT = 16
 
-/** About how many bytes a cell takes on the wire: enough to cut deltas to size without encoding them twice. */
+/** Estimates a cell's size on the wire, accurately enough to split deltas without encoding them twice. */
 export function cellBytes(cell: Cell): number {
   const head = 12 + textBytes(cell.namespace) + textBytes(cell.key)
   if (!isCounterCell(cell)) return head + valueBytes(cell.value)
@@ -16,11 +16,11 @@ export function cellBytes(cell: Cell): number {
   return bytes
 }
 
-/** As UTF-8: a letter of Chinese takes three bytes, and names of items may be long. */
+/** Returns the UTF-8 length, which matters because item names can be long and a CJK character takes three bytes. */
 export function textBytes(text: string): number {
   const { length } = text
   if (length > SHORT_TEXT) return Buffer.byteLength(text)
-  // Faster than a call out of the compiled code, which every written cell would make for the name of its storage.
+  // For short strings, such as the storage name in every cell, a loop is faster than a native call.
   for (let position = 0; position < length; position++) {
     if (text.charCodeAt(position) > 0x7f) return Buffer.byteLength(text)
   }

@@ -1,8 +1,8 @@
 import type { Delta } from '../model/cell.js'
 
 /**
- * Cuts a delta behind `count` cells, or behind the batch of the last of them. Merging both parts equals merging the whole.
- * There is no rest when no cell follows.
+ * Splits a delta after `count` cells, or at the end of the batch that contains the last of them. Merging both parts
+ * is equivalent to merging the whole. The second part is absent if no cells remain.
  */
 export function splitDelta(delta: Delta, count: number): [first: Delta, rest?: Delta] {
   const last = delta.cells[count - 1]?.number

@@ -4,26 +4,30 @@ import { isUpTo } from '../model/fold.js'
 import { isSamePass } from '../model/passed-items.js'
 
 /**
- * What a `CrdtCounter` holds: a copy of the cells of one entry, with as much of the version vector as merging needs. The rule is
- * that of the cells. Of two writes of one writer the later counts. What one copy lacks, although it has seen the write, is
- * gone: freed, or part of a later replica's share.
+ * The state of a `CrdtCounter`: a copy of one entry's cells, with as much of the version vector as merging needs. It
+ * merges as cells do, so the later of a writer's two writes wins. A share that a copy has seen but no longer holds
+ * was removed, either by garbage collection or by being folded into a later replica's share.
  */
 export interface CounterCopy {
-  /** By server, or by replica where the counter comes from a storage. */
+  /** Keyed by server id, or by replica id if the counter comes from a storage. */
   readonly shares: ReadonlyMap<string, CounterShare>
-  /** Writer → up to which of its writes this copy has seen all. */
+  /** The version vector: for each writer, the sequence number up to which this copy has seen all writes. */
   readonly seen: ReadonlyMap<string, number>
-  /** For each server the latest replica whose share, with all earlier ones, is part of a later one. */
+  /**
+   * For each server, the latest replica whose share has been folded into a successor, along with all earlier ones.
+   */
   readonly ended: readonly ReplicaId[]
 }
 
 /** What one writer has added and taken. */
 export interface CounterShare {
-  /** Of the writer's last write that changed it. */
+  /** The sequence number of the last write that changed this share. */
   readonly number: number
   readonly deposits: bigint
   readonly withdrawals: bigint
-  /** Items on their way into another share: see passed-items.ts. They count here until that one lists them as taken. */
+  /**
+   * Items being moved to another share (see passed-items.ts). They count here until that share lists them as taken.
+   */
   readonly passed: readonly PassedAmount[]
   readonly taken: readonly PassName[]
 }
@@ -72,7 +76,9 @@ function isEnded(ended: readonly ReplicaId[], writer: string): boolean {
   return isReplicaId(writer) && ended.some((last) => isUpTo(writer, last))
 }
 
-/** Two shares of one number are equal, unless one writer has changed two copies at once. */
+/**
+ * Merges two shares with the same sequence number. They differ only if one writer changed two copies concurrently.
+ */
 function larger(left: CounterShare, right: CounterShare): CounterShare {
   const deposits = left.deposits < right.deposits ? right : left
   const withdrawals = left.withdrawals < right.withdrawals ? right : left

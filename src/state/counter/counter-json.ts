@@ -6,16 +6,16 @@ import { MAX_REPLICA_LENGTH } from '../model/limits.js'
 import type { CounterCopy, CounterShare, PassedAmount } from './counter-copy.js'
 
 const FORMAT = 1
-/** Most bytes of a counter that is read. That of an item takes about 100 for each server. */
+/** The largest serialised counter that is accepted. An item's counter takes about 100 bytes per server. */
 export const MAX_COUNTER_COPY_BYTES = 1024 * 1024
 
-/** A `CrdtCounter` as JSON. Only `format` and the totals in `shares` are for people. */
+/** A `CrdtCounter` as JSON. Apart from `format` and the totals in `shares`, the fields are merge metadata. */
 export interface CrdtCounterJson {
-  /** Of this layout. */
+  /** The version of this format. */
   readonly format: 1
-  /** What each server has put in and taken out. Those of a storage's item are named by replica. */
+  /** Each server's deposits and withdrawals. In a counter from a storage, the keys are replica ids. */
   readonly shares: Readonly<Record<string, CounterShareJson>>
-  /** Writers of which more has been seen than their share says. */
+  /** The version vector entries that are ahead of their writer's share. */
   readonly seen?: Readonly<Record<string, number>>
   /** Replicas whose shares are part of later ones. */
   readonly ended?: readonly ReplicaId[]
@@ -23,11 +23,11 @@ export interface CrdtCounterJson {
 
 /** What one server has put in and taken out. */
 export interface CounterShareJson {
-  /** How many writes of the server it includes. */
+  /** The sequence number of the server's last write to this share. */
   readonly number: number
-  /** In decimals. */
+  /** The total deposited, as a decimal string. */
   readonly deposits: string
-  /** In decimals. */
+  /** The total withdrawn, as a decimal string. */
   readonly withdrawals: string
   /** Items that are moving into another share. */
   readonly passed?: readonly { readonly giver: string; readonly number: number; readonly amount: string }[]
@@ -121,7 +121,7 @@ function numberOf(value: unknown): number {
   throw malformed('numbers of writes are positive whole numbers')
 }
 
-/** As many digits as 1,024 bits may have. */
+/** Accepts as many digits as a 1,024-bit number can have. */
 const DECIMAL = /^(?:0|[1-9]\d{0,308})$/
 
 function decimalOf(value: unknown): bigint {

@@ -7,11 +7,11 @@ import { type CrdtCounterJson, copyFromBytes, copyFromJson, copyToJson } from '.
 const NOTHING: CounterShare = { number: 0, deposits: 0n, withdrawals: 0n, passed: [], taken: [] }
 
 /**
- * A quantity as a value: a PN-counter (Shapiro et al. 2011). Each server has a share of its own, which says what it has put in
- * and taken out. So copies that were changed apart merge to one result, in any order and however often.
+ * An immutable PN-counter (Shapiro et al. 2011). Each server has its own share, which records what it deposited and
+ * withdrew, so copies that diverged merge to the same result in any order and any number of times.
  *
- * It is immutable: every change returns a new one. One server must not change two copies at once: of its own writes the later
- * one counts. `Storage.counter` gives the counter of an item.
+ * Every change returns a new counter. One server must not change two copies concurrently, because only the later of
+ * its writes survives a merge. `Storage.counter` returns the counter of an item.
  */
 export class CrdtCounter {
   readonly #copy: CounterCopy
@@ -40,7 +40,7 @@ export class CrdtCounter {
     return this.#add(serverId, BigInt(checkAmount(amount)), 0n)
   }
 
-  /** Takes a positive amount in the name of a server, whether it is there or not. @throws as `deposit` */
+  /** Subtracts a positive amount on behalf of a server, even if the value becomes negative. @throws as `deposit` */
   withdraw(serverId: string, amount: number | bigint): CrdtCounter {
     return this.#add(serverId, 0n, BigInt(checkAmount(amount)))
   }
@@ -66,12 +66,12 @@ export class CrdtCounter {
     })
   }
 
-  /** Everything that both have seen. Commutative, associative and idempotent. */
+  /** Returns the join of both counters. The operation is commutative, associative and idempotent. */
   merge(other: CrdtCounter): CrdtCounter {
     return new CrdtCounter(mergeCopies(this.#copy, other.#copy))
   }
 
-  /** Whether both have seen the same, not only whether their values are equal. */
+  /** Whether both counters have the same state, which is stricter than having the same value. */
   equals(other: CrdtCounter): boolean {
     return JSON.stringify(this) === JSON.stringify(other)
   }

@@ -7,8 +7,8 @@ import { type CounterShare, latestOfServers } from './counter-copy.js'
 import { CrdtCounter } from './crdt-counter.js'
 
 /**
- * What the cells of an entry hold, as a value. Own writes that are not durable are in no cell, and not in it. Items that came
- * back from a withdrawal count as deposits.
+ * Copies an entry's cells into a `CrdtCounter`. Local writes that are not yet durable are in no cell and are left
+ * out. Compensated items count as deposits.
  */
 export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
   const { folds, table } = partition
@@ -28,7 +28,7 @@ export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
     })
     for (const { last } of foldsBefore(state, number)) ended.push(last)
   }
-  // While cells are still coming, those that are missing may have been overwritten, and not removed.
+  // During a catch-up, a missing cell may have been overwritten rather than removed, so it must not count as seen.
   const seen = partition.replicas().flatMap((state): [ReplicaId, number][] => {
     const number = hasAll(state) ? state.known : (shares.get(state.replica)?.number ?? 0)
     return number === 0 ? [] : [[state.replica, number]]

@@ -1,3 +1,20 @@
+/**
+ * Garbage collection of the replicated state. This folder holds the pure logic, and mesh/gc holds the drivers that
+ * supply time and acknowledgements. Every removal follows from a numbered write, so no tombstones are needed, except
+ * that registers expire by the mesh's clock. Three things would otherwise grow for ever:
+ *
+ * - Counter cells of items that are used up. `CellGc` has the cells zeroed (partition/cell-zeroing.ts), and each
+ *   zeroing step waits until every known server holds the previous one. `GcWatermark` then removes the empty cells
+ *   with one write, which waits for no acknowledgement.
+ * - Cells of former replicas. `RightsReclaimer` recovers their rights once every known server has reported how much
+ *   of them it holds. After a grace period `FoldWriter` merges their cells into the successor's, and they are
+ *   dropped once every known server holds the fold.
+ * - Operation ids, events, withdrawal outcomes and expired registers. `ExpirySweep` removes them when their time is
+ *   up, without acknowledgements.
+ *
+ * docs/internals/garbage-collection.md gives the reasons and the counterexamples.
+ */
+
 import { CellKind } from '../model/cell.js'
 import type { CellRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
@@ -6,13 +23,13 @@ import { markToValue } from '../partition/watermark-pruner.js'
 import { GcWatermark } from './gc-watermark.js'
 
 /**
- * Frees the cells of items that are gone everywhere (docs/internals/garbage-collection.md): the pure part, without a clock. All progress is read
- * from the cells, so a restarted server continues where it was.
+ * Garbage-collects the cells of items that are used up on every server. It is pure and has no clock. All progress is
+ * derived from the cells, so a restarted server continues where it left off.
  */
 export class CellGc {
   private readonly sweep: GcWatermark
   private pass: IterableIterator<CellRow> | undefined
-  /** Items whose own cell is newer than the last pass may be in use. */
+  /** A local cell numbered above this was written since the last scan, so its item may still be in use. */
   private quietTo = 0
   private knownAtPass = 0
 
@@ -20,7 +37,7 @@ export class CellGc {
     this.sweep = new GcWatermark(partition)
   }
 
-  /** Goes over the cells once more. */
+  /** Starts another scan of the cells. */
   begin(): void {
     const { ownReplica, table } = this.partition
     this.sweep.begin()
@@ -48,7 +65,7 @@ export class CellGc {
     }
   }
 
-  /** Every known server holds the own writes up to that number. Says so to those who wait for it. */
+  /** Publishes, if anything waits for it, that every known server holds this replica's writes up to `upTo`. */
   held(upTo: number): void {
     const { own, ownReplica, table } = this.partition
     if (ownReplica.stableUpTo >= ownReplica.awaitedAt || upTo <= ownReplica.stableUpTo) return
@@ -56,7 +73,7 @@ export class CellGc {
     if (!own.pendingObject(entry)) own.setObject(entry, markToValue(ownReplica.replica, upTo))
   }
 
-  /** The own write that all others have to hold before this server goes on; undefined when it waits for none. */
+  /** The sequence number that all servers must acknowledge before collection can continue, if there is one. */
   get awaited(): number | undefined {
     const { awaitedAt, stableUpTo } = this.partition.ownReplica
     return awaitedAt > stableUpTo ? awaitedAt : undefined

@@ -4,7 +4,9 @@ import type { CellRow, EntryRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 
-/** For shared state, the one kind that counts in wall time. 0 is never. */
+/**
+ * Whether a register has expired. Registers are the only kind that expires by wall time; an expiry of 0 means never.
+ */
 export function isExpired(value: ObjectValue, wallMs: number): boolean {
   return value[0] !== 0 && value[0] <= wallMs
 }
@@ -14,14 +16,14 @@ export function isExpired(value: ObjectValue, wallMs: number): boolean {
  * entry has expired. Otherwise an older value could become visible again after a younger one expired.
  */
 export class ExpirySweep {
-  /** Who has cells that expire later, and when the first of them does, in its writer's running time. */
+  /** For each replica with unexpired cells, the earliest expiry in that replica's running time. */
   readonly waiting = new Map<ReplicaState, number>()
   removed = 0
   private readonly rows: IterableIterator<[CellRow, ObjectValue]>
 
   /**
-   * `wallMs` is for shared state. A write of another server that is still on its way would find the entry empty. So
-   * pass a time that lies in the past by as long as servers may be cut off from each other.
+   * `wallMs` is the cut-off for registers. It must lie as far in the past as a network partition may last, or an
+   * older write that is still on its way would find the entry empty and become visible.
    */
   constructor(
     private readonly partition: Partition,
@@ -73,7 +75,7 @@ export class ExpirySweep {
   }
 }
 
-/** When the first of the cells of a replica expires, in its running time; infinite without any. Costs one pass. */
+/** Returns the earliest expiry of a replica's cells in its running time, or Infinity. It scans all object cells. */
 export function earliestStampMs(partition: Partition, replica: ReplicaId): number {
   const { table } = partition
   let earliest = Number.POSITIVE_INFINITY

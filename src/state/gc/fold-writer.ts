@@ -10,7 +10,7 @@ import type { ReplicaState } from '../partition/replica-state.js'
 import { isExpired } from './expiry.js'
 import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 
-/** What dies with the replica that wrote it: what it says of itself, its folds, and events, which everybody has by then. */
+/** The kinds that a fold does not copy: the replica's own metadata, and events, which every server has by then. */
 const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.member,
   CellKind.event,
@@ -19,26 +19,31 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.clock,
   CellKind.held,
   CellKind.swept,
-  // Its number says something in the order of that replica only.
+  // This marker's sequence number is meaningful only within its own replica.
   CellKind.numberedFrom,
 ])
 
 /**
- * The folds of a server in one partition (see fold.ts): of its own former replicas, and of servers that are gone for good.
- * The pure part, without a clock.
+ * Writes this server's folds in one partition (see model/fold.ts), for its own former replicas and for retired
+ * servers. It is pure and has no clock.
  *
- * `begin` writes the mark. Then `step` rewrites every cell that has something to take over, a bounded number a call. It
- * also renames the receivers of own grants whose replicas others have folded. After `isDone`, a member that holds this
- * replica's writes up to `doneAt` does not need the former replicas' cells. Once all members hold them, `release` lets
- * every server drop those cells. All progress is read from the cells, so a restarted server continues where it was.
+ * `begin` writes the fold cell. `step` then rewrites, a bounded number per call, every cell that has something to
+ * take over, and redirects this replica's grants whose receivers others have folded. A server that holds this
+ * replica's writes up to `doneAt` no longer needs the folded replicas' cells. Once all members hold them, `release`
+ * lets every server drop those cells.
+ *
+ * All progress is derived from the cells, so a restarted server continues where it left off.
  */
 export class FoldWriter {
-  /** Number up to which this replica's writes hold all that was taken over; undefined while there is work left. */
+  /** The sequence number at which this replica's cells include everything folded. Undefined while work remains. */
   doneAt: number | undefined
   private pass: IterableIterator<CellRow> | undefined
   private found = 0
   private replica: ReplicaId | undefined
-  /** Of the latest fold: one that is over is forgotten, so that their number says nothing. */
+  /**
+   * The sequence number of the latest fold. Counting folds would not detect a new one, because finished folds are
+   * forgotten.
+   */
   private mark = 0
 
   constructor(private readonly partition: Partition) {}
@@ -49,14 +54,16 @@ export class FoldWriter {
   }
 
   /**
-   * Everything up to `last` is folded from here on. The caller knows that nobody holds more of it than is here. What these
-   * replicas had begun to take over of other servers goes on here. `isHeir`: the mesh has left it to this server.
+   * Begins to fold `last` and all earlier replicas of its server, and continues any takeovers that they had begun.
+   * The caller must have checked that no server holds more of their writes than this one. `isHeir` means that the
+   * mesh has appointed this server to take them over.
    */
   begin(last: ReplicaId, isHeir = false): void {
     const { folds, ownReplica, own, writtenElsewhere } = this.partition
-    // A fold takes all earlier ones with it (invariant I6).
+    // A fold covers all earlier replicas, so it must not begin while another process may write as one of them
+    // (invariant I6).
     for (const replica of writtenElsewhere) if (isUpTo(replica, last)) return
-    // Of its own server it would take those, too, that another one is taking over.
+    // Folding this server's own past would also cover replicas that another server is already taking over.
     const server = serverOfReplica(last)
     if (!isHeir && server === serverOfReplica(ownReplica.replica) && folds.isBeingTaken(server)) return
     if (this.hasBegun(last)) return
@@ -69,7 +76,7 @@ export class FoldWriter {
     }
   }
 
-  /** The mark is written, though perhaps not durable yet. */
+  /** Whether the fold cell has been written, even if it is not durable yet. */
   hasBegun(last: ReplicaId): boolean {
     return isAmong(last, this.partition.ownReplica.folds) || this.pending(CellKind.fold, last) !== undefined
   }
@@ -104,14 +111,14 @@ export class FoldWriter {
     return folds.findLast(({ last }) => isOfServer(last, replica))?.last
   }
 
-  /** The last replicas of servers that are gone for good, and that this one takes over. */
+  /** Returns the last replica of each retired server that this one is taking over. */
   others(): ReplicaId[] {
     const { folds, ownReplica } = this.partition
     const isOther = (last: ReplicaId) => !isOfServer(last, ownReplica.replica) || folds.gone.isFenced(last)
     return ownReplica.folds.map(({ last }) => last).filter(isOther)
   }
 
-  /** Every present member holds the fold. */
+  /** Allows the folded replicas to be dropped. Call it only when every current member holds the fold. */
   release(last: ReplicaId | undefined = this.last): void {
     const { ownReplica, own } = this.partition
     if (last === undefined || this.isReleased(last)) return
@@ -122,7 +129,8 @@ export class FoldWriter {
     if (last === undefined) return false
     if (this.pending(CellKind.freed, last) !== undefined) return true
     const { folds, ownReplica } = this.partition
-    // Of another server a former replica may have said so. The present one says it again, and `releasedAt` shows when.
+    // A release of another server's replica by a former incarnation does not count here. The current replica repeats
+    // it, so that `releasedAt` has a number.
     return isOfServer(last, ownReplica.replica)
       ? folds.isReleased(last)
       : folds.isRetired(last) || this.releasedAt(last) !== undefined
@@ -147,7 +155,7 @@ export class FoldWriter {
     this.found = 0
   }
 
-  /** Rows in which there may be something to do. Cells that come meanwhile are in `foldWork`. */
+  /** Yields the rows that may need work. Cells that arrive during the scan are queued in `foldWork`. */
   private *rows(): IterableIterator<CellRow> {
     const { table, ownReplica } = this.partition
     const isTaken = ({ coveredBy }: ReplicaState) => coveredBy.some(({ by }) => by === ownReplica)
@@ -182,7 +190,9 @@ export class FoldWriter {
     return true
   }
 
-  /** What the own cell should say so that the former one is not missed; undefined when it says so. */
+  /**
+   * Returns the value that the local cell needs in order to replace the former one, or undefined if it already does.
+   */
   private valueToTake(entry: EntryRow, row: CellRow, kind: number): ObjectValue | undefined {
     const { table, own, ownReplica } = this.partition
     const ownRow = table.findCell(entry, ownReplica.index)
@@ -197,8 +207,8 @@ export class FoldWriter {
   }
 
   /**
-   * The most final state in any cell. That of another server becomes an own one, together with its debt: so it waits until
-   * the own counter cell includes that server's.
+   * Copies the most final state of a provisional withdrawal. Another server's withdrawal is adopted together with
+   * its debt, so it waits until the local counter cell includes that server's.
    */
   private takeProvisional(entry: EntryRow): boolean {
     const { folds, own, ownReplica, table } = this.partition
@@ -221,7 +231,7 @@ export class FoldWriter {
     return true
   }
 
-  /** The own write of a fold, or of its release, that is not durable yet. */
+  /** Returns the fold or release for `last` that is written but not yet durable. */
   private pending(kind: number, last: ReplicaId): ObjectValue | undefined {
     const { own, table } = this.partition
     for (const entry of table.findNamespace(kind, '')?.entries.values() ?? []) {
@@ -232,8 +242,8 @@ export class FoldWriter {
   }
 
   /**
-   * The key only distinguishes folds. One of a retired server is used again: names of servers that are gone would otherwise
-   * add up.
+   * Picks the entry for a fold or release cell. Its key only tells folds apart, so the entries of finished
+   * retirements are reused; otherwise each retired server would leave a key behind.
    */
   private entryToWrite(kind: number, last: ReplicaId): EntryRow {
     const { folds, own, ownReplica, table } = this.partition

@@ -6,29 +6,31 @@ import type { ReplicaState } from '../partition/replica-state.js'
 import { markToValue } from '../partition/watermark-pruner.js'
 import { formerReplicas } from './rights-reclaimer.js'
 
-/** Cells that one write sweeps: as many as are removed at once. */
+/** The most cells covered by one watermark write, which is as many as are removed in one step. */
 const CELLS_PER_SWEEP = 2_000
 
 /**
- * Removes the own counter cells that say nothing any more (docs/internals/garbage-collection.md). One write says that all counter cells up to a
- * number are gone. So a server that was away, or was put back, needs no list of them. Those that still say something
- * are written again before. The sweep goes only so far that these are not more than those that go.
+ * Removes this replica's empty counter cells by advancing a watermark (docs/internals/garbage-collection.md).
+ *
+ * One write declares that all of the replica's counter cells up to a sequence number are gone, so a server that was
+ * away or restored needs no tombstones. Live cells below the watermark are first rewritten with higher numbers. The
+ * watermark advances only so far that at least as many cells are removed as rewritten.
  */
 export class GcWatermark {
   private replica: ReplicaState | undefined
-  /** Own writes up to this number may go: they had been there when the last pass began. */
+  /** Only writes up to this number are candidates, because they have been unchanged since the previous scan. */
   private quietTo = 0
-  /** Where the pass over the own cells is, and what it has found so far. */
+  /** The scan's position, and the number of empty (`done`) and live (`left`) cells that it has found. */
   private position = 0
   private done = 0
   private left = 0
-  /** As far as the last pass found it worth the writes. */
+  /** The highest watermark that the last scan found worth the rewrites. */
   private target = 0
   private isWalking = false
 
   constructor(private readonly partition: Partition) {}
 
-  /** A new pass over the own cells, unless one is under way. What was written since the last one may change soon. */
+  /** Starts a scan of the local cells, unless a scan or a sweep is in progress. */
   begin(): void {
     const { ownReplica } = this.partition
     if (this.replica !== ownReplica) {
@@ -44,10 +46,10 @@ export class GcWatermark {
     this.left = 0
   }
 
-  /** Looks at up to `limit` cells, or writes what sweeps the next ones. */
+  /** Scans up to `limit` cells, or makes the writes that advance the watermark. */
   step(limit: number): void {
     const { ownReplica, states } = this.partition
-    // Folded cells count again when those of their successor go. They are dropped first.
+    // Folded cells would count again if their successor's cells were removed, so they must be dropped first.
     const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
     const hasFormers = states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
     if (this.replica !== ownReplica || hasFormers) return
@@ -76,7 +78,7 @@ export class GcWatermark {
     this.quietTo = known
   }
 
-  /** The next cells go once those among them that say something have been written again. */
+  /** Advances the watermark over the next cells, once the live ones among them have been rewritten. */
   private sweep(): void {
     const { own, passing, table } = this.partition
     const { log, sweptTo } = this.replica!

@@ -9,12 +9,18 @@ import type { ReplicaState } from '../partition/replica-state.js'
 
 /** Rows of a replica that are read at once. */
 const ROWS_AT_ONCE = 256
-/** Grants of one cell that are looked at as one row. */
+/** This many grants in one cell count as one unit of work. */
 const GRANTS_AT_ONCE = 16
-/** The most that is claimed of one replica: negative totals are safe integers. The rest comes with the fold. */
+/**
+ * The most that can be claimed from one replica, because negative totals must be safe integers. The fold recovers
+ * the rest.
+ */
 const MAX_CLAIM = Number.MAX_SAFE_INTEGER
 
-/** Former replicas of the server that writes here, as far as known. Nobody writes them any more, or takes them over elsewhere. */
+/**
+ * Returns this server's known former replicas, except those that another process may still write or another server
+ * is taking over.
+ */
 export function formerReplicas(partition: Partition): ReplicaState[] {
   const { folds, ownReplica, writtenElsewhere } = partition
   return partition
@@ -23,7 +29,7 @@ export function formerReplicas(partition: Partition): ReplicaState[] {
     .filter(({ replica }) => !writtenElsewhere.has(replica) && !folds.isTakenElsewhere(replica))
 }
 
-/** Cells of replicas, a bounded number at a time: cells may come and go meanwhile. */
+/** Yields the cells of some replicas in small batches, which tolerates cells being added and removed meanwhile. */
 export function* rowsOf(partition: Partition, states: readonly ReplicaState[]): IterableIterator<CellRow> {
   for (const state of states) {
     for (let after = 0; ; ) {
@@ -33,29 +39,33 @@ export function* rowsOf(partition: Partition, states: readonly ReplicaState[]): 
         return rows.push(row) < ROWS_AT_ONCE
       })
       if (rows.length === 0) break
-      // A row may have been given to another cell since.
+      // The row may have been reused for another cell since it was listed.
       for (const row of rows) if (partition.table.replicaOf(row) === state.index) yield row
     }
   }
 }
 
 /**
- * The present replica of a server claims the rights that its former ones have left. Their cells stay as they are, so
- * whatever still comes of them counts in full. What turns out to have been spent is given back, as a debt if need be.
+ * Lets a server's current replica claim the rights left on its former replicas. Their cells stay untouched, so
+ * writes of theirs that arrive late still count in full. If claimed rights turn out to have been spent, they are
+ * given back, even if that creates a debt.
  */
 export class RightsReclaimer {
   private pass: IterableIterator<CellRow | undefined> | undefined
-  /** How far all replicas were known when the last pass began, and how far the former ones. */
+  /** The sum of the version vector when the last scan began, over all replicas and over the former ones. */
   private seen = 0
   private seenOfFormers = 0
-  /** How many there were: an operator may say that another process is gone, and its replica is one of them then. */
+  /** The number of former replicas at the last scan. It grows when an operator declares another process gone. */
   private formers = 0
 
   constructor(private readonly partition: Partition) {}
 
-  /** Looks at up to `limit` cells. The caller knows that all which anybody known holds of the former replicas is here. */
+  /**
+   * Examines up to `limit` cells. The caller must have checked that no known server holds more of the former
+   * replicas.
+   */
   step(limit: number): void {
-    // Another process that may still write has claimed what was before it.
+    // Skip the replicas that precede one that another process may still write, because that process claims them.
     const elsewhere = [...this.partition.writtenElsewhere]
     const formers = formerReplicas(this.partition).filter(
       ({ replica }) => !elsewhere.some((other) => isUpTo(replica, other)),
@@ -81,8 +91,8 @@ export class RightsReclaimer {
   }
 
   /**
-   * Cells that are new since the last pass, and those of others that have granted or passed something to a former replica.
-   * Undefined for what was only looked at.
+   * Yields the former replicas' cells if they changed, and every cell that grants or passes something to one of
+   * them. It yields undefined to account for work that found nothing.
    */
   private *rows(formers: readonly ReplicaState[]): IterableIterator<CellRow | undefined> {
     const known = knownOf(formers)
@@ -102,13 +112,13 @@ export class RightsReclaimer {
     }
   }
 
-  /** A former replica may have received rights and left no write: it is known from the grant alone. */
+  /** Registers a former replica that received rights but left no write, and so is known only from the grant. */
   private meet(receiver: ReplicaId): void {
     const { folds, own, ownReplica, states } = this.partition
     if (!isUpTo(receiver, ownReplica.replica) || states.get(receiver)) return
     if (!own.canGrant(receiver) || folds.isRetired(receiver)) return
     states.of(receiver)
-    // The next pass claims what it has.
+    // Force another scan, which claims the new replica's rights.
     this.seen = -1
   }
 

@@ -2,8 +2,9 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 
 /**
- * A *cell* is (replica, kind, namespace, key) → value with the number of its last write. Only its replica
- * ever writes it; merging keeps the higher number. Every eventual type is made of such cells.
+ * The kinds of cell. A *cell* maps (replica, kind, namespace, key) to a value and the sequence number of its last
+ * write. Only its own replica ever writes it, and a merge keeps the higher number. Every eventually consistent type
+ * is built from cells.
  */
 export const CellKind = {
   /** Quantity of an item: namespace = storage id, key = canonical item key. */
@@ -14,7 +15,10 @@ export const CellKind = {
   member: 2,
   /** A published event, append-only: namespace '', key = event id. */
   event: 3,
-  /** Writes that were journalled without a number all have one: see numbered-marks.ts. Namespace '', key = their id. */
+  /**
+   * Marks that a set of unnumbered writes has been fully numbered: see numbered-marks.ts. Namespace '', key = the
+   * set's id.
+   */
   unnumberedRecord: 6,
   /** An operation id that has taken effect: namespace = storage id, key = operation id. */
   operation: 5,
@@ -22,15 +26,15 @@ export const CellKind = {
   provisional: 4,
   /** A replica's counters from here on include those of its server's earlier replicas: see fold.ts. Key = the last of them. */
   fold: 8,
-  /** Every present member holds that fold: the earlier replicas may be dropped. Key = the last of them. */
+  /** Releases a fold that every member holds, so that the folded replicas may be dropped. Keyed like the fold. */
   freed: 9,
-  /** How far the running time of a replica has come, by which its cells are forgotten: see writer-clocks.ts. Key = replica. */
+  /** A replica's running time, by which its cells expire: see writer-clocks.ts. Key = replica. */
   clock: 10,
   /** Every known server holds the writes of this replica up to a number: see passed-items.ts. Key ''. */
   held: 11,
-  /** The counter cells of this replica up to a number are gone: see own-sweep.ts. Key ''. */
+  /** The watermark up to which this replica's counter cells are gone: see gc-watermark.ts. Key ''. */
   swept: 12,
-  /** The numbers of such writes begin here. Namespace '', key = their id. */
+  /** Marks where the numbering of a set of unnumbered writes begins. Namespace '', key = the set's id. */
   numberedFrom: 13,
 } as const
 
@@ -46,13 +50,13 @@ export interface CounterValue {
   readonly withdrawn: number | bigint
   readonly compensated: number | bigint
   readonly granted: readonly (readonly [ReplicaId, number | bigint])[]
-  /** Items that left these totals for those of another replica: see passed-items.ts. Absent: none. */
+  /** Items moved out of these totals for another replica to take (see passed-items.ts). Absent if there are none. */
   readonly passed?: readonly PassedItems[] | undefined
-  /** What others had passed, and these totals include. Absent: nothing. */
+  /** The passes from other replicas that these totals include. Absent if there are none. */
   readonly taken?: readonly PassName[] | undefined
 }
 
-/** The write that passed items: who made it, and its number. */
+/** Identifies a pass by its dot: the replica that wrote it and the sequence number of that write. */
 export interface PassName {
   readonly giver: ReplicaId
   readonly number: number
@@ -108,7 +112,7 @@ export interface Delta {
   readonly from: number
   readonly to: number
   readonly horizon: number
-  /** Part of a full repair: its cells are compared even when the interval is already known. */
+  /** Set in a full repair, whose cells are compared even if the interval is already known. */
   readonly repair: boolean
   /** In ascending order of number. */
   readonly cells: readonly Cell[]

@@ -3,17 +3,17 @@ import type { ObjectValue } from './cell.js'
 import type { CellRow, EntryRow } from './rows.js'
 
 /**
- * A *fold* takes over what the earlier replicas of a server wrote. It is a cell of the successor: [0, successor, last].
- * `last` is the latest folded replica; the fold covers all replicas before it, too. The successor is a later replica of the
- * same server, or another server that takes over one that is gone for good.
+ * A *fold* merges the cells of a server's former replicas into a successor. The successor is a later replica of the
+ * same server, or another server that takes over a retired one. It writes a fold cell, [0, successor, last], which
+ * covers `last` and all earlier replicas of that server.
  *
- * The number of that cell is the mark. Each counter cell of the successor with a higher number *includes* the cells
- * that the folded replicas have under the same key. A server that merges such a cell stops counting those. So a fold
- * proceeds entry by entry and needs no mark in any counter cell. A successor of the successor covers all open folds
- * with its own.
+ * The fold cell's sequence number is the dividing line. Each of the successor's counter cells with a higher number
+ * *includes* the folded replicas' cells under the same key, and a server that merges such a cell stops counting
+ * those. A fold therefore proceeds entry by entry and needs no flag in any counter cell. If the successor is itself
+ * folded, its unfinished folds are covered too.
  *
- * The cell names its writer, since a write that waits for a number may get it from a later replica. That replica must
- * not claim what the earlier one knew.
+ * The fold cell names its writer because an unnumbered write may end up being numbered by a later replica, which
+ * must not assert what only the earlier one had checked.
  */
 export interface Fold {
   /** The latest folded replica. */
@@ -22,7 +22,9 @@ export interface Fold {
   readonly number: number
 }
 
-/** What the table has to know of folds (see folds.ts): which cells count, and who holds the rights of a replica. */
+/**
+ * What the table needs to know about folds (see fold-index.ts): which cells count, and who holds a replica's rights.
+ */
 export interface FoldView {
   counts(row: CellRow): boolean
   holderOf(entry: EntryRow, replica: ReplicaId): ReplicaId
@@ -49,6 +51,7 @@ export function isOfServer(left: ReplicaId, right: ReplicaId): boolean {
 
 /** Whether `replica` is `last` or an earlier replica of the same server. */
 export function isUpTo(replica: ReplicaId, last: ReplicaId): boolean {
-  // Asked for every replica at each tick. A name has no '@', so the whole ids sort as their incarnations do.
+  // This runs for every replica on every tick, so it avoids parsing. Server names contain no '@', so the ids of one
+  // server sort by incarnation.
   return replica <= last && replica.startsWith(last.slice(0, last.indexOf('@') + 1))
 }

@@ -1,13 +1,15 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { isUpTo } from './fold.js'
 
-/** Servers that are gone for good, as the strong store has them. All partitions of a server share it. */
+/**
+ * The servers that are gone for good, according to the strong store. All partitions of a server share one instance.
+ */
 export class GoneServers {
-  /** Server → its last replica. They write no more, and others are taking them over. */
+  /** Maps each server that is being taken over to its last replica, which may no longer write. */
   readonly fenced = new Map<string, ReplicaId>()
-  /** The same of those whose cells are gone everywhere. */
+  /** Maps each server whose takeover is complete to its last replica. */
   readonly retired = new Map<string, ReplicaId>()
-  /** Whether a write of the replica with that number may be taken in. */
+  /** Whether a replica's writes up to sequence number `to` may be merged. */
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true
 
   isFenced(replica: ReplicaId): boolean {

@@ -1,8 +1,8 @@
 /** Longest canonical item key, state key or server id in a cell, in UTF-16 units. */
 export const MAX_KEY_LENGTH = 1024
-/** Longest key of a cell: that of an item, with the number of a page (see grant-pages.ts) before it. */
+/** The longest cell key: an item key prefixed with a page number (see grant-pages.ts). */
 export const MAX_CELL_KEY_LENGTH = MAX_KEY_LENGTH + 11
-/** Longest storage id, in UTF-16 units, with the world before it that items in transit name as well. */
+/** The longest namespace in UTF-16 units: a storage id, prefixed with a world id for items in transit. */
 export const MAX_NAMESPACE_LENGTH = 386
 /** Longest partition name: a world id behind `world:`. */
 export const MAX_PARTITION_LENGTH = 6 + 128
@@ -12,11 +12,15 @@ export const MAX_REPLICA_LENGTH = 64 + 1 + 32
 export const MAX_DELTA_CELLS = 16_384
 /** Most replicas that one cell may have granted rights to: such a cell still fits into one message. */
 export const MAX_GRANTS = 1024
-/** Most items that one batch may change, counted once a storage: what a player and a few chests hold. */
+/**
+ * The most items that one batch may change, counted per storage. It covers a player's inventory and a few chests.
+ */
 export const MAX_BATCH_CHANGES = 256
 /** Most own writes in one batch: its changes, and the cell of its operation id. */
 export const MAX_BATCH_WRITES = MAX_BATCH_CHANGES + 1
-/** Passes of items that one cell begins, and as many that it takes: more wait until these are done with. */
+/**
+ * The most passes that one cell may list as passed, and the most as taken. Further passes wait for these to finish.
+ */
 export const MAX_PASSES = 2
 /**
  * Most bytes that the main cell of a counter takes on the wire: long names, totals of 1,024 bits, 64 grants, and passes.

@@ -1,4 +1,4 @@
-/** The one representation of a quantity: a number when safe, a bigint otherwise. */
+/** Returns the canonical representation of a quantity: a number if it is a safe integer, otherwise a bigint. */
 export function narrowQuantity(value: number | bigint): number | bigint {
   if (typeof value === 'number') return value
   return value <= MAX_SAFE && value >= MIN_SAFE ? Number(value) : value

@@ -73,7 +73,10 @@ export function grantedTo(granted: CounterValue['granted'], receiver: ReplicaId)
   return 0
 }
 
-/** The totals with increments added, but for those that are 0, in the order of replica ids that the wire asks for. */
+/**
+ * Adds increments to the grant totals, drops the totals that are 0, and sorts by replica id as the wire format
+ * requires.
+ */
 export function addGrants(
   granted: CounterValue['granted'],
   increments: ReadonlyMap<ReplicaId, Quantity>,

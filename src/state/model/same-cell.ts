@@ -1,7 +1,9 @@
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { type Cell, isCounterCell } from './cell.js'
 
-/** Whether two cells with the same dot have the same value. Asked only in repairs, so it is simple rather than fast. */
+/**
+ * Whether two cells with the same dot have the same value. Only repairs call this, so it is simple rather than fast.
+ */
 export function haveSameValue(left: Cell, right: Cell): boolean {
   return JSON.stringify(cellAsJson(left)) === JSON.stringify(cellAsJson(right))
 }

@@ -4,9 +4,9 @@ import type { CellWatcher } from './cell-watchers.js'
 import type { Partition, ReplicaState } from './partition.js'
 import { isComplete } from './replica-state.js'
 
-/** Parts into which a replica's cells are divided, by the hash of their entry, to find what differs. */
+/** The number of buckets into which a replica's cells are hashed, so that an audit can locate a difference. */
 export const AUDIT_BUCKETS = 256
-/** Positions of one replica whose sum is remembered: about as long as a flooding writer takes a second for. */
+/** The number of past sums kept per replica, which is about one second's worth for a writer at full load. */
 export const MAX_SUMS_REMEMBERED = 1024
 
 /** What a partition holds of one replica: everything up to `known`, with the sum of its cells' hashes. */
@@ -17,23 +17,23 @@ export interface ReplicaSum {
 }
 
 /**
- * Adds up the hashes of all cells, replica by replica, from the cells themselves and not from the checksum that is
- * kept of them. It scans the rows in slices. A write in a row that it has passed is subtracted and added. So from
- * the end on the sums are exact at any moment, however busy the partition is.
+ * Recomputes each replica's checksum from its cells, independently of the incrementally maintained one. It scans the
+ * rows in slices and tracks writes to rows that it has already passed. Once the scan is complete, the sums are exact
+ * at every moment, however busy the partition is.
  */
 export class CellSums implements CellWatcher {
-  /** Rows below have been counted. */
+  /** The rows below this position have been counted. */
   private position = 0
-  /** By the replica's index: the sums of the buckets, and behind them their sum. */
+  /** By replica index: the sum of each bucket, followed by the total. */
   private readonly sums: (Int32Array | undefined)[] = []
-  /** By the replica's index: ReplicaIndex → sum at the moment when everything up to it had been taken in. */
+  /** By replica index: a map from sequence number to the sum at the moment when `known` reached that number. */
   private readonly history: (Map<number, number> | undefined)[] = []
 
   constructor(readonly partition: Partition) {
     partition.watchers.add(this)
   }
 
-  /** It takes no more notice of the partition. */
+  /** Stops watching the partition. */
   close(): void {
     this.partition.watchers.delete(this)
   }
@@ -46,7 +46,7 @@ export class CellSums implements CellWatcher {
     return Math.min(this.position, this.partition.table.cellEntry.length)
   }
 
-  /** Counts so many rows. */
+  /** Scans the next `rows` rows. */
   walk(rows: number): void {
     if (this.isComplete) return
     const { length } = this.partition.table.cellEntry
@@ -66,7 +66,7 @@ export class CellSums implements CellWatcher {
       .map((state) => ({ replica: state.replica, known: state.known, sum: this.sumOf(state) }))
   }
 
-  /** The sum when everything up to `known` was here; undefined when that moment has not been, or is forgotten. */
+  /** Returns the sum at the moment when the replica stood at `known`, or undefined if no such moment is recorded. */
   sumAt(replica: ReplicaId, known: number): number | undefined {
     const state = this.partition.replica(replica)
     return state && this.history[state.index]?.get(known)

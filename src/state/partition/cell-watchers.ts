@@ -1,13 +1,15 @@
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { ReplicaState } from './partition.js'
 
-/** Follows the cells of a partition, to go over all of them in slices while they change. Must not write. */
+/**
+ * Observes changes to a partition's cells, for example to scan them in slices while they change. It must not write.
+ */
 export interface CellWatcher {
   /** A replica is about to get its first cell of this entry. */
   arriving?(entry: EntryRow, state: ReplicaState): void
   /** The cell in this row is about to be overwritten or removed. */
   leaving(row: CellRow): void
-  /** It has its new value. */
+  /** The cell in this row has received its new value. */
   entered(row: CellRow): void
   /** Everything up to `state.known` has been taken in. */
   advanced(state: ReplicaState): void
@@ -17,7 +19,7 @@ export interface CellWatcher {
   dropped(state: ReplicaState): void
 }
 
-/** Usually nobody: then each call costs a look at an empty array. */
+/** Forwards each notification to all watchers. There are usually none, so a call costs only an empty loop. */
 export class CellWatchers implements CellWatcher {
   private watchers: readonly CellWatcher[] = []
 

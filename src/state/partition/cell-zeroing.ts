@@ -12,8 +12,8 @@ import type { ReplicaState } from './replica-state.js'
 import type { Replicas } from './replicas.js'
 
 /**
- * Passes items between the cells of an entry, so that a kind of which nothing is left has nothing but empty cells
- * (see passed-items.ts). Each step is a write of an own cell, made when every known server holds the one before.
+ * Passes items between the cells of an entry until a used-up item has only empty cells (see passed-items.ts). Each
+ * step is a write to the local cell, made once every known server holds the previous step.
  */
 export class CellZeroing {
   constructor(
@@ -22,7 +22,10 @@ export class CellZeroing {
     private readonly states: Replicas,
   ) {}
 
-  /** Rights to items that others have passed to this replica: counts them as those of others (1), or as own ones. */
+  /**
+   * Reclassifies the rights that were passed to this replica and not yet taken, as held elsewhere (1) or as local
+   * (-1).
+   */
   countOwn(sign: 1 | -1): void {
     const { folds, table } = this
     const self = folds.self?.replica
@@ -36,19 +39,19 @@ export class CellZeroing {
     }
   }
 
-  /** Whether a write of the own cell, even an empty one, would take the entry further. */
+  /** Whether rewriting the local cell, even without a change, would advance the zeroing of this entry. */
   isDue(entry: EntryRow): boolean {
     const { self } = this.folds
     if (!self || this.table.namespaceOf(entry).kind !== CellKind.counter) return false
     const row = this.table.findCell(entry, self.index)
     const before = row < 0 ? NOTHING : this.table.counterValue(row)
     const kept = this.withoutDone(entry, before)
-    // Others wait until a pass that is done with is gone, but not until this server forgets what it has taken.
+    // Removing a finished pass is worth a write, because others wait for it. Nobody waits for a `taken` entry to go.
     if (kept.passed?.length !== before.passed?.length) return true
     return this.pass(entry, 0, this.take(entry, kept)) !== kept
   }
 
-  /** Nothing is left to say in an own cell, and nobody waits for it. */
+  /** Whether a local cell is empty and no other cell depends on it, so that it can be removed. */
   isDone(row: CellRow): boolean {
     const entry = this.table.entryOf(row)
     const value = this.table.counterValue(row)
@@ -56,7 +59,10 @@ export class CellZeroing {
     return isEmpty(this.withoutDone(entry, value)) && !this.isNamed(entry)
   }
 
-  /** The value of an own cell with that number. `passes`: it may take items, and pass some. */
+  /**
+   * Returns the value to write under `number`, without finished passes. If `passes` is set, it also takes and passes
+   * items.
+   */
   valueToWrite(entry: EntryRow, number: number, value: CounterValue, passes: boolean): CounterValue {
     const kept = this.withoutDone(entry, value)
     return passes ? this.pass(entry, number, this.take(entry, kept)) : kept
@@ -101,7 +107,7 @@ export class CellZeroing {
     return changed
   }
 
-  /** Replicas that this one takes over may have left passes. The own cell includes them one day. */
+  /** Counts the passes listed by replicas that this one takes over, which the local cell will eventually include. */
   private listedByFormers(entry: EntryRow, what: 'passed' | 'taken'): number {
     const self = this.folds.self!
     let count = 0
@@ -122,13 +128,13 @@ export class CellZeroing {
     return { ...totals, ...(passed?.length && { passed }), ...(taken?.length && { taken }) }
   }
 
-  /** Every known server holds a cell that includes these items. */
+  /** Whether every known server holds a cell that has taken these items. */
   private isOver(entry: EntryRow, items: PassedItems): boolean {
     const row = this.folds.takerOf(entry, items)
     return row !== undefined && isHeld(this.states.at(this.table.replicaOf(row)), this.table.numberOf(row))
   }
 
-  /** No known server has a cell any more that passes these items. */
+  /** Whether no known server still has a cell that lists this pass. */
   private isForgotten(entry: EntryRow, name: PassName): boolean {
     const { folds, states, table } = this
     for (const row of table.cellsOf(entry)) {
@@ -143,13 +149,16 @@ export class CellZeroing {
     })
   }
 
-  /** Of this server, or of one that it takes over. */
+  /** Whether a replica is another incarnation of this server, or one that this replica takes over. */
   private isFormer(replica: ReplicaId): boolean {
     const self = this.folds.self!
     return replica !== self.replica && (isOfServer(replica, self.replica) || isAmong(replica, self.folds))
   }
 
-  /** Another cell names a replica that this one takes over. The own cell says who holds what that one had. */
+  /**
+   * Whether another cell names a replica that this one takes over. The local cell must then stay, because it
+   * determines who holds that replica's rights.
+   */
   private isNamed(entry: EntryRow): boolean {
     const self = this.folds.self!
     const isFormer = (replica: ReplicaId) => this.isFormer(replica)

@@ -8,14 +8,14 @@ import type { Generation, OwnChange, OwnWrite } from './own-writes.js'
 /** Changes of a generation whose cells stay together: one batch, or several that share an entry. */
 export interface ChangeSpan {
   members: OwnChange[]
-  /** A bound on what its cells take on the wire. */
+  /** An upper bound on the wire size of the span's cells. */
   bytes: number
 }
 
-/** A bound on what a change takes on the wire; undefined: a change that is yet to be made. */
+/** Returns an upper bound on a change's wire size. Undefined stands for a change that has yet to be made. */
 export function changeBytes(change: OwnChange | undefined): number {
   if (change === undefined) return MAX_COUNTER_BYTES
-  // All pages of the entry may change with it.
+  // A touch may rewrite all grant pages of the entry.
   if (change.isTouched) return Number.POSITIVE_INFINITY
   return MAX_COUNTER_BYTES + additionBytes(change)
 }
@@ -26,8 +26,8 @@ export function additionBytes({ granted, object }: Pick<OwnWrite | OwnChange, 'g
 }
 
 /**
- * Entries in spans whose next write would move a long list of grants to pages. Lists become so long when a replica takes
- * over another one, and in data of versions without pages.
+ * Returns the entries in spans whose next write would move a long grant list to pages. Such lists arise when one
+ * replica takes over another, and in data from versions without pages.
  */
 export function longLists(generation: Generation, table: CellTable): EntryRow[] {
   if (table.counters.areSimple) return []

@@ -8,9 +8,12 @@ import type { OwnChange, OwnWrites } from './own-writes.js'
 import type { Recount } from './recount.js'
 import type { ReplicaState } from './replica-state.js'
 
-/** Writes counter cells into their rows, with all that depends on them. */
+/** Stores counter cells in their rows and keeps the entry's total and rights up to date. */
 export class CounterWrites {
-  /** Entries in which a fold may have work to do: of this server's own, or of one that it has granted rights to. */
+  /**
+   * The entries that may need work for a fold, either this server's own or that of a replica to which it granted
+   * rights.
+   */
   readonly foldWork = new Set<EntryRow>()
 
   constructor(
@@ -18,7 +21,7 @@ export class CounterWrites {
     private readonly own: OwnWrites,
     private readonly folds: FoldIndex,
     private readonly recount: Recount,
-    /** A merge reports the change itself. */
+    /** Reports a change caused by a local write. Merges report their own changes. */
     private readonly changedHere: (entry: EntryRow) => void,
   ) {}
 
@@ -45,7 +48,8 @@ export class CounterWrites {
   private merge(entry: EntryRow, row: CellRow, cell: CounterCell): void {
     const goesBack = this.table.counters.exceeds(row, cell.value)
     this.table.mergeCounter(row, cell.number, cell.value)
-    // Totals grow, so memory may have altered the former value. The difference to it would stay in the quantity.
+    // A total that shrinks suggests that the old value was corrupted in memory. Recount, or the error would stay in
+    // the quantity.
     if (goesBack) this.restore(entry, row, cell)
   }
 

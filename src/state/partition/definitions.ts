@@ -4,26 +4,28 @@ import { encodeDefinition } from '../codec/definition-codec.js'
 import type { KeyFollower } from '../table/entry-index.js'
 
 /**
- * Own definitions may be so far ahead of the journal, in bytes. Then writes are refused for a moment. They have to fit
- * into one group commit, together with a full generation.
+ * The most bytes of local definitions that may await the journal before writes are briefly refused. They must fit
+ * into one group commit together with a full generation.
  */
 export const MAX_FRESH_BYTES = 8 * 1024 * 1024
 
 /**
- * The definitions of large items: the texts behind the hashes in their keys. All partitions of a server share them, so a
- * server keeps, journals and receives each text once, whatever number of storages and replicas name it.
+ * A content-addressed store of the texts of large items, whose keys contain only a hash. All partitions of a server
+ * share it, so each text is stored, journalled and received once, however many storages and replicas refer to it.
  *
- * A text stays as long as an entry of a storage names it. The tables report that by themselves, so the definition
- * goes with the last cell of the item. Each text that is here is in the journal, or on its way there ahead of the first own
- * cell that names it (invariant D6).
+ * Texts are reference-counted by the tables' entries, so a definition goes with the item's last cell. Every text
+ * held here is in the journal, or will be written ahead of the first local cell that refers to it (invariant D6).
  */
 export class Definitions implements KeyFollower {
   private readonly texts = new Map<string, Uint8Array>()
   /** Hash → how many entries name it. */
   private readonly uses = new Map<string, number>()
-  /** Texts that no entry names, since the first one is still to come. */
+  /** The texts that arrived before the first entry that refers to them. */
   private readonly unnamed = new Set<string>()
-  /** Hashes whose texts are not here, with the keys that name them: their sender had removed the item when it was asked. */
+  /**
+   * The hashes whose texts are missing, with the keys that refer to them. Their sender had already removed the item
+   * when it was asked.
+   */
   private readonly lacking = new Map<string, Set<string>>()
   /** Own texts that no record of the journal holds yet. */
   private readonly fresh = new Set<string>()
@@ -93,7 +95,7 @@ export class Definitions implements KeyFollower {
     return shown
   }
 
-  /** So much waits for the journal that further writes must be refused for a while. */
+  /** Whether so many texts await the journal that writes must be refused for now. */
   get isFull(): boolean {
     return this.freshBytes > MAX_FRESH_BYTES
   }
@@ -111,7 +113,7 @@ export class Definitions implements KeyFollower {
     return encodeAll([...this.texts])
   }
 
-  /** Drops what no entry names. Call it when no cell is on its way to its definition. */
+  /** Drops the unreferenced texts. Call it only when no cell that refers to one can still be in flight. */
   dropUnnamed(): void {
     for (const hash of this.unnamed) this.drop(hash)
   }

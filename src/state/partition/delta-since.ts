@@ -13,8 +13,8 @@ export interface DeltaRequest {
 }
 
 /**
- * The writes of a replica above `from`; undefined when there are none. A delta ends after about `maxBytes`, at a cell that
- * does not end inside a batch, and never before the first one. Costs only what it returns.
+ * Returns a replica's writes above `from`, or undefined if there are none. The delta ends after about `maxBytes`,
+ * but never inside a batch or before its first cell. The cost is proportional to the size of the result.
  */
 export function deltaSince(
   table: CellTable,

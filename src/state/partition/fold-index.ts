@@ -15,13 +15,15 @@ import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { type Cover, isComplete, type ReplicaState } from './replica-state.js'
 
-/** The durable cells of one counter entry, as far as they count: their sum, and what of it this server may spend. */
+/** The sum of an entry's durable cells that count, and the part of it to which this replica holds the rights. */
 export interface EntryBooks {
   readonly sum: Quantity
   readonly own: Quantity
 }
 
-/** More successors of successors than a cell can have; the bound is for cells that a defect wrote. */
+/**
+ * Bounds the walk along successors. No valid chain is this long; the limit guards against cells written by a bug.
+ */
 const MAX_SUCCESSION = 1_000
 
 /**
@@ -31,12 +33,12 @@ const MAX_SUCCESSION = 1_000
 export class FoldIndex implements FoldView {
   /** The replica that this server writes as. */
   self: ReplicaState | undefined
-  /** Server → who takes over some of its replicas. */
+  /** Maps a server to the replicas that fold some of its replicas. */
   private readonly byServer = new Map<string, ReplicaState[]>()
   gone = new GoneServers()
   /** How often `forgetRetired` was called. */
   retirementsEnded = 0
-  /** Released states that are still here. */
+  /** The replicas that are released but not yet dropped. */
   private readonly awaiting = new Set<ReplicaState>()
   /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
   private readonly released = new Map<string, { readonly last: ReplicaId; readonly by: ReplicaState }>()
@@ -44,7 +46,7 @@ export class FoldIndex implements FoldView {
   constructor(
     private readonly table: CellTable,
     private readonly stateAt: (index: ReplicaIndex) => ReplicaState,
-    /** Dropped states whose cells are being removed. */
+    /** The dropped replicas whose cells are still being removed. */
     private readonly leaving: readonly ReplicaState[],
   ) {}
 
@@ -60,17 +62,17 @@ export class FoldIndex implements FoldView {
     return this.leaving.length > 0
   }
 
-  /** The partition has a new replica. */
+  /** Called when the partition has a new replica. */
   created(state: ReplicaState): void {
     state.coveredBy = [...this.covers(state.replica)]
   }
 
-  /** Its cells are being removed. */
+  /** Called when the removal of a replica's cells begins. */
   dropping(state: ReplicaState): void {
     this.awaiting.delete(state)
   }
 
-  /** All its cells are gone. */
+  /** Called when all of a replica's cells are gone. */
   dropped(state: ReplicaState, states: readonly (ReplicaState | undefined)[]): void {
     for (const { last } of state.folds) this.removeSuccessor(serverOfReplica(last), state)
     for (const other of states) {
@@ -79,8 +81,8 @@ export class FoldIndex implements FoldView {
   }
 
   /**
-   * Reads a fold cell of `state`. Returns whether it says something new; what counts may then have changed in every
-   * entry where `state` has a cell above `number`.
+   * Indexes a fold cell of `state` and returns whether it is new. If so, the cells that count may have changed in
+   * every entry where `state` has a cell above `number`.
    */
   fold(state: ReplicaState, value: ObjectValue, number: number, states: readonly ReplicaState[]): boolean {
     const last = foldedBy(value, state.replica)
@@ -103,7 +105,9 @@ export class FoldIndex implements FoldView {
     for (const other of states) if (isUpTo(other.replica, last)) this.awaiting.add(other)
   }
 
-  /** Its cells were dropped, or may be at any moment: what still comes of it is refused. */
+  /**
+   * Whether the replica's cells were dropped or may be at any moment, so that further writes of it must be refused.
+   */
   isReleased(replica: ReplicaId): boolean {
     if (this.isRetired(replica)) return true
     if (this.released.size === 0) return false
@@ -111,19 +115,19 @@ export class FoldIndex implements FoldView {
     return released !== undefined && isUpTo(replica, released.last)
   }
 
-  /** Its server is gone for good, and others have taken over all that it had. */
+  /** Whether the replica's server was retired and its takeover is complete. */
   isRetired(replica: ReplicaId): boolean {
     return this.gone.isRetired(replica)
   }
 
-  /** Another server takes it over, has done so, or is about to: a later replica of its own server must not. */
+  /** Whether another server takes the replica over, in which case a later incarnation of its own server must not. */
   isTakenElsewhere(replica: ReplicaId): boolean {
     if (this.gone.has(replica)) return true
     for (const { by } of this.covers(replica)) if (!isOfServer(by.replica, replica)) return true
     return false
   }
 
-  /** Another server has not finished with what it takes over of this one. */
+  /** Whether another server's takeover of this server is still in progress. */
   isBeingTaken(server: string): boolean {
     return (
       this.gone.fenced.has(server) ||
@@ -132,8 +136,8 @@ export class FoldIndex implements FoldView {
   }
 
   /**
-   * Everybody has dropped these replicas of another server, and no cell names them. So the fold is forgotten. What is
-   * left of them here came from an older copy of a server's state.
+   * Forgets the folds of a retired server, once every member has dropped its replicas and no cell names them. Any of
+   * its cells that are still here came from an older copy of some server's state.
    */
   forgetRetired(last: ReplicaId, states: readonly ReplicaState[]): void {
     this.retirementsEnded += 1
@@ -165,8 +169,8 @@ export class FoldIndex implements FoldView {
   }
 
   /**
-   * Released states that may be dropped: the cells that include theirs are all here. One whose successor's cells are
-   * still coming goes on counting until then.
+   * Returns the released replicas that may be dropped, because their successor's cells have all arrived. Until then
+   * a released replica keeps counting.
    */
   droppable(): ReplicaState[] {
     if (this.awaiting.size === 0) return []
@@ -178,18 +182,18 @@ export class FoldIndex implements FoldView {
     })
   }
 
-  /** Whether another replica has begun to take it over: nobody grants it anything any more. */
+  /** Whether a successor has begun to fold the replica, after which it receives no more grants. */
   isFolded(replica: ReplicaId): boolean {
     return !this.covers(replica).next().done
   }
 
-  /** Whether the successor's cell under the entry includes those of the replicas that this is the cover of. */
+  /** Whether the successor's cell in this entry was written after its fold, and so includes the folded cells. */
   private includes({ by, above }: Cover, entry: EntryRow): boolean {
     const row = this.table.findCell(entry, by.index)
     return row >= 0 && this.table.numberOf(row) > above
   }
 
-  /** False once the cell in this row is included in that of a successor: it counts once (invariant F1). */
+  /** Whether this cell counts by itself. It stops counting once a successor's cell includes it (invariant F1). */
   counts(row: CellRow): boolean {
     const { coveredBy } = this.stateAt(this.table.replicaOf(row))
     if (coveredBy.length === 0) return true
@@ -232,7 +236,10 @@ export class FoldIndex implements FoldView {
     return { sum, own: self === undefined ? 0 : (this.rights(entry).get(self.replica) ?? 0) }
   }
 
-  /** The value of an own counter cell with that number: with what it takes over, and receivers by their present names. */
+  /**
+   * Returns the value of the local counter cell to be written under `number`. It includes the folded cells and
+   * redirects grants to their current holders.
+   */
   valueToWrite(entry: EntryRow, number: number, value: CounterValue): CounterValue {
     let { deposited, withdrawn, compensated } = value
     const granted = [...value.granted]
@@ -258,7 +265,10 @@ export class FoldIndex implements FoldView {
     }
   }
 
-  /** What own cells with that number list as granted, by the replicas that hold it now. */
+  /**
+   * Rewrites a grant list, for a local cell with this sequence number, in terms of the replicas that now hold the
+   * rights.
+   */
   presentNames(entry: EntryRow, number: number, granted: CounterValue['granted']): CounterValue['granted'] {
     if (granted.length === 0) return granted
     const self = this.self!
@@ -266,16 +276,17 @@ export class FoldIndex implements FoldView {
     const totals = new Map<ReplicaId, Quantity>()
     for (const [receiver, amount] of granted) {
       const holder = this.holderOf(entry, receiver)
-      // Rights are claimed of earlier replicas of the own server only. Who has taken one over keeps what it had.
+      // A claim is valid only against the same server's replicas. Another server that took one over keeps its
+      // rights.
       if (amount < 0 && !isOfServer(holder, self.replica)) continue
-      // What one of them granted to another stays with the successor.
+      // Grants among the folded replicas and their successor cancel out.
       if (folds.length > 0 && (holder === self.replica || isAmong(holder, folds))) continue
       totals.set(holder, addQuantities(totals.get(holder) ?? 0, amount))
     }
     return addGrants([], totals)
   }
 
-  /** Cells that the own cell of the entry, written with that number, is to include and does not yet. */
+  /** Yields the cells that the local cell must newly include when it is written under `number`. */
   *rowsToTakeOver(entry: EntryRow, number: number = Number.POSITIVE_INFINITY): IterableIterator<CellRow> {
     const { self } = this
     if (!self || self.folds.length === 0) return
@@ -319,7 +330,7 @@ export class FoldIndex implements FoldView {
     return counting
   }
 
-  /** What a cell says, with the items that it has passed and that nobody has taken. They count as granted. */
+  /** Returns a cell's value with its passed but untaken items counted as deposited and granted. */
   valueInFull(row: CellRow): CounterValue {
     const value = this.table.counterValue(row)
     if (value.passed === undefined) return value
@@ -327,7 +338,7 @@ export class FoldIndex implements FoldView {
     return withPassed(value, (items) => this.takerOf(entry, items) === undefined)
   }
 
-  /** The cell that includes these items by now, if there is one. */
+  /** Returns the cell that has taken these items, if there is one. */
   takerOf(entry: EntryRow, items: PassName): CellRow | undefined {
     for (const row of this.table.cellsOf(entry)) {
       const { taken } = this.table.counters.passes(row)
@@ -348,7 +359,7 @@ export class FoldIndex implements FoldView {
   }
 }
 
-/** What cells of `state` with that number include. */
+/** Returns the folds that a cell with this sequence number includes. */
 export function foldsBefore({ folds }: Pick<ReplicaState, 'folds'>, number: number): readonly Fold[] {
   if (folds.length === 0) return folds
   return folds.filter((fold) => fold.number < number)

@@ -1,13 +1,13 @@
 import { inParts } from '../../base/codec/parts.js'
 import type { Generation } from './own-writes.js'
 
-/** What own writes take along into the journal of this server, and to no other server. */
+/** A record that accompanies a local write into this server's journal but is never replicated. */
 export interface JournalNote {
-  /** Its record. It goes into the journal now, in one append with the writes. */
+  /** Returns the encoded record. It is called when the record is appended together with its writes. */
   journalled(): Uint8Array
 }
 
-/** Notes of writes that no flush has taken yet, by the generation that the writes are in. */
+/** Holds the notes of unflushed writes, by generation. */
 export class JournalNotes {
   private readonly waiting = new WeakMap<Generation, JournalNote[]>()
 
@@ -17,7 +17,7 @@ export class JournalNotes {
     else this.waiting.set(generation, [note])
   }
 
-  /** The records for a generation that goes into the journal: each once, also when it is numbered later. */
+  /** Removes and returns a generation's records, so that they are journalled once even if it is numbered later. */
   take(generation: Generation): readonly Uint8Array[] {
     const notes = this.waiting.get(generation)
     if (!notes) return []

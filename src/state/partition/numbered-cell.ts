@@ -8,7 +8,7 @@ import { changeAsCell, changeAsValue } from './numbering.js'
 import type { OwnChange } from './own-writes.js'
 import { grantsToPresent, withoutRetired } from './retired-grants.js'
 
-/** An own change as the cell that it makes of the durable one, and of those that this one takes over. */
+/** Builds the cell that results from applying a local change to the durable cell and to any cells that it folds. */
 export function numberedCell(
   table: CellTable,
   folds: FoldIndex,
@@ -20,7 +20,7 @@ export function numberedCell(
   const { kind, name: namespace } = table.namespaceOf(entry)
   if (kind !== CellKind.counter) return numberedObject(table, folds, change, number)
   const found = table.findCell(entry, folds.self!.index)
-  // What has been swept is not there any more, even if its row is.
+  // A cell below the watermark counts as absent, even if its row has not been removed yet.
   const row = found >= 0 && table.numberOf(found) > folds.self!.sweptTo ? found : NO_CELL
   if (row < 0 && folds.isEmpty && change.granted === undefined && !change.isTouched)
     return changeAsCell(table, change, number)
@@ -35,7 +35,7 @@ export function numberedCell(
   return withPages(table, folds, change, cell)
 }
 
-/** The cell, and behind it the pages of grants that change with it. */
+/** Returns the main cell followed by the grant pages that change with it. */
 function withPages(
   table: CellTable,
   folds: FoldIndex,
@@ -52,7 +52,7 @@ function withPages(
       page,
       isTouched ? grantsToPresent(folds, folds.presentNames(entry, cell.number, granted)) : granted,
     )
-    // An empty page says nothing, and may go.
+    // Empty pages are not rewritten, so that the watermark can remove them.
     if (isTouched && granted.length > 0) touched.add(page)
   }
   const { kept, changed } = splitGrants(cell.value.granted, mostGrants(cell.value), pages)
@@ -68,13 +68,15 @@ function withPages(
 
 function numberedObject(table: CellTable, folds: FoldIndex, change: OwnChange, number: number): Cell {
   const fresh = changeAsCell(table, change, number) as ObjectCell
-  // A server that misses this value would otherwise show the previous one for ever.
+  // Keep the cell at least as long as its predecessor, or a server that misses it would show the old value for ever.
   const expires = fresh.value[0]
   const keep = expires === 0 ? 0 : keepAtLeast(table, folds, change.entry, fresh.kind)
   return expires !== 0 && (keep === 0 || keep > expires) ? { ...fresh, keepUntilMs: keep } : fresh
 }
 
-/** How long the own value of an entry, and those that it takes over, have to be kept: 0 for ever, -1 for none. */
+/**
+ * Returns until when the entry's local and folded values must be kept: 0 means for ever, and -1 that there are none.
+ */
 function keepAtLeast(table: CellTable, folds: FoldIndex, entry: EntryRow, kind: number): number {
   let keep = -1
   for (const row of table.cellsOf(entry)) {

@@ -3,18 +3,22 @@ import type { CellRow, EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 
 /**
- * Own writes that were journalled without a number have an id in common. Two cells under this id say which of them have
- * numbers by now. The cell `numberedFrom` comes first. Each later cell of its replica contains what these writes have
- * changed of the entry. The cell `unnumberedRecord` comes last: all of them have numbers.
+ * Whether all the unnumbered writes with this id have been numbered.
  *
- * So a server knows exactly what is left to number after a crash in between. The same holds when it starts from an older
- * copy of its directory. Its peers may then return only a part of what it has numbered since.
+ * Writes that were journalled without sequence numbers share an id. When they are numbered, a `numberedFrom` marker
+ * cell is written before them and an `unnumberedRecord` marker after them. Any cell of that replica numbered after
+ * the first marker includes their change to its entry. A server therefore knows exactly what remains to be numbered
+ * after a crash in between, or after it starts from an older copy and its peers return only part of what it had
+ * numbered.
  */
 export function areNumbered(table: CellTable, id: string): boolean {
   return marksOf(table, CellKind.unnumberedRecord, id).length > 0
 }
 
-/** Whether the change that these writes made of an entry is in a numbered cell; ask `areNumbered` first. */
+/**
+ * Returns a test for whether these writes' change to an entry is already in a numbered cell. Check `areNumbered`
+ * first.
+ */
 export function numberedPart(table: CellTable, id: string): (entry: EntryRow) => boolean {
   const marks = marksOf(table, CellKind.numberedFrom, id)
   return (entry) =>

@@ -6,13 +6,13 @@ import { addGrants } from '../model/rights.js'
 import type { CellTable } from '../table/cell-table.js'
 import { emptyChange, type Generation, type OwnChange } from './own-writes.js'
 
-/** Cells in one delta. The difference leaves space for a batch that exceeds this number. */
+/** The cell count at which a delta is cut. It leaves room below the hard limit for a batch that runs past it. */
 export const DELTA_CELLS = MAX_DELTA_CELLS - MAX_SPAN_CELLS
 
 export interface NumberingOptions {
   readonly partition: string
   readonly replica: ReplicaId
-  /** The last number that the replica has given. */
+  /** The last sequence number that the replica has assigned. */
   readonly after: number
   readonly maxBytes: number
   /** The cell that a change makes; several when its grants need more than one (see grant-pages.ts). */
@@ -20,8 +20,9 @@ export interface NumberingOptions {
 }
 
 /**
- * Numbers a generation; its cells as consecutive deltas of about `maxBytes`, none of which ends inside a batch. This runs for
- * each written cell: captured variables, or a class whose instances are short-lived, would make it a third slower.
+ * Assigns sequence numbers to a generation and returns its cells as consecutive deltas of about `maxBytes`, none of
+ * which ends inside a batch. The loop runs for every written cell and is kept in one function, because captured
+ * variables or a short-lived helper object would make it a third slower.
  */
 export function numberGeneration(
   generation: Generation,
@@ -29,7 +30,7 @@ export function numberGeneration(
 ): { deltas: Delta[]; changes: readonly OwnChange[] } {
   const changes = numberingOrder(generation)
   const deltas: Delta[] = []
-  /** A change for each cell; made when one has several. */
+  /** The change behind each cell. It is allocated only once some change produces several cells. */
   let byCell: OwnChange[] | undefined
   let from = after
   let number = after
@@ -105,7 +106,9 @@ export function numberingOrder(generation: Generation): readonly OwnChange[] {
 
 const NO_GRANTS: CounterValue['granted'] = []
 
-/** A change as a cell with a number of its own choice, the way writes are journalled before they are numbered. */
+/**
+ * Converts a change to a cell with the given number, which is how writes are journalled before they are numbered.
+ */
 export function changeAsCell(table: CellTable, change: OwnChange, number: number): Cell {
   const { kind, name } = table.namespaceOf(change.entry)
   const key = table.keyOf(change.entry)
@@ -114,7 +117,7 @@ export function changeAsCell(table: CellTable, change: OwnChange, number: number
   return { kind, number, namespace: name, key, value: change.object! }
 }
 
-/** What a change makes of a counter that was not there. */
+/** Returns the value of a new counter after this change. */
 export function changeAsValue({ deposited, withdrawn, compensated, granted }: OwnChange): CounterValue {
   return { deposited, withdrawn, compensated, granted: granted ? addGrants(NO_GRANTS, granted) : NO_GRANTS }
 }

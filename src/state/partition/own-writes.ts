@@ -20,9 +20,9 @@ export interface OwnChange {
   granted: Map<ReplicaId, Quantity> | undefined
   object: ObjectValue | undefined
   span: ChangeSpan | undefined
-  /** The lists of grants are to be brought up to date, whatever else changes. */
+  /** Requests a rewrite of the cell and its grant lists, even if no amount changes. */
   isTouched: boolean
-  /** Its flush moves grants between cells of the entry, or takes some back. */
+  /** Set when the flush moves grants between the entry's cells or removes some. */
   changesLists: boolean
 }
 
@@ -38,23 +38,23 @@ export interface OwnWrite {
 }
 
 /**
- * Changes in one generation. One flush numbers and encodes so many in about 4 ms, and takes them into the table in 3
- * ms. A smaller generation would make a flush cheaper but each write dearer. An entry that is written again before its
- * flush costs nothing, and a larger generation has more such entries.
+ * The most changes in one generation. A flush numbers and encodes this many in about 4 ms and applies them in 3 ms.
+ * A smaller generation would shorten each flush but raise the cost per write, because repeated writes to one entry
+ * are coalesced only within a generation.
  */
 export const MAX_GENERATION_CHANGES = 16_000
 /** Bytes of object values in one generation, about; counters are small enough to be counted as changes. */
 export const MAX_GENERATION_OBJECT_BYTES = 4 * 1024 * 1024
 
-/** The own writes of one flush: each touched entry once, however often it was written. */
+/** The local writes of one flush, coalesced to one change per entry. */
 export type Generation = readonly OwnChange[]
 
 /**
- * Own writes between the call and the journal. Reads on this server see them at once. They get a number only when a
- * flush takes them, and cannot leave the server before (invariant J1: persist before gossip).
+ * Buffers local writes between the call and the journal. Local reads see them immediately. They get sequence numbers
+ * only when a flush takes them, and cannot leave the server before that (invariant J1: persist before gossip).
  *
- * A *batch* is all or nothing. Its changes lie in one generation, so one flush journals them together. Their numbers
- * are consecutive, and no delta separates them (invariant D4).
+ * A *batch* is atomic. Its changes are in one generation, so one flush journals them together. Their sequence
+ * numbers are consecutive, and no delta separates them (invariant D4).
  */
 export class OwnWrites {
   private open: OwnChange[] = []
@@ -84,13 +84,13 @@ export class OwnWrites {
     return this.open
   }
 
-  /** The next write gets a place in the open generation, or begins a new one. */
+  /** Seals the open generation if it is full, so that the next write will not have to. */
   leaveRoom(): void {
     const isFull = this.open.length >= MAX_GENERATION_CHANGES
     if (isFull || this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) this.seal()
   }
 
-  /** All that no flush has taken yet, oldest first. */
+  /** Returns all unflushed generations, oldest first. */
   generations(): readonly Generation[] {
     return [...this.sealed, this.open]
   }
@@ -124,8 +124,8 @@ export class OwnWrites {
   }
 
   /**
-   * Takes rights over that a former replica of this server has left; a negative amount gives back what was not there.
-   * In the cell it is a grant of the opposite sign. Only for replicas that write no more.
+   * Claims rights left on a former replica of this server, which must no longer write. A negative amount gives back
+   * an excess claim. The cell records a claim as a grant of the opposite sign.
    */
   claim(entry: EntryRow, former: ReplicaId, amount: Quantity): void {
     this.leaveFullSpan(entry, MAX_GRANTING_BYTES)
@@ -138,7 +138,10 @@ export class OwnWrites {
     return addQuantities(this.table.ownGrantTo(entry, receiver), pending)
   }
 
-  /** What has been given away by writes that are not in the table yet: gone here, not arrived anywhere. */
+  /**
+   * Returns the rights granted by writes that are not in the table yet, which have left here but not arrived
+   * anywhere.
+   */
   grantsUnderWay(entry: EntryRow): Quantity {
     let sum: Quantity = 0
     for (const amount of this.pendingGrants.get(entry)?.values() ?? []) sum = addQuantities(sum, amount)
@@ -170,21 +173,24 @@ export class OwnWrites {
     this.putObject(entry, value, bytes)
   }
 
-  /** Begins a new generation when the open change of the entry is in a span that takes no more `bytes`. */
+  /** Seals the open generation if the entry's change is in a span that has no room for `bytes` more. */
   private leaveFullSpan(entry: EntryRow, bytes: number): void {
     const slot = this.table.openSlot.get(entry)
     const span = slot >= 0 ? this.open[slot]!.span : undefined
     if (span && span.bytes + bytes > MAX_SPAN_BYTES) this.seal()
   }
 
-  /** An object value in a generation of its own: what was written before it gets lower numbers, the rest higher ones. */
+  /** Writes an object in a generation of its own, so that earlier writes get lower numbers and later ones higher. */
   setObjectAlone(entry: EntryRow, value: ObjectValue): void {
     this.seal()
     this.setObject(entry, value)
     this.seal()
   }
 
-  /** Writes a counter as it is once more, with all its pages: its cell takes over what a fold gives it. */
+  /**
+   * Schedules a rewrite of a counter cell and its pages without changing its amounts, which advances folds and
+   * zeroing.
+   */
   touch(entry: EntryRow): void {
     this.leaveFullSpan(entry, Number.POSITIVE_INFINITY)
     this.changeOf(entry).isTouched = true
@@ -209,9 +215,9 @@ export class OwnWrites {
   }
 
   /**
-   * Several writes as one. Nothing has happened when this throws.
-   * @throws InvariantViolation when they exceed `MAX_BATCH_WRITES` or `MAX_SPAN_BYTES`, or give rights that are
-   * not there.
+   * Applies several writes atomically. If it throws, nothing has changed.
+   * @throws InvariantViolation if they exceed `MAX_BATCH_WRITES` or `MAX_SPAN_BYTES`, or grant rights that are not
+   * there.
    */
   batch(writes: readonly OwnWrite[]): void {
     assertInvariant(writes.length <= MAX_BATCH_WRITES, 'D4', `a batch of ${writes.length} writes`)
@@ -236,8 +242,8 @@ export class OwnWrites {
   }
 
   /**
-   * Takes up changes again that an earlier run made; what was allowed then is not asked again. They were in one generation,
-   * and stay in one: the committer takes it whole.
+   * Re-applies changes that an earlier run journalled, without checking rights again. They were in one generation
+   * and stay in one, which the committer takes as a whole.
    */
   readopt(entries: readonly EntryRow[], cells: readonly Cell[]): void {
     this.joinSpan(new Set(entries))
@@ -268,7 +274,7 @@ export class OwnWrites {
           'a replica cannot grant rights to itself',
         )
         left = addQuantities(left, -granted[1])
-        // What the same write brings in may be handed on whatever else is owed.
+        // A write may always grant what it deposits itself, even if the replica is otherwise in debt.
         const broughtIn = addQuantities(deposited ?? 0, compensated ?? 0)
         const isBacked = left >= 0 || granted[1] <= broughtIn
         assertInvariant(granted[1] > 0 && isBacked, 'W2', `grant of ${granted[1]} beyond own rights`)
@@ -293,7 +299,7 @@ export class OwnWrites {
     }
   }
 
-  /** Whether the open generation takes these changes as one span, with `bytes` more than they have. */
+  /** Whether the open generation has room for these entries' changes as one span, plus `bytes`. */
   private roomFor(entries: ReadonlySet<EntryRow>, bytes: number): boolean {
     if (this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) return false
     const spans = new Set<ChangeSpan>()
@@ -314,15 +320,16 @@ export class OwnWrites {
     return this.pendingObjects.get(entry)
   }
 
-  /** The oldest generation, which takes no more changes from now on. Empty when there is none. */
+  /** Removes and returns the oldest generation, sealing it if necessary. The result is empty if there is none. */
   take(): Generation {
     if (this.sealed.length === 0) this.seal()
     return this.sealed.shift() ?? []
   }
 
   /**
-   * The generation that is to be numbered next, which takes no more changes from now on. Long lists of grants in its spans are
-   * moved to pages first, in a generation of their own. So the bound of a span holds whatever was lent.
+   * Returns the generation to be numbered next, sealing it if necessary. Long grant lists in its spans are first
+   * moved to pages in a generation of their own, so that a span stays within its size limit however many grants
+   * there are.
    */
   nextToNumber(): Generation | undefined {
     if (this.sealed.length === 0) this.seal()
@@ -337,7 +344,7 @@ export class OwnWrites {
     return this.take()
   }
 
-  /** What is written from now on goes into another generation. */
+  /** Closes the open generation, so that later writes go into a new one. */
   seal(): void {
     if (this.open.length === 0) return
     for (const change of this.open) this.table.openSlot.set(change.entry, -1)
@@ -346,7 +353,7 @@ export class OwnWrites {
     this.openObjectBytes = 0
   }
 
-  /** The table has this generation now: its object values need no longer be looked up here. */
+  /** Drops a generation's pending objects and grants, now that the table holds them. */
   merged(generation: Generation): void {
     if (this.pendingObjects.size === 0 && this.pendingGrants.size === 0) return
     for (const change of generation) {
@@ -359,7 +366,7 @@ export class OwnWrites {
     }
   }
 
-  /** Takes back what a generation of an earlier run has changed here: it has been numbered elsewhere. */
+  /** Reverts the local effects of a generation from an earlier run, which turned out to be numbered already. */
   forget(generation: Generation): void {
     for (const { entry, deposited, withdrawn, compensated, granted, object } of generation) {
       this.table.addToTotal(entry, -deposited)

@@ -1,3 +1,16 @@
+/**
+ * The replicated state is a delta-state CRDT (Almeida, Shoker and Baquero, "Delta State Replicated Data Types").
+ *
+ * The state is a set of cells. Only one replica ever writes a given cell, and it stamps each write with its next
+ * sequence number; replica and number together form a *dot*. Merging keeps the cell with the higher number. A
+ * *delta* holds one replica's current cells in an interval of sequence numbers, and is merged only if the interval
+ * adjoins what the receiver already has. A version vector therefore summarises a server's state, and the delta that
+ * a peer lacks can be read straight from the table, with no buffer of past deltas.
+ *
+ * An item's quantity is a PN-counter: the sum over one cell per replica. docs/internals/replication.md follows a
+ * write through the system.
+ */
+
 import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import {
@@ -29,7 +42,9 @@ import { WriterClocks } from './writer-clocks.js'
 
 export type { ReplicaState } from './replica-state.js'
 
-/** Where a merge ended. 'gap': refused, something before `delta.from` is missing. 'known': nothing new. */
+/**
+ * The result of a merge. 'gap' means that writes before `delta.from` are missing, and 'known' that nothing was new.
+ */
 export type MergeOutcome = 'applied' | 'known' | 'gap'
 
 /**
@@ -73,15 +88,15 @@ export class Partition {
   )
   readonly foldWork = this.counterWrites.foldWork
   private self: ReplicaState | undefined
-  writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // Own replicas that another process may still write.
+  writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // This server's replicas that another process may still write.
   private flying: Generation | undefined
-  takes: 'everything' | 'merges' | 'nothing' = 'everything' // Less when it is about to be dropped here.
-  divergences = 0 // Same dot, different value, seen in merges: always a defect somewhere.
+  takes: 'everything' | 'merges' | 'nothing' = 'everything' // Restricted while the partition is being dropped.
+  divergences = 0 // Counts merges that saw one dot with two values, which always indicates a fault.
 
   constructor(
     readonly name: string,
     readonly onChange: ChangeListener = () => undefined,
-    /** Of the large items in its storages. Partitions of one server have them in common. */
+    /** The texts of large items, which all partitions of a server share. */
     readonly definitions = new Definitions(),
   ) {
     this.table.followers.set(CellKind.counter, definitions)
@@ -149,7 +164,10 @@ export class Partition {
     return 'applied'
   }
 
-  /** Whether an item may be shown: players would get nothing for a hash alone. */
+  /**
+   * Whether an item may be shown. A large item is hidden while its text is missing, since a hash is useless to a
+   * player.
+   */
   readonly isShown = (entry: EntryRow): boolean =>
     this.definitions.missing.size === 0 || this.definitions.isShown(this.table.keyOf(entry))
 
@@ -161,20 +179,20 @@ export class Partition {
     }
   }
 
-  /** What its writer has removed, or will not keep any longer, must not come back with a repair. */
+  /** Whether the writer has already removed or expired this cell, in which case a repair must not resurrect it. */
   private hasForgotten(state: ReplicaState, cell: Cell): boolean {
     if (isCounterCell(cell)) return cell.number <= state.sweptTo
     return this.clocks.hasForgotten(state.replica, cell)
   }
 
-  /** Rights of every replica as the merged state has them; the own ones with own writes under way. */
+  /** Returns every replica's rights according to the merged state. The local rights include pending writes. */
   rightsOf(entry: EntryRow): Map<ReplicaId, Quantity> {
     const rights = this.folds.rights(entry)
     if (this.self) rights.set(this.self.replica, this.own.rights(entry))
     return this.own.withheld.addTo(rights, entry)
   }
 
-  /** Own writes that are not in the table yet, but for those that were taken without a number. */
+  /** Returns the local writes that are not in the table yet, except those taken by `takeUnnumbered`. */
   generationsUnderWay(): readonly Generation[] {
     return this.flying ? [this.flying, ...this.own.generations()] : this.own.generations()
   }
@@ -220,8 +238,8 @@ export class Partition {
   }
 
   /**
-   * Hands the oldest generation over without numbering it (`Committer`: a restart before first contact).
-   * Neighbouring cells that share a number other than 0 are of one batch.
+   * Hands over the oldest generation without numbering it, for a restart before first contact with peers (see
+   * `Committer`). Adjacent cells that share a nonzero number belong to one batch.
    */
   takeUnnumbered(): { generation: Generation; cells: Cell[] } | undefined {
     if (this.own.isEmpty) return undefined
@@ -234,7 +252,7 @@ export class Partition {
     return { generation, cells }
   }
 
-  /** Unnumbered writes of an earlier run turn out to have been numbered, and to have come back from peers. */
+  /** Reverts unnumbered writes of an earlier run that turned out to be numbered and have come back from peers. */
   forgetUnnumbered(generation: Generation): void {
     this.own.forget(generation)
     for (const { entry } of generation) {
@@ -243,7 +261,7 @@ export class Partition {
     }
   }
 
-  /** Takes back, at a restart, what an earlier run had journalled without a number. */
+  /** Restores, after a restart, the writes that an earlier run journalled without sequence numbers. */
   readoptUnnumbered(cells: readonly Cell[]): void {
     for (let first = 0; first < cells.length; ) {
       const { number } = cells[first]!
@@ -260,8 +278,8 @@ export class Partition {
   }
 
   /**
-   * Whether an expiring cell has been forgotten by its writer, whose running time it counts in (see writer-clocks.ts). It
-   * may still be here for a while.
+   * Whether a cell has expired by its writer's running time (see writer-clocks.ts). It may stay in the table for a
+   * while.
    */
   isForgotten(row: CellRow): boolean {
     const stampMs = this.table.objectValue(row)[0]
@@ -269,7 +287,7 @@ export class Partition {
     return stampMs !== 0 && this.clocks.isPast(replica, this.table.numberOf(row), stampMs)
   }
 
-  /** When a cell of `writer` expires, in the running time of this server; never too soon. */
+  /** Converts an expiry from `writer`'s running time to this server's, erring on the late side. */
   inOwnTime(stampMs: number, writer: ReplicaId): number {
     const { replica, known } = this.ownReplica
     if (writer === replica) return stampMs
@@ -296,8 +314,8 @@ export class Partition {
   }
 
   /**
-   * Puts own cells back as another server holds them, after they were altered in memory. Only cells of the same
-   * number change: the journal already holds every write of this replica.
+   * Repairs local cells that were corrupted in memory from another server's copy. Only cells with the same sequence
+   * number are replaced, because the journal already holds every write of this replica.
    */
   restoreOwn(delta: Delta): void {
     const { table } = this
@@ -310,7 +328,7 @@ export class Partition {
     }
   }
 
-  /** Brings in one cell under its entry. Returns false when what is here is newer. */
+  /** Stores one cell under its entry. Returns false if the table already has this cell or a newer one. */
   private apply(
     state: ReplicaState,
     entry: EntryRow,
@@ -329,7 +347,8 @@ export class Partition {
       previous = table.numberOf(row)
       if (previous > cell.number) return false
       if (previous === cell.number) {
-        // Same dot: equal, unless a defect or the memory altered it here. A repair comes from the copy that is right.
+        // One dot has one value, unless a bug or memory corruption changed it here. Repairs come from the correct
+        // copy, so take theirs.
         if (haveSameValue(cell, table.export(row))) return false
         this.divergences += 1
       }
@@ -357,7 +376,7 @@ export class Partition {
 
   private takeFold(state: ReplicaState, { number, value }: ObjectCell): void {
     const { table } = this
-    // None, but in a repair: cells come in the order of their numbers.
+    // Cells above the fold exist only during a repair, because cells otherwise arrive in sequence order.
     const books = new Map<EntryRow, EntryBooks>()
     state.log.forEachAfter(number, (_, row) => {
       const entry = table.entryOf(row)
@@ -395,7 +414,8 @@ export class Partition {
     const { kind } = table.namespaceOf(entry)
     const number = table.numberOf(row)
     this.watchers.leaving(row)
-    // Of a cell that said nothing nobody else knows anything either, unless it was a successor's.
+    // An empty cell contributes to no sum, so it needs no recount, unless it includes folded cells that would count
+    // again.
     if (kind === CellKind.counter && folds.isEmpty && !folds.hasLeaving && table.counters.isEmpty(row))
       table.removeCell(row, true)
     else if (kind === CellKind.counter) this.recount.around(entry, () => table.removeCell(row, true))
@@ -405,7 +425,7 @@ export class Partition {
   }
 }
 
-/** For ascending numbers: how many of the following ones belong to the same batch. */
+/** Returns a function that, for ascending sequence numbers, says how many later numbers belong to the same batch. */
 export function batchRests(batches: readonly BatchSpan[] | undefined): (number: number) => number {
   if (batches === undefined) return () => 0
   let position = 0

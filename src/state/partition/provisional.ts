@@ -17,13 +17,17 @@ import type { EntryRow } from '../model/rows.js'
 import type { Partition } from './partition.js'
 
 /**
- * 'open': its debt is not covered yet. 'parked': it lost a conflict that a person must decide. 'confirmed':
- * covered. 'compensated': taken back, and the application has not acknowledged that. 'acknowledged': it has.
- * 'kept': it lost, and a person kept it.
+ * The state of a provisional withdrawal:
+ * - 'open': its debt is not covered yet.
+ * - 'parked': it lost a conflict, and an operator must decide.
+ * - 'confirmed': its debt was covered.
+ * - 'compensated': it was reversed, and the application has not acknowledged that yet.
+ * - 'acknowledged': it was reversed, and the application has acknowledged that.
+ * - 'kept': it lost a conflict, but an operator let it stand.
  */
 export type ProvisionalState = 'open' | 'parked' | 'confirmed' | 'compensated' | 'acknowledged' | 'kept'
 
-/** A cell holds the position in this list. */
+/** A cell stores the state as its index in this list. */
 const STATES: readonly ProvisionalState[] = [
   'open',
   'parked',
@@ -56,7 +60,7 @@ export interface ProvisionalWithdrawal {
   readonly amount: Quantity
   /** Wall time of its server, in milliseconds since the Unix epoch. */
   readonly madeAtMs: number
-  /** What has become of it. */
+  /** The withdrawal's current state. */
   readonly state: ProvisionalState
   /** Absent if the caller gave no attribution. */
   readonly caller?: WithdrawalCaller
@@ -77,30 +81,30 @@ const MAX_CALLER_TEXT_LENGTH = 256
 const MAX_CALLER_SCOPES = 16
 
 /**
- * How long a cell lives after it was last written. Its server writes a cell that is still needed again after half of
- * this time. So every server, however long cut off, can drop its copy at the same moment.
+ * How long a cell lives after its last write. Its server rewrites a cell that is still needed after half of this
+ * time, so every server can expire its copy by the same rule, however long it was cut off.
  */
 export const PROVISIONAL_KEPT_MS = 30 * 24 * 60 * 60 * 1000
 
-/** Whether it still explains a debt: nothing final has been decided. */
+/** Whether a withdrawal in this state is unsettled, and so still explains a debt. */
 export function isUndecided(state: ProvisionalState): boolean {
   return outcomeOf(state) === undefined
 }
 
-/** How it ended; undefined while that is open. That the application knows of a compensation does not change it. */
+/** Returns the outcome, or undefined while undecided. Acknowledging a compensation does not change the outcome. */
 export function outcomeOf(state: ProvisionalState): ProvisionalOutcome | undefined {
   if (state === 'open' || state === 'parked') return undefined
   return state === 'acknowledged' ? 'compensated' : state
 }
 
-/** Whether its own server has something left to do with it. */
+/** Whether the withdrawal's own server still has to settle or report it. */
 export function isUnfinished(state: ProvisionalState): boolean {
   return isUndecided(state) || state === 'compensated'
 }
 
 /**
- * [expiresAtMs, state, item, amount, madeAtMs] and, when `writer` did not make it itself, who did; storage and id
- * are the cell's namespace and key.
+ * Encodes [expiresAtMs, state, item, amount, madeAtMs], followed by the original replica if that is not `writer`.
+ * The storage and id are the cell's namespace and key.
  */
 export function provisionalToValue(
   withdrawal: ProvisionalWithdrawal,
@@ -145,7 +149,10 @@ function callerOf(value: WireValue | undefined): WithdrawalCaller {
   }
 }
 
-/** A server may speak for its own former incarnations only. What it takes over of another server it lists as its own. */
+/**
+ * A server may name only its own former incarnations as the maker. Withdrawals taken over from another server are
+ * listed as its own.
+ */
 function makerOf(value: WireValue | undefined, writer: ReplicaId): ReplicaId {
   const maker = expectString(value, MAX_REPLICA_LENGTH, 'provisional.made_by')
   if (!isReplicaId(maker) || serverOfReplica(maker) !== serverOfReplica(writer))
@@ -159,14 +166,15 @@ const FINALITY: Readonly<Record<ProvisionalState, number>> = {
   parked: 1,
   confirmed: 2,
   kept: 3,
-  // A replica that closed it otherwise did not know of the compensation, which is in the counters.
+  // Compensation outranks the other outcomes: it is already in the counters, and a replica that decided otherwise
+  // had not seen it.
   compensated: 4,
   acknowledged: 5,
 }
 
 /**
- * The withdrawal under an entry as all its cells and the own write under way say; undefined when there is none.
- * `expiresAtMs` is in the running time of this server.
+ * Combines an entry's cells and any pending local write into one withdrawal, or undefined if there is none.
+ * `expiresAtMs` is in this server's running time.
  */
 export function readProvisional(
   partition: Partition,
@@ -180,7 +188,7 @@ export function readProvisional(
     const read = provisionalFromValue(value, { ...place, replica })
     expiresAtMs = Math.max(expiresAtMs, partition.inOwnTime(value[0], replica))
     const isOther = found !== undefined && serverOfReplica(found.replica) !== serverOfReplica(replica)
-    // Who takes a server over has all that this one ever wrote of the withdrawal.
+    // A successor's cell wins, because it was written with full knowledge of the retired server's writes.
     if (isOther && !partition.folds.isSuccessor(replica, found!.replica)) return
     if (!found || isOther || FINALITY[read.state] > FINALITY[found.state]) found = read
   }

@@ -12,7 +12,10 @@ export class Recount {
     private readonly folds: FoldIndex,
   ) {}
 
-  /** Changes the durable cells of an entry. An own change among them counts since it was made. */
+  /**
+   * Runs a change to an entry's durable cells and adjusts its sums. `own` is a local change that the sums already
+   * include.
+   */
   around(entry: EntryRow, change: () => void, own?: OwnChange): void {
     const before = this.folds.books(entry)
     change()
@@ -30,9 +33,9 @@ export class Recount {
   }
 
   /**
-   * Overwrites a cell that was altered in memory. Neither its old content nor what it added to the sums of its entry
-   * can be trusted. So this counts again from the cells what other replicas hold. The own rights do not change,
-   * including own writes under way.
+   * Overwrites a cell that was corrupted in memory. Neither its old content nor its contribution to the entry's sums
+   * can be trusted, so the other replicas' holdings are recounted from the cells. The local rights, including
+   * pending writes, do not change.
    */
   restore(entry: EntryRow, change: () => void, grantsUnderWay: Quantity): void {
     const { table } = this

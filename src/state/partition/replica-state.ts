@@ -19,26 +19,33 @@ export interface ReplicaState {
   known: number
   /** The state is exact when `known` has reached this (see `Delta.horizon`). */
   horizon: number
-  /** Of a former replica: `known` when all known servers held the same cells of it. 0: never, or more has come since. */
+  /**
+   * For a former replica, the value of `known` at which all known servers held the same cells of it. It is 0 if they
+   * never did or a cell has changed since.
+   */
   agreedAt: number
   readonly log: ReplicaLog
   /** Sum of the hashes of its cells, modulo 2^32; compared between servers whose vectors are equal. */
   checksum: number
-  /** The same of its provisional withdrawals, which `checksum` leaves out because they expire. */
+  /** A separate checksum of the replica's provisional withdrawals, which `checksum` omits because they expire. */
   provisionals: number
   cellCount: number
-  /** Every known server holds its writes up to this number, as it says itself. */
+  /** The sequence number up to which, by the replica's own report, every known server holds its writes. */
   stableUpTo: number
-  /** Its last write that others have to hold before they go on with passed items. Kept of the own replica only. */
+  /**
+   * The replica's last write that all servers must hold before zeroing continues. Used only for the local replica.
+   */
   awaitedAt: number
-  /** Its counter cells up to this number are gone, by its write `sweptAt`. */
+  /**
+   * The GC watermark: the replica's counter cells up to this number are gone, as declared by its write `sweptAt`.
+   */
   sweptTo: number
   sweptAt: number
-  /** Up to this number they have been removed here. */
+  /** The number up to which those cells have actually been removed from the local table. */
   removedTo: number
-  /** What it takes over, each fold of a server further than the one before. */
+  /** The folds that this replica has written. Each fold of a server reaches further than the one before. */
   readonly folds: Fold[]
-  /** Replicas that take it over: by their counter cells above a number. */
+  /** The replicas that fold this one, each with the number above which its counter cells include this one's. */
   coveredBy: readonly Cover[]
 }
 
@@ -54,12 +61,15 @@ export function hasAll({ known, horizon }: Pick<ReplicaState, 'known' | 'horizon
 
 type Position = Pick<ReplicaState, 'known' | 'horizon' | 'removedTo' | 'sweptTo'>
 
-/** Exact, or as much as is left of a former replica: nobody known has more, and all have the same (invariant D5). */
+/**
+ * Whether the state is exact, or is all that survives of a former replica because every known server holds the same
+ * cells (invariant D5).
+ */
 export function isComplete(state: Position & Pick<ReplicaState, 'agreedAt'>): boolean {
   return isExact(state) || state.agreedAt === state.known
 }
 
-/** A cell of the replica counts in its sums from now on (1), or no more (-1). */
+/** Adds a cell to the replica's checksums (1) or removes it from them (-1). */
 export function sumUp(state: ReplicaState, table: CellTable, row: CellRow, sign: 1 | -1): void {
   state.checksum = (state.checksum + sign * table.hashOf(row)) | 0
   const entry = table.entryOf(row)

@@ -5,7 +5,7 @@ import { ReplicaLog } from '../table/replica-log.js'
 import { FoldIndex } from './fold-index.js'
 import type { ReplicaState } from './replica-state.js'
 
-/** The replicas that a partition has cells of. One that has been folded is dropped: then its place is used again. */
+/** The replicas of a partition. A folded replica is eventually dropped, and its index is then reused. */
 export class Replicas {
   /** By index, as the table names them. */
   private readonly places: (ReplicaState | undefined)[] = []
@@ -36,7 +36,7 @@ export class Replicas {
     return this.places[index]!
   }
 
-  /** Made when there is none. */
+  /** Returns a replica's state, creating it if necessary. */
   of(replica: ReplicaId): ReplicaState {
     const known = this.byReplica.get(replica)
     if (known) return known
@@ -68,7 +68,7 @@ export class Replicas {
     return state
   }
 
-  /** Replicas that were released, and whose successor's cells are all here, are gone from now on. */
+  /** Drops the released replicas whose successor's cells have all arrived. */
   dropReleased(): void {
     for (const state of this.folds.droppable()) {
       this.folds.dropping(state)
@@ -78,7 +78,7 @@ export class Replicas {
     }
   }
 
-  /** A server is gone for good: what is here of it is dropped (see `Folds.forgetRetired`). */
+  /** Drops what remains of a retired server (see `FoldIndex.forgetRetired`). */
   forgetRetired(last: ReplicaId): void {
     this.folds.forgetRetired(last, this.present)
     this.dropReleased()

@@ -5,9 +5,10 @@ import type { FoldIndex } from './fold-index.js'
 import type { Partition } from './partition.js'
 
 /**
- * A retirement ends when its successor finds no cell that names the retired server. A grant that the successor had not
- * seen may come later, and nobody holds these rights any more. So the replica that has granted them takes them back
- * (invariant F4, docs/internals/garbage-collection.md). Every write of an own cell does that; this class finds the cells that need one.
+ * Takes back grants to retired replicas (invariant F4, docs/internals/garbage-collection.md). A retirement ends when
+ * the successor finds no cell that names the retired server, but a grant that it had not seen may arrive later and
+ * would strand those rights. Every write of a local cell removes such grants; this class finds the cells that need a
+ * write.
  */
 export class RetiredGrants {
   private pass: IterableIterator<EntryRow | undefined> | undefined
@@ -37,7 +38,7 @@ export class RetiredGrants {
     }
   }
 
-  /** Undefined for what was only looked at. */
+  /** Yields the entries to rewrite, and undefined to account for work that found nothing. */
   private *entries(): IterableIterator<EntryRow | undefined> {
     const { folds, table } = this.partition
     const isRetired = (receiver: ReplicaId) => folds.isRetired(receiver)
@@ -52,8 +53,9 @@ export class RetiredGrants {
 }
 
 /**
- * An own cell without its grants to retired replicas; the same object when it has none. Passed items stay passed, since
- * the successor may have taken them. Until then they count for this replica.
+ * Returns a local cell's value without its grants to retired replicas, or the same object if it has none. Passed
+ * items stay passed, because the successor may have taken them, but are readdressed to this replica in case it has
+ * not.
  */
 export function withoutRetired(folds: FoldIndex, value: CounterValue): CounterValue {
   if (folds.gone.retired.size === 0) return value
@@ -65,7 +67,7 @@ export function withoutRetired(folds: FoldIndex, value: CounterValue): CounterVa
   return { ...value, granted, passed }
 }
 
-/** The same list when it names no retired replica. */
+/** Filters out the grants to retired replicas, and returns the same list if there are none. */
 export function grantsToPresent(folds: FoldIndex, granted: CounterValue['granted']): CounterValue['granted'] {
   const isPresent = ([receiver]: CounterValue['granted'][number]) => !folds.isRetired(receiver)
   return granted.every(isPresent) ? granted : granted.filter(isPresent)

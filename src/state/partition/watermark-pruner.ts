@@ -7,18 +7,18 @@ import type { Generation } from './own-writes.js'
 import { hasAll, type ReplicaState } from './replica-state.js'
 import type { Replicas } from './replicas.js'
 
-/** Swept cells that are removed together with the write that says so: a millisecond or two. Others go later. */
+/** The most cells removed as soon as a watermark is merged, which takes a millisecond or two. The rest go later. */
 export const SWEPT_AT_ONCE = 2_000
 
 /**
- * What a replica says of its writes up to a number. It names itself: a write that waits for a number may get it from a
- * later replica, whose numbers are others.
+ * Encodes a watermark. It names its writer because an unnumbered write may be numbered by a later replica, for which
+ * `upTo` would be meaningless.
  */
 export function markToValue(writer: ReplicaId, upTo: number): ObjectValue {
   return [0, writer, upTo]
 }
 
-/** Reads a cell in which a replica says that all hold its writes up to a number, or that its counter cells are gone. */
+/** Applies a `held` or `swept` watermark cell to its replica's state. */
 export function readMark(state: ReplicaState, { kind, number, value }: ObjectCell): void {
   const [, writer, upTo] = value
   if (writer !== state.replica || typeof upTo !== 'number' || upTo >= number) return
@@ -30,7 +30,7 @@ export function readMark(state: ReplicaState, { kind, number, value }: ObjectCel
   }
 }
 
-/** Removes the counter cells of which their replicas say that they are gone, a bounded number at a time. */
+/** Removes the counter cells below each replica's GC watermark, a bounded number at a time. */
 export class WatermarkPruner {
   /** Whether somebody still refers to an entry that has no cell. */
   isInUse: (entry: EntryRow) => boolean = () => false
@@ -50,21 +50,21 @@ export class WatermarkPruner {
     let left = limit
     for (const state of this.states.all) {
       if (state.removedTo >= state.sweptTo) continue
-      // As long as cells of dropped replicas are here, those of their successors say that they do not count.
+      // Keep the successors' cells while a dropped replica's cells remain, because they stop those from counting.
       if (left <= 0 || this.states.folds.hasLeaving || !hasAll(state)) continue
       left = this.removeOf(state, left)
       this.watchers.swept()
     }
   }
 
-  /** A new pass: entries that had no cell during the whole last one may go. */
+  /** Starts a new round. Entries that had no cell throughout the previous round become removable. */
   pass(): void {
     for (const entry of this.leaving) this.emptied.add(entry)
     this.leaving = this.emptied
     this.emptied = new Set()
   }
 
-  /** Removes up to `limit` entries without cells, but for those in own writes that are under way. */
+  /** Removes up to `limit` entries that have no cells, except those with pending local writes. */
   removeEntries(limit: number, underWay: readonly Generation[]): void {
     this.table.shrink()
     if (this.leaving.size === 0) return
@@ -78,7 +78,7 @@ export class WatermarkPruner {
       if (!isEmpty) continue
       if (written.has(entry) || this.isInUse(entry)) this.emptied.add(entry)
       else {
-        // It may have come and gone once more since.
+        // The entry may have been refilled and emptied again, which lists it in both sets.
         this.emptied.delete(entry)
         table.removeEntry(entry)
       }

@@ -7,18 +7,18 @@ import type { EntryRow } from '../model/rows.js'
 export type Withheld = readonly [holder: ReplicaId, amount: Quantity]
 
 /**
- * A copy of a data directory may hold deposits without a number. They count like own writes under way, but the original
- * has them too, and may spend them. So their rights are not the copy's (invariant I6).
+ * Withholds the rights to unnumbered deposits found in a copied data directory. They count as pending local writes,
+ * but the original has them too and may spend them, so the copy must not (invariant I6).
  */
 export class WithheldRights {
-  /** Set by what keeps the writes without a number. */
+  /** Set by the queue that holds the unnumbered writes. */
   find: ((entry: EntryRow) => Withheld | undefined) | undefined
 
   of(entry: EntryRow): Quantity {
     return this.find?.(entry)?.[1] ?? 0
   }
 
-  /** Adds them to those of their holder. */
+  /** Adds the withheld rights to their holder's entry in `rights`. */
   addTo(rights: Map<ReplicaId, Quantity>, entry: EntryRow): Map<ReplicaId, Quantity> {
     const found = this.find?.(entry)
     return found ? rights.set(found[0], addQuantities(rights.get(found[0]) ?? 0, found[1])) : rights

@@ -1,3 +1,15 @@
+/**
+ * A server's *running time* is its uptime by the monotonic clock, summed over all of its starts. Expiring cells
+ * other than registers expire by their writer's running time, never by a wall clock. Each carries the running time
+ * at which it may be dropped, and a replicated clock cell says how far that time has advanced. All servers therefore
+ * drop the same cells, and one clock write can expire any number of them.
+ *
+ * A clock cell's key is a replica id. The replica itself writes [0, time, time at which it began to write]. The
+ * running time of a later incarnation also counts for the earlier ones. When a server is gone, others keep its last
+ * replica's clock running by writing [0, time, upTo]; if the server returns, that time applies only to its writes up
+ * to `upTo`.
+ */
+
 import {
   incarnationOfReplica,
   isReplicaId,
@@ -8,17 +20,6 @@ import { type Cell, CellKind, isCounterCell, type ObjectValue } from '../model/c
 import type { EntryRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 
-/**
- * The *running time* of a server is how long it has run by its monotonic clock, summed over its starts. Expiring cells,
- * other than registers, expire by the running time of their writer, never by a wall clock. Each says at which running
- * time of its writer servers may forget it. A clock cell says how far that time has come, so all servers forget the
- * same cells. One write of a clock cell forgets any number of them.
- *
- * The key of a clock cell is a replica. The replica itself writes [0, time, time at which it began to write]. When a
- * server writes as a later replica, the time that this one has run counts for the earlier ones too. When a server is
- * gone, others go on counting the time of its last replica. They write [0, time, up to]. Should the server return, that
- * time counts only for its writes up to that number.
- */
 interface Reading {
   readonly timeMs: number
   readonly upTo: number
@@ -30,7 +31,7 @@ interface WriterClock {
   readonly beganMs: number
 }
 
-/** From a replica on, what all replicas of its server have run. */
+/** The total running time of a server's incarnations from this one on. */
 interface Life {
   readonly incarnation: string
   readonly sumMs: number
@@ -38,10 +39,10 @@ interface Life {
 
 /** Longest that any cell was kept by versions that counted in wall time: 30 days. */
 const LONGEST_KEPT_MS = 30 * 24 * 60 * 60 * 1000
-/** No server has run for so long, 31 years: such a time is one of the wall clock. */
+/** No server has run for 31 years, so any larger timestamp must be wall time. */
 const LEAST_WALL_MS = 1e12
 
-/** What the clock cells of a partition say. */
+/** Indexes the clock cells of a partition. */
 export class WriterClocks {
   /** The running time of this server. Its clock cell may be days behind: it is written only while a cell waits for it. */
   own: { nowMs(): number } | undefined
@@ -55,7 +56,7 @@ export class WriterClocks {
     private readonly replicaAt: (index: ReplicaIndex) => ReplicaId,
   ) {}
 
-  /** A clock cell of this entry is new. */
+  /** Re-reads an entry after one of its clock cells has changed. */
   read(entry: EntryRow): void {
     const { table } = this
     const key = table.keyOf(entry)
@@ -75,12 +76,15 @@ export class WriterClocks {
     this.sumUp(server, clocks)
   }
 
-  /** Whether write `number` of a replica, which may go at `stampMs` of its running time, is forgotten. */
+  /** Whether a replica's write `number`, which expires at running time `stampMs`, has expired. */
   isPast(replica: ReplicaId, number: number, stampMs: number): boolean {
     return stampMs <= this.timeOf(replica, number)
   }
 
-  /** Whether a cell of a replica is forgotten. Shared state, which expires by the time of the mesh, is not meant. */
+  /**
+   * Whether a cell has expired by running time. Registers expire by the mesh's time instead, and always return
+   * false.
+   */
   hasForgotten(replica: ReplicaId, cell: Cell): boolean {
     if (isCounterCell(cell) || cell.kind === CellKind.register) return false
     const { keepUntilMs = cell.value[0], number } = cell
@@ -101,7 +105,7 @@ export class WriterClocks {
     return this.clockOf(replica)?.beganMs
   }
 
-  /** Nothing is left of the replica. */
+  /** Forgets the clock of a dropped replica. */
   dropped(replica: ReplicaId): void {
     const server = serverOfReplica(replica)
     const clocks = this.clocks.get(server)
@@ -112,7 +116,7 @@ export class WriterClocks {
     return this.clocks.get(serverOfReplica(replica))?.get(replica)
   }
 
-  /** How long later replicas of its server have run. */
+  /** Returns how long the later incarnations of the replica's server have run. */
   private afterwards(replica: ReplicaId): number {
     const lives = this.lives.get(serverOfReplica(replica))
     if (!lives) return 0
@@ -140,20 +144,19 @@ export class WriterClocks {
   }
 }
 
-/** What a replica says of its own time: see above. */
+/** Encodes a replica's reading of its own clock. */
 export function clockToValue(timeMs: number, beganMs: number): ObjectValue {
   return [0, timeMs, beganMs]
 }
 
-/** What others say of a replica that writes no more. */
+/** Encodes another server's reading of the clock of a replica that no longer writes. */
 export function witnessedToValue(timeMs: number, upTo: number): ObjectValue {
   return [0, timeMs, upTo]
 }
 
 /**
- * The running time at which a replica begins that has no clock cell yet. It matters when a version that counted in wall
- * time wrote the replica's earliest expiring cell. The time is so early that no such cell expires too soon. Undefined
- * when the replica's times are running times.
+ * Returns the starting running time for a replica whose earliest expiring cell was stamped in wall time by an older
+ * version. It is early enough that no such cell expires too soon. Returns undefined if the stamps are running times.
  */
 export function firstTimeMs(earliestStampMs: number): number | undefined {
   return earliestStampMs < LEAST_WALL_MS ? undefined : earliestStampMs - LONGEST_KEPT_MS

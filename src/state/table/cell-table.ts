@@ -26,7 +26,10 @@ import { TextColumn } from './text-column.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
 
 const NONE = -1
-/** No cell and no slot; no entry. The offsets are those of the fields below. */
+/**
+ * What released rows read as. The offsets select the fields below that hold -1: an entry's head and slot, and a
+ * cell's entry.
+ */
 const GONE_ENTRIES = new GoneRows(32, [20, 28])
 const GONE_CELLS = new GoneRows(24, [16])
 
@@ -45,7 +48,7 @@ export class CellTable implements EntryRows {
   private readonly namespaceList: Namespace[] = []
   private readonly recentKeys = new RecentBudget()
   readonly followers = new Map<number, KeyFollower>() // By kind. Set before the first entry.
-  /** What a write asks of an entry: two entries a cache line. */
+  /** The entry fields that a write touches, packed two entries to a cache line. */
   private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)
   private readonly entryKey = new TextColumn(this.entries.float64(0))
   private readonly entryTotal = new Quantities(this.entries.float64(8))
@@ -58,7 +61,7 @@ export class CellTable implements EntryRows {
   private readonly elsewhereColumn = new Float64Column<EntryRow>()
   private readonly entryElsewhere = new Quantities(this.elsewhereColumn)
 
-  /** What a flush asks of a cell. */
+  /** The cell fields that a flush touches. */
   private readonly cells = new RowBlock<CellRow>(24, GONE_CELLS)
   private readonly cellNumber = this.cells.float64(0)
   readonly counters = new CounterCells(this.cells.float64(8))
@@ -67,7 +70,7 @@ export class CellTable implements EntryRows {
   private readonly cellNext = this.cells.int32<CellRow>(20)
   private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
   private readonly objects = new Map<CellRow, ObjectValue>()
-  /** Only where it is not the value's own expiry. */
+  /** Retention times, for the cells that must be kept beyond their value's expiry. */
   private readonly keepUntil = new Map<CellRow, number>()
   /** How many numbers after the cell's own still belong to its batch; absent for none. */
   private readonly batchRest = new Map<CellRow, number>()
@@ -75,7 +78,7 @@ export class CellTable implements EntryRows {
   private self = NO_REPLICA
   /** The replica that this server writes as. */
   selfReplica: ReplicaId | undefined
-  folds: FoldView | undefined // Absent while nothing has been folded: most tables never ask.
+  folds: FoldView | undefined // Absent until the first fold, which most tables never see.
   private readonly freeCells = new FreeRows<CellRow>()
   private readonly freeEntries = new FreeRows<EntryRow>()
   private readonly wide = new WideEntries()
@@ -155,12 +158,12 @@ export class CellTable implements EntryRows {
     return subtractQuantities(this.entryTotal.get(entry), this.entryElsewhere.get(entry))
   }
 
-  /** Own rights go to someone else, or come from there when negative. */
+  /** Moves local rights to other replicas, or back from them if `amount` is negative. */
   addRightsElsewhere(entry: EntryRow, amount: Quantity): void {
     this.entryElsewhere.add(entry, amount)
   }
 
-  /** Changes whose rights are the own ones, here as index and as name. Costs one pass over the cells. */
+  /** Sets the replica whose rights count as local. It costs a scan of all cells. */
   setSelf(index: ReplicaIndex, replica: ReplicaId): void {
     this.addDurableRights(1)
     this.self = index
@@ -193,7 +196,7 @@ export class CellTable implements EntryRows {
     return this.grantTo(entry, this.self, receiver)
   }
 
-  /** What the cells that a replica has under an entry have granted to another one. */
+  /** Returns the total that `granter`'s cells in this entry have granted to `receiver`. */
   grantTo(entry: EntryRow, granter: ReplicaIndex, receiver: ReplicaId): Quantity {
     let sum: Quantity = 0
     for (const cell of this.counters.areSimple ? [] : this.cellsOf(entry)) {
@@ -270,7 +273,10 @@ export class CellTable implements EntryRows {
     return this.cells.push()
   }
 
-  /** Unlinks a cell, and its entry with the last one; the rows are used again. What it counted for is the caller's affair. */
+  /**
+   * Unlinks a cell, and its entry if this was the last cell, and frees the rows. The caller must adjust the entry's
+   * sums.
+   */
   removeCell(cell: CellRow, keepEntry = false): void {
     const entry = this.cellEntry.get(cell)
     const next = this.cellNext.get(cell)
@@ -292,7 +298,7 @@ export class CellTable implements EntryRows {
     if (!keepEntry && this.isUnused(entry)) this.removeEntry(entry)
   }
 
-  /** It has no cell, and the newest own writes do not concern it. */
+  /** Whether the entry has no cell and no change in the open generation. */
   isUnused(entry: EntryRow): boolean {
     return this.entryHead.get(entry) === NO_CELL && this.openSlot.get(entry) === NONE
   }
@@ -302,7 +308,7 @@ export class CellTable implements EntryRows {
     this.freeEntries.add(entry)
   }
 
-  /** Gives back the memory of the last rows when all are free: `CHUNK_ROWS` of each kind in one call. */
+  /** Releases the last chunk of cell rows and of entry rows, if it is entirely free. */
   shrink(): void {
     const cells = this.freeCells.dropLast(this.cells.length)
     if (cells !== undefined)
@@ -312,7 +318,8 @@ export class CellTable implements EntryRows {
       for (let entry = entries; entry < this.entries.length; entry++) this.entryKey.drop(entry)
       for (const column of [this.entries, this.entryPosition, this.elsewhereColumn]) column.truncate(entries)
     }
-    // The keys of those that are left lie scattered among the others. So few are moved within a millisecond or two.
+    // The remaining keys are scattered over many buffers. Repack them only when they are few enough to take a
+    // millisecond or two.
     const few = this.entryKey.isScattered ? this.freeEntries.fewUsed(this.entries.length) : undefined
     if (few) this.entryKey.repack(few, this.entries.length)
   }
@@ -325,7 +332,7 @@ export class CellTable implements EntryRows {
     return this.objects.get(cell)!
   }
 
-  /** When the cell may be forgotten, wall ms; 0 for never. */
+  /** Returns when the cell may be dropped, on the same clock as its expiry, or 0 for never. */
   keepUntilMs(cell: CellRow): number {
     return this.keepUntil.get(cell) ?? this.objects.get(cell)![0]
   }
@@ -367,7 +374,7 @@ export class CellTable implements EntryRows {
     else this.keepUntil.set(cell, keepUntilMs)
   }
 
-  /** The cell as it travels. */
+  /** Returns the cell in the form used by deltas. */
   export(cell: CellRow): Cell {
     const entry = this.cellEntry.get(cell)
     const { kind, name } = this.namespaceOf(entry)
@@ -379,7 +386,10 @@ export class CellTable implements EntryRows {
     return keepUntilMs === undefined ? object : { ...object, keepUntilMs }
   }
 
-  /** 0 for cells that expire: servers forget those at slightly different moments, so hashes do not cover them. */
+  /**
+   * Returns the cell's checksum hash. It is 0 for expiring cells, because servers drop those at slightly different
+   * moments.
+   */
   hashOf(cell: CellRow): number {
     const entry = this.cellEntry.get(cell)
     const seed = this.entryHash.get(entry) + this.pages.of(cell)

@@ -2,7 +2,7 @@ import { addQuantities, narrowQuantity } from '../model/quantity.js'
 import { CHUNK_BITS, CHUNK_MASK, CHUNK_ROWS, lastChunkOf, nextCapacity, rowsOfLastChunk } from './chunks.js'
 import type { Shrinkable } from './free-rows.js'
 
-/** Float64 numbers indexed by row, wherever they lie. `Row` keeps rows of different tables apart. */
+/** Float64 values indexed by row, whatever their layout. The `Row` type keeps rows of different tables apart. */
 export interface Float64Rows<Row extends number = number> {
   get(row: Row): number
   set(row: Row, value: number): void
@@ -41,7 +41,7 @@ export class Float64Column<Row extends number = number> implements Float64Rows<R
     else if (value !== 0) this.allocate(row >>> CHUNK_BITS)[row & CHUNK_MASK] = value
   }
 
-  /** Rows that are gone read as 0. */
+  /** Releases the rows from `length` on, which then read as 0. */
   truncate(length: number): void {
     this.chunks.fill(undefined, length >>> CHUNK_BITS)
     this.length = length
@@ -63,7 +63,7 @@ export class Float64Column<Row extends number = number> implements Float64Rows<R
   }
 }
 
-/** In place of chunks that are gone. Nobody writes to it. */
+/** A shared, read-only chunk of zeros that stands in for released chunks. */
 let zeros: Int32Array | undefined
 
 /** A growable column of signed 32-bit integers, indexed by row. */
@@ -89,7 +89,7 @@ export class Int32Column<Row extends number = number, Value extends number = num
     this.chunks[row >>> CHUNK_BITS]![row & CHUNK_MASK] = value
   }
 
-  /** Rows that are gone read as 0. */
+  /** Releases the rows from `length` on, which then read as 0. */
   truncate(length: number): void {
     zeros ??= new Int32Array(CHUNK_ROWS)
     this.chunks.fill(zeros, length >>> CHUNK_BITS)
@@ -107,8 +107,8 @@ export class Int32Column<Row extends number = number, Value extends number = num
 }
 
 /**
- * Exact integers of any size, indexed by row: a float64 while the value is a safe integer, a bigint kept aside
- * once it is not. The row holds NaN where the bigint is the truth.
+ * Exact integers of any size, indexed by row. Safe integers are stored as float64. Larger values are kept as bigints
+ * in a map, and their row holds NaN.
  */
 export class Quantities<Row extends number = number> {
   private readonly large = new Map<Row, bigint>()

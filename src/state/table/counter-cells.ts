@@ -12,7 +12,7 @@ type Passes = Pick<CounterValue, 'passed' | 'taken'>
 
 const NO_PASSES: Passes = {}
 
-/** The values of counter cells, by row: what few of them have (compensations, grants) costs the others nothing. */
+/** The values of counter cells, by row. Rare fields such as compensations and grants are stored sparsely. */
 export class CounterCells implements Shrinkable {
   private readonly deposited: Quantities<CellRow>
   private readonly withdrawnColumn = new Float64Column<CellRow>()
@@ -74,7 +74,7 @@ export class CounterCells implements Shrinkable {
     return this.extras.get(row) ?? NO_PASSES
   }
 
-  /** It says nothing: as much was put in as was taken out, and no rights were granted. */
+  /** Whether the cell is empty: its deposits equal its net withdrawals, and it lists no grants or passes. */
   isEmpty(row: CellRow): boolean {
     if (this.contribution(row) !== 0) return false
     const extras = this.extras.get(row)

@@ -14,7 +14,7 @@ interface Cells {
   entryOf(cell: CellRow): EntryRow
 }
 
-/** What a cell of the own replica adds to its rights: all that it has, without what it has granted to others. */
+/** Returns the rights that a local cell contributes: its net deposits minus its grants to other replicas. */
 export function ownDurableRights(table: Cells, cell: CellRow): Quantity {
   const { counters, folds, selfReplica } = table
   let rights = counters.contribution(cell)

@@ -10,11 +10,11 @@ export interface EntryRows {
   entryHasKey(entry: EntryRow, key: string): boolean
   /** The hash that `add` was given. */
   entryHashOf(entry: EntryRow): number
-  /** A cell per entry for the index to keep its place in; nobody else uses it. */
+  /** A column reserved for the index, which stores each entry's position in it. */
   readonly entryPosition: Int32Column<EntryRow>
 }
 
-/** Hears which keys an index has. */
+/** Observes the keys that are added to and removed from an index. */
 export interface KeyFollower {
   added(key: string): void
   removed(key: string): void
@@ -23,7 +23,10 @@ export interface KeyFollower {
 const MIN_SLOTS = 8
 /** Tables of up to so many slots are not worth making smaller. */
 const SMALL_SLOTS = 1_024
-/** One that is made smaller is so many times smaller than before: then it takes a while until it has to grow again. */
+/**
+ * The factor by which a table shrinks. It shrinks only when it will be at most half full, so it need not regrow
+ * soon.
+ */
 const SHRINKING = 8
 const EMPTY = 0
 const REMOVED = -1
@@ -33,9 +36,9 @@ const HOLE = -1
 const MOVES_PER_ADDITION = 8
 
 /**
- * Key → entry: a hash table with linear probing over the keys that the table holds anyway. It takes a third of the
- * memory of a `Map`, and has no pointers for the garbage collector to follow. It also grows a few slots at a time. A
- * `Map` of a million keys blocks the process for a tenth of a second when it doubles.
+ * Maps keys to entries in a hash table with linear probing, reusing the keys that the cell table holds anyway. It
+ * takes a third of the memory of a `Map` and has no pointers for the garbage collector to trace. It also rehashes
+ * incrementally, whereas a `Map` of a million keys blocks the process for a tenth of a second when it doubles.
  */
 export class EntryIndex implements Iterable<[string, EntryRow]> {
   /** Entry + 1, or EMPTY, or REMOVED. Never more than three fifths in use. */
@@ -48,9 +51,9 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   private moved = 0
   /** All entries in the order in which they came, with holes where one was removed. */
   private members: Int32Array = new Int32Array(MIN_SLOTS)
-  /** Places of `members` in use, holes among them. */
+  /** The number of positions used in `members`, including holes. */
   private places = 0
-  /** How often the members have moved together. */
+  /** Counts the compactions of `members`, so that iterators can notice one. */
   private moves = 0
   size = 0
   private readonly recent: RecentKeys
@@ -71,7 +74,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     return hashString(this.seed, key)
   }
 
-  /** The entry of a key that was used lately. Undefined says nothing: `get` knows. */
+  /** Looks a key up in the cache of recent keys. Undefined is only a cache miss; `get` gives the real answer. */
   peek(key: string): EntryRow | undefined {
     return this.recent.peek(key)
   }
@@ -118,7 +121,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     this.gather(this.members)
   }
 
-  /** Moves the members together, without their holes. */
+  /** Compacts `members` into `target`, removing the holes. */
   private gather(target: Int32Array): void {
     const before = this.members.subarray(0, this.places)
     this.members = target
@@ -147,7 +150,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     this.shrink()
   }
 
-  /** Far fewer are left than there were. To move them costs less than their removal has. */
+  /** Shrinks the arrays once they are mostly empty. The cost is amortised over the removals. */
   private shrink(): void {
     const isFarTooLarge = ({ length }: Int32Array) =>
       length > SMALL_SLOTS && 2 * SHRINKING * this.size < length
@@ -158,7 +161,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     if (isFarTooLarge(this.members)) this.gather(new Int32Array(this.members.length / SHRINKING))
   }
 
-  /** May be read over several turns: then it misses no entry that stays, but may show one twice. */
+  /** Iterates safely across turns of the event loop. No entry that stays is missed, but one may appear twice. */
   *values(): IterableIterator<EntryRow> {
     let { moves } = this
     for (let position = 0; position < this.places; position++) {
@@ -171,8 +174,8 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   }
 
   /**
-   * From the newest on, for a walk during which entries come and go. None that stays is missed. One may come twice, when
-   * the members have moved together.
+   * Iterates from newest to oldest while entries come and go. No entry that stays is missed, but one may appear
+   * twice after a compaction.
    */
   *fromTheEnd(): IterableIterator<EntryRow> {
     for (let position = this.places - 1; position >= 0; position = Math.min(position, this.places) - 1) {
@@ -208,7 +211,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   }
 
   private grow(): void {
-    // Full of removed ones rather than of entries: the same size will do.
+    // If tombstones rather than entries fill the table, rehash at the same size.
     this.resize(this.size * 10 > this.slots.length * 3 ? this.slots.length * 2 : this.slots.length)
   }
 
@@ -227,7 +230,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     for (; this.moved < end; this.moved++) {
       const value = old[this.moved]!
       if (value <= 0) continue
-      // Marked, not emptied: others may have been placed behind it.
+      // Leave a tombstone, because other entries may have been placed beyond this slot.
       old[this.moved] = REMOVED
       const entry = (value - 1) as EntryRow
       this.place(entry, this.rows.entryHashOf(entry))

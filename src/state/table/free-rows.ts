@@ -1,17 +1,17 @@
 import { CHUNK_BITS, CHUNK_ROWS } from './chunks.js'
 
-/** To look at each row of such a table takes less than a millisecond. */
+/** A table of this size can be scanned in less than a millisecond. */
 const SMALL_TABLE_ROWS = 4 * CHUNK_ROWS
 
 /** A column of a table, which can give back the memory of its last rows. */
 export interface Shrinkable {
-  /** Keeps the rows before this one: the first of a chunk. */
+  /** Releases the rows from `length` on, which must be the start of a chunk. */
   truncate(length: number): void
 }
 
 /**
- * Rows of a table that may be used again. Those of low chunks come first. So the last chunks become free after a time in
- * which the table was much fuller.
+ * The free list of a table. It reuses the lowest chunks first, so that the last chunks drain after a peak and can be
+ * released.
  */
 export class FreeRows<Row extends number> {
   private readonly chunks: Row[][] = []
@@ -34,7 +34,7 @@ export class FreeRows<Row extends number> {
     return this.chunks[this.lowest]!.pop()
   }
 
-  /** The other rows of a small table, if half of its rows are free. */
+  /** Returns the rows in use, but only for a small table that is at least half free. */
   fewUsed(length: number): Row[] | undefined {
     if (length > SMALL_TABLE_ROWS || 2 * this.size < length) return undefined
     const free = new Set(this.chunks.flat())
@@ -42,8 +42,8 @@ export class FreeRows<Row extends number> {
   }
 
   /**
-   * Forgets the rows of the last chunk when all are free, and half as many elsewhere. Otherwise the table might need them
-   * again at once. Returns how many rows the table keeps; undefined: all `length`.
+   * Drops the last chunk if it is entirely free and half a chunk of rows is free elsewhere, which keeps the table
+   * from regrowing at once. Returns the new number of rows, or undefined if nothing was dropped.
    */
   dropLast(length: number): number | undefined {
     const chunk = (length - 1) >>> CHUNK_BITS

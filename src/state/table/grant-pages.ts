@@ -4,12 +4,13 @@ import { addGrants } from '../model/rights.js'
 import { type CellRow, NO_CELL, type ReplicaIndex } from '../model/rows.js'
 
 /**
- * The list of those to whom a replica has granted rights to an item has no bound, but a cell has one. So what a list has
- * beyond `LISTED_GRANTS.inMainCell` names goes into further cells of the same replica, its *pages*. They are counters without totals
- * under the key `+<page> <item key>`, and belong to the entry of the item. A write that changes both is one batch.
+ * A replica may grant rights to any number of receivers, but a cell's size is bounded. Grant lists longer than
+ * `LISTED_GRANTS.inMainCell` therefore overflow into further cells of the same replica, called *pages*. A page is a
+ * counter cell without totals, has the key `+<page> <item key>`, and belongs to the item's entry. A write that
+ * changes both the main cell and its pages is one batch.
  */
 
-/** How many names a cell lists. Simulated runs make both small, since few servers take part in them. */
+/** The most receivers that a cell lists. The simulator lowers both limits, because its meshes are small. */
 export const LISTED_GRANTS = {
   /** In the main cell, which every write of the item carries. */
   inMainCell: 64,
@@ -20,26 +21,26 @@ type Granted = CounterValue['granted']
 type Lengths = { readonly [List in 'passed' | 'taken']?: { readonly length: number } | undefined }
 
 /**
- * How many names a main cell lists that has such lists of passes. A server that has taken over many former replicas
- * may list more passes than one replica makes. They take the bytes of the grants then, which go to pages.
+ * Returns how many grants fit in a main cell with these lists of passes. A server that has folded many replicas may
+ * list unusually many passes, which then take the space of the grants and push them all to pages.
  */
 export function mostGrants({ passed, taken }: Lengths): number {
   const isUsual = (passed?.length ?? 0) <= MAX_PASSES && (taken?.length ?? 0) <= MAX_PASSES
   return isUsual ? LISTED_GRANTS.inMainCell : 0
 }
 
-/** Set in the replica of a row that is a page, so that a search for the main cell passes it by. */
+/** Set in the replica index of a page's row, so that a search for the main cell skips it. */
 const PAGE_BIT = 1 << 24
 const PLUS = 0x2b
 const PAGE_KEY = /^\+([1-9]\d{0,8}) (.+)$/s
 
-/** The page that a cell is; 0: the main cell, or no counter. */
+/** Returns a cell's page number, or 0 for a main cell or a cell that is not a counter. */
 export function pageOf(cell: Pick<Cell, 'kind' | 'key'>): number {
   const match = matchOf(cell)
   return match ? Number(match[1]) : 0
 }
 
-/** The key of the item that a cell belongs to; of other kinds, the key. */
+/** Returns a cell's key without its page prefix. */
 export function itemKeyOf(cell: Pick<Cell, 'kind' | 'key'>): string {
   return matchOf(cell)?.[2] ?? cell.key
 }
@@ -69,7 +70,7 @@ export class PageRows {
     return this.pages.size === 0 ? 0 : (this.pages.get(row) ?? 0)
   }
 
-  /** The row of that page among some, -1 when it is not there. */
+  /** Returns the row among `rows` that holds this page, or -1. */
   find(page: number, rows: Iterable<CellRow>, isMeant: (row: CellRow) => boolean): CellRow {
     for (const row of rows) if (this.of(row) === page && isMeant(row)) return row
     return NO_CELL
@@ -85,8 +86,8 @@ export class PageRows {
 }
 
 /**
- * Moves what is too much for the main cell to the last page, and to new ones behind it. Returns what the main cell keeps,
- * and the pages that change.
+ * If the grants do not fit in the main cell, moves them to the last page and to new pages. Returns what the main
+ * cell keeps and the pages that changed.
  */
 export function splitGrants(
   granted: Granted,

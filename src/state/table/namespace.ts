@@ -2,9 +2,9 @@ import type { StoragePlace } from '../../base/model/storage-place.js'
 import { CellKind } from '../model/cell.js'
 import type { EntryIndex } from './entry-index.js'
 
-/** Name of the counters that belong to no storage; no storage has it. */
+/** The namespace of shared counters. It is not a valid storage id. */
 export const COUNTERS = ''
-/** Comes before the world and the storage that items in transit go to. No id has such a character. */
+/** Prefixes the world and the storage in a transit namespace. No id may contain this character. */
 const TRANSIT = '\u0001'
 
 /** The entries of one kind under one name: the items of a storage, the registers, the members. */
@@ -26,12 +26,12 @@ export function isStorage(namespace: Pick<Namespace, 'kind' | 'name'>): boolean 
   return hasItems(namespace) && !namespace.name.startsWith(TRANSIT)
 }
 
-/** Where the shared partition has the items that are on their way to a storage of a world. */
+/** Returns the namespace, in the shared partition, of items in transit to a world's storage. */
 export function transitTo(world: string, storage: string): string {
   return TRANSIT + world + TRANSIT + storage
 }
 
-/** Where the items in it are going; undefined when it is a storage. */
+/** Returns the destination of a transit namespace, or undefined for any other namespace. */
 export function targetOfTransit(name: string): (StoragePlace & { readonly world: string }) | undefined {
   if (!name.startsWith(TRANSIT)) return undefined
   const [, world, storage] = name.split(TRANSIT)

@@ -1,15 +1,15 @@
 import type { EntryRow } from '../model/rows.js'
-/** Keys remembered for all namespaces of a table together: the items that are used all the time. */
+/** The size of the hot-key cache, shared by all namespaces of a table. */
 export const MAX_RECENT_KEYS = 16_384
-/** One in so many keys that were not remembered is: what is used often is soon among them, and a walk displaces little. */
+/** Only one in this many misses is cached, so hot keys get in quickly while a scan evicts little. */
 const REMEMBERED_ONE_IN = 8
-/** After so many looks is judged whether they are worth it: when fewer than a quarter found something, none for a while. */
+/** The hit rate is checked every `LOOKS` lookups. Below a quarter, the cache is bypassed for `PAUSE` lookups. */
 const LOOKS = 4_096
 const PAUSE = 32_768
 
-/** What the memories of one table have in common: how much they may hold together, and whether they are of use. */
+/** The size budget and hit statistics that the `RecentKeys` caches of one table share. */
 export class RecentBudget {
-  /** All that was remembered in an earlier one is forgotten. */
+  /** Incrementing the generation invalidates every cache. */
   generation = 0
   private remembered = 0
   private misses = 0
@@ -34,7 +34,7 @@ export class RecentBudget {
     this.hits += 1
   }
 
-  /** A look that found something, and that nobody announced. */
+  /** Counts a hit for which `isWorthALook` was not called. */
   unannouncedHit(): void {
     this.looks += 1
     this.hits += 1
@@ -44,9 +44,9 @@ export class RecentBudget {
     return this.pause > 0
   }
 
-  /** Whether a key that was not remembered is to be. */
+  /** Whether a key that missed should be cached. */
   mayRemember(): boolean {
-    // Perhaps it is: nobody has looked.
+    // While the cache is bypassed, the key may already be in it.
     if (this.pause > 0) return false
     this.misses += 1
     if (this.misses % REMEMBERED_ONE_IN !== 0) return false
@@ -60,9 +60,12 @@ export class RecentBudget {
 }
 
 /**
- * Key → entry for keys used lately; all keys would cost more memory than the table. Only ever a shortcut to what the index
- * says. An object, not a `Map`: the engine interns the caller's string, and compares no characters when it comes again. Games
- * take their ids from a registry, and such deposits are 1.8 times as fast. A string that is new each time costs 0.1 us more.
+ * Caches the entries of recently used keys in front of the index; caching all keys would take more memory than the
+ * table itself.
+ *
+ * It uses a plain object rather than a `Map`, because V8 then interns the caller's string and compares no characters
+ * the next time. Games take their item ids from a registry, so their deposits become 1.8 times as fast. A freshly
+ * built string costs 0.1 us more.
  */
 export class RecentKeys {
   private entries: Record<string, EntryRow | undefined> = Object.create(null)
@@ -70,10 +73,7 @@ export class RecentKeys {
 
   constructor(private readonly budget: RecentBudget) {}
 
-  /**
-   * As `get`, for callers that go on to `get` when this finds nothing. It is so short that the compiler puts it into the
-   * caller's code.
-   */
+  /** Like `get`, for callers that fall back to `get` on a miss. It is kept short so that V8 inlines it. */
   peek(key: string): EntryRow | undefined {
     const { budget } = this
     if (budget.isPaused || this.generation !== budget.generation) return undefined
@@ -91,7 +91,10 @@ export class RecentKeys {
     return entry
   }
 
-  /** Was looked up in the index; `keyOf` makes a string of its own, that keeps no larger one alive. */
+  /**
+   * Offers an entry found in the index. `keyOf` builds a fresh string, so the cache cannot retain a larger parent
+   * string.
+   */
   found(entry: EntryRow, keyOf: (entry: EntryRow) => string): void {
     if (!this.budget.mayRemember()) return
     if (this.generation !== this.budget.generation) this.begin()

@@ -41,7 +41,7 @@ export class ReplicaLog {
       const isSparse = tail !== undefined && tail.live <= SEGMENT_ROWS / 2
       tail = emptySegment(tail === undefined ? FIRST_SEGMENT_ROWS : SEGMENT_ROWS)
       this.segments.push(tail)
-      // Its rows may all be stale already, and then nothing would ever come by here again.
+      // Compact the old tail now, because if all its rows are already stale, no later write would trigger it.
       if (isSparse) this.compact(before)
     } else if (tail.length === tail.rows.length) enlarge(tail)
     tail.numbers[tail.length] = number

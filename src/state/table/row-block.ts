@@ -6,13 +6,13 @@ const FLOAT_BYTES = Float64Array.BYTES_PER_ELEMENT
 const INT_BYTES = Int32Array.BYTES_PER_ELEMENT
 
 /**
- * What rows read as that are gone: who still refers to one finds a free row. All fields are 0, but for some int32 fields
- * that are -1. One chunk serves all blocks of a kind, and nobody writes to it.
+ * A shared, read-only chunk that stands in for released rows, so that a stale reference sees a free row. All fields
+ * are 0, except for some int32 fields that are -1.
  */
 export class GoneRows {
   private chunk: { readonly floats: Float64Array; readonly ints: Int32Array } | undefined
 
-  /** `offsets`: of the fields that are -1, in bytes. */
+  /** `offsets` are the byte offsets of the fields that read as -1. */
   constructor(
     private readonly rowBytes: number,
     private readonly offsets: readonly number[],
@@ -30,12 +30,11 @@ export class GoneRows {
 }
 
 /**
- * Numbers of a row that are used together, side by side. Who looks for one row among a million waits for memory
- * once a row instead of once a column; what is walked through from end to end, or is nearly always 0, is better
- * off in a column of its own.
+ * Stores fields that are used together side by side, so that random access to a row costs one cache miss rather than
+ * one per column. Fields that are scanned sequentially or are nearly always 0 belong in a column of their own.
  */
 export class RowBlock<Row extends number = number> implements Shrinkable {
-  /** Each chunk twice: as float64 and as int32. */
+  /** Two views of each chunk, as float64 and as int32. */
   readonly floats: Float64Array[] = []
   readonly ints: Int32Array[] = []
   private rows = 0
@@ -61,7 +60,7 @@ export class RowBlock<Row extends number = number> implements Shrinkable {
   private grow(): void {
     this.capacity = nextCapacity(this.capacity)
     const position = lastChunkOf(this.capacity)
-    // Only the first chunk grows. A later one may take the place of one that is gone.
+    // Only the first chunk has contents to copy. A later chunk may be replacing a released one.
     const before = position === 0 ? this.ints[0] : undefined
     const chunk = new ArrayBuffer(rowsOfLastChunk(this.capacity) * this.rowBytes)
     this.floats[position] = new Float64Array(chunk)

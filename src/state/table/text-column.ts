@@ -10,7 +10,10 @@ const FIRST_CHUNK_UNITS = 512
 /** In place of a chunk that no row needs any more. */
 const NO_TEXTS = Buffer.alloc(0)
 
-/** Where a text is, in one number: unit (30 bits), reserved units (10), bytes (12), two bytes a character (1). */
+/**
+ * A text's location is packed into one number: start unit (30 bits), reserved units (10), length in bytes (12) and a
+ * UTF-16 flag (1).
+ */
 const LENGTH_BITS = 13
 const ROOM_BITS = 10
 const UNIT_FACTOR = 2 ** (LENGTH_BITS + ROOM_BITS)
@@ -18,23 +21,25 @@ const MAX_TEXT_BYTES = 2 ** (LENGTH_BITS - 1) - 1
 const MAX_UNITS = 2 ** 30
 
 /**
- * Short strings, indexed by row: their characters lie in large buffers, where the garbage
- * collector neither walks nor moves them. As strings, a million keys made it stand still for 20 ms and more.
- * A row that gets another text keeps its place as long as it fits, so rows can be used again for ever.
+ * Stores short strings by row in large buffers, which the garbage collector neither traces nor moves. As JavaScript
+ * strings, a million keys cause pauses of 20 ms and more. A row reuses its space when a new text fits, so rows can
+ * be recycled indefinitely.
  */
 export class TextColumn {
   private readonly chunks: Buffer[] = []
   /** Units of each chunk that rows have reserved. */
   private readonly reserved: number[] = []
-  /** Chunks without any: their places are used before new ones. */
+  /** The chunks with no reserved units, whose positions are reused before new ones are added. */
   private readonly vacant: number[] = []
-  /** The chunk that takes the next text, and how far all is used. */
+  /** The chunk that takes the next text, and the first unit that is still free. */
   private current = 0
   private usedUnits = 0
-  /** Chunks in use when the texts were put side by side last. */
+  /** The number of chunks in use after the last `repack`. */
   private packed = 0
 
-  /** `places` is a number per row for this column alone, 0 to begin with: then the text is empty. */
+  /**
+   * `places` holds one number per row for this column's exclusive use. It starts at 0, which means an empty text.
+   */
   constructor(private readonly places: Float64Rows) {}
 
   get(row: number): string {
@@ -84,7 +89,7 @@ export class TextColumn {
     this.chunks[unit >>> CHUNK_UNITS_BITS]!.write(value, startOf(unit), wide ? 'utf16le' : 'latin1')
   }
 
-  /** A row is gone for good, and its text with it. */
+  /** Releases the text of a row that is gone for good. */
   drop(row: number): void {
     const place = this.places.get(row)
     const unit = unitOf(place)
@@ -93,12 +98,12 @@ export class TextColumn {
     if (space > 0) this.release(unit, space)
   }
 
-  /** Much was written since the texts were put side by side. */
+  /** Whether the column has grown enough since the last `repack` to be worth repacking. */
   get isScattered(): boolean {
     return this.chunks.length - this.vacant.length >= this.packed + 2
   }
 
-  /** Only these rows are left. Puts their texts side by side. */
+  /** Rebuilds the buffers with only the texts of these rows. */
   repack(rows: readonly number[], length: number): void {
     const texts = rows.map((row) => this.get(row))
     for (let row = 0; row < length; row++) this.places.set(row, 0)
@@ -120,7 +125,7 @@ export class TextColumn {
     }
   }
 
-  /** The first of so many free units, all in one chunk. */
+  /** Reserves contiguous units within one chunk and returns the first. */
   private allocate(units: number): number {
     const { current } = this
     const end = current * CHUNK_UNITS + (this.chunks[current]?.length ?? 0) / UNIT_BYTES
@@ -168,7 +173,7 @@ function isWide(head: number): boolean {
   return (head & 1) === 1
 }
 
-/** One byte a character is enough. */
+/** Whether the string fits in one byte per character. */
 function isLatin(value: string): boolean {
   for (let position = 0; position < value.length; position++) {
     if (value.charCodeAt(position) > 0xff) return false

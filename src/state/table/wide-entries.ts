@@ -1,6 +1,6 @@
 import { type CellRow, type EntryRow, NO_CELL, type ReplicaIndex } from '../model/rows.js'
 
-/** Cells of one entry that are walked over to find one. An entry that has more gets an index. */
+/** The longest list of cells that is searched linearly. An entry with more cells gets an index. */
 export const MAX_CELLS_WALKED = 128
 
 interface WideEntry {
@@ -10,8 +10,8 @@ interface WideEntry {
 }
 
 /**
- * Where the cells of entries are that many replicas have written: the card of a server that restarts often, an item that
- * everyone has. Without it, each further replica would cost a walk over all that were there before.
+ * Indexes the cells of entries that many replicas have written, such as the member record of a server that restarts
+ * often. Without an index, each new replica would cost a walk over all earlier ones.
  */
 export class WideEntries {
   private readonly entries = new Map<EntryRow, WideEntry>()

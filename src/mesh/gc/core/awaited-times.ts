@@ -4,14 +4,16 @@ import type { ReplicaState } from '../../../state/partition/replica-state.js'
 import { firstTimeMs } from '../../../state/partition/writer-clocks.js'
 
 /**
- * The replicas whose running time has to go on so that cells can be forgotten. Of each server this is only the last
- * replica, since its time counts for the earlier ones as well. So one clock cell serves a server, however often it was
- * started.
+ * Finds the replicas whose running time must advance for cells to expire. Only a server's last replica is listed,
+ * because its time also counts for the earlier ones, so one clock cell serves a server however often it has
+ * restarted.
  */
 export class AwaitedTimes {
-  /** How much of its time is missing until the first cell of its server may go. */
+  /** For each such replica, the running time left until its server's first cell expires. */
   readonly leftMs = new Map<ReplicaState, number>()
-  /** Replicas of a version that counted in wall time, and where their running time begins. */
+  /**
+   * The replicas whose cells were stamped in wall time by an older version, with the running time to start them at.
+   */
   readonly unknown = new Map<ReplicaState, number>()
   private readonly last = new Map<string, ReplicaState>()
 

@@ -4,21 +4,21 @@ import type { ReplicaState } from '../../../state/partition/replica-state.js'
 
 export interface WitnessedTime {
   readonly timeMs: number
-  /** How much of the time that passes here counts for it. */
+  /** The fraction of this server's elapsed time that is added to the replica's clock. */
   readonly pace: number
 }
 
 /**
- * Running times of replicas that write no more, as this server continues them. It adds its own running time to the time
- * that was written last. What has passed here has passed for them, so no cell goes too soon.
+ * Keeps the clocks of replicas that no longer write running, by adding this server's running time to their last
+ * published reading. That time has really passed, so no cell expires too soon.
  */
 export class WitnessedTimes {
   private times = new Map<ReplicaState, WitnessedTime>()
   private atMs: number | undefined
 
   /**
-   * `awaited`: replicas whose time is to go on. `paceOf`: how much of the time that passes here counts for each; 0 when
-   * another server sees to it. `nowMs` is this server's running time.
+   * Advances the clocks of the `awaited` replicas to this server's running time `nowMs`. `paceOf` gives each one's
+   * rate, which is 0 if another server is responsible for it.
    */
   advance(
     partition: Partition,
@@ -41,7 +41,7 @@ export class WitnessedTimes {
     this.times = times
   }
 
-  /** Undefined when that is not this server's affair. */
+  /** Returns the replica's clock, or undefined if this server is not responsible for it. */
   of(state: ReplicaState): WitnessedTime | undefined {
     return this.times.get(state)
   }
