@@ -1,5 +1,6 @@
 /**
- * Servers that share a MariaDB instead of links. It needs the packages `kysely` and `mysql2`.
+ * A backend that lets servers share a MariaDB database instead of linking directly. It needs the packages `kysely`
+ * and `mysql2`.
  * @module silo-mesh/mariadb
  */
 

@@ -1,5 +1,6 @@
 /**
- * Servers that share a NATS instead of links. It needs the packages `@nats-io/transport-node` and `@nats-io/jetstream`.
+ * A backend that lets servers share NATS JetStream instead of linking directly. It needs the packages
+ * `@nats-io/transport-node` and `@nats-io/jetstream`.
  * @module silo-mesh/nats
  */
 

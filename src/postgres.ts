@@ -1,5 +1,6 @@
 /**
- * Servers that share a PostgreSQL instead of links. It needs the packages `kysely` and `pg`.
+ * A backend that lets servers share a PostgreSQL database instead of linking directly. It needs the packages
+ * `kysely` and `pg`.
  * @module silo-mesh/postgres
  */
 

@@ -1,5 +1,5 @@
 /**
- * Servers that share a Redis instead of links. It needs the package `ioredis`.
+ * A backend that lets servers share Redis instead of linking directly. It needs the package `ioredis`.
  * @module silo-mesh/redis
  */
 

@@ -1,5 +1,6 @@
 /**
- * Servers of one machine that share a file instead of links. It needs the package `kysely`, and on Node.js 20 `better-sqlite3`.
+ * A backend that lets servers on one machine share a SQLite file instead of linking directly. It needs the package
+ * `kysely`, and on Node.js 20 `better-sqlite3`.
  * @module silo-mesh/sqlite
  */
 

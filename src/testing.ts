@@ -1,5 +1,5 @@
 /**
- * For tests: a mesh of several nodes in one process, and conformance suites for authors of transports and disks.
+ * Test support: a mesh of several nodes in one process, and conformance suites for backends, transports and disks.
  * @module silo-mesh/testing
  */
 

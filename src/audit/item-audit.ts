@@ -9,16 +9,18 @@ import { type AuditSources, ItemAuditor, type ItemSums } from './core/item-sums.
 import { counterEntries } from './core/survey.js'
 
 /**
- * Where the items of one kind in one storage went, as this server sees it at one moment. Always deposited − withdrawn +
- * compensated + underWay = quantity = rightsSum; quantity + provisional is not negative unless writes are missing here.
- * Servers that have seen the same writes agree on every number.
+ * The accounts of one item in one storage, as this server sees them at one moment.
+ *
+ * It always holds that deposited − withdrawn + compensated + underWay = quantity = rightsSum. Unless this server is
+ * missing writes, quantity + provisional is not negative. Servers that have seen the same writes agree on every
+ * number.
  */
 export interface AuditEntry {
   /** Id of the storage. */
   readonly storage: string
-  /** Undefined: the storages shared by all servers. */
+  /** The storage's world, or undefined for a shared storage. */
   readonly world: string | undefined
-  /** The items are on their way to that storage, from another world. They are in no storage meanwhile. */
+  /** Whether these items are in transit to the storage from another world, and so are not in any storage yet. */
   readonly inTransit: boolean
   /** Canonical item key. */
   readonly item: string
@@ -28,15 +30,14 @@ export interface AuditEntry {
   readonly withdrawn: bigint
   /** Sum over all servers of the withdrawals that were taken back. */
   readonly compensated: bigint
-  /** What own writes on their way to the journal add, or take when negative. */
+  /** The net effect of local writes that are not durable yet. */
   readonly underWay: bigint
   /** Withdrawals of any server that are not settled yet, as far as seen here. */
   readonly provisional: bigint
   /** Sum of the rights of all servers, own writes on their way to the journal included. May be negative. */
   readonly rightsSum: bigint
   /**
-   * The sum of items, own writes on their way to the journal included. May be negative; what callers see
-   * never is.
+   * The quantity, including local writes that are not durable yet. Unlike `Storage.quantity`, it may be negative.
    */
   readonly quantity: bigint
 }

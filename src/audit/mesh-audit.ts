@@ -10,9 +10,9 @@ import { type AuditEntry, auditEntry } from './item-audit.js'
 
 /** What an audit of the mesh has found. */
 export interface MeshAudit {
-  /** 'incomplete': nothing is wrong as far as it could be seen, and not everything could. */
+  /** The overall verdict. 'incomplete' means that no fault was found, but not everything could be checked. */
   readonly outcome: AuditOutcome
-  /** The server that was asked first, then the others. */
+  /** The auditing server, followed by the others. */
   readonly servers: readonly ServerAudit[]
   /** Linked servers that belong to another strong group than the server that was asked: a mismatch. */
   readonly otherGroups: readonly OtherGroupMember[]
@@ -31,16 +31,17 @@ export interface ServerAudit {
   /** Name of the server. */
   readonly serverId: string
   /**
-   * How its state compares with that of the server that audits. 'self': it is that server. 'undecided': not
-   * compared in time, because it did not answer or the two never knew the same writes. 'unreachable': there
-   * is no link to it.
+   * How this server's state compares with the auditing server's, or 'self' for the auditing server itself. See
+   * `ComparisonOutcome`.
    */
   readonly state: ComparisonOutcome | 'self'
-  /** Where both know the same writes and have them differently: a defect. */
+  /**
+   * The replicas for which both servers have seen the same writes but hold different cells, which indicates a fault.
+   */
   readonly differences: readonly StateDifference[]
   /** What could not be compared. */
   readonly undecided: readonly ReplicaPlace[]
-  /** Its own books; undefined when it did not report them. */
+  /** The server's check of its own totals, or undefined if it did not report one. */
   readonly books: ServerBooks | undefined
 }
 
@@ -81,34 +82,37 @@ export interface OverdrawnBy {
   readonly withdrawn: bigint
 }
 
-/** Whether what a server holds adds up, by its own account. Lists name at most 20. */
+/** A server's own check that its totals add up. Each list has at most 20 entries. */
 export interface ServerBooks {
   /** How many items the server has checked. */
   readonly items: number
-  /** Items whose sums do not fit: see `AuditEntry`. */
+  /** The number of items whose totals break the equations of `AuditEntry`. */
   readonly wrongCount: number
-  /** At most 20 of them. */
+  /** Up to 20 of the items counted in `wrongCount`. */
   readonly wrong: readonly AuditEntry[]
   /**
    * Items with a negative quantity that no provisional withdrawal explains. Either this server lacks writes of others,
    * or two processes have spent the same rights.
    */
   readonly overdrawnCount: number
-  /** At most 20 of them. */
+  /** Up to 20 of the items counted in `overdrawnCount`. */
   readonly overdrawn: readonly OverdrawnEntry[]
-  /** Replicas whose cells do not give the checksum that is kept of them. */
+  /** The replicas whose cells no longer match their running checksum. */
   readonly altered: readonly ReplicaPlace[]
-  /** What this server has found since it started. A finding alone does not make the outcome a mismatch. */
+  /**
+   * The suspected forgeries that this server has seen since it started. They do not by themselves make the outcome a
+   * mismatch.
+   */
   readonly forgeries: readonly Forgery[]
 }
 
-/** Cells of a replica that came by way of others, and that its server does not vouch for. */
+/** Cells of a replica that were relayed by others and are not covered by a valid signature from their writer. */
 export interface Forgery extends ReplicaPlace {
   /** What is wrong with them. */
   readonly state: ForgeryState
-  /** The number of the replica at which it showed. */
+  /** The replica's sequence number at which the problem was detected. */
   readonly number: number
-  /** The servers and backends that brought them, at most 8. A carrier may have passed on what it got from another. */
+  /** Up to 8 servers and backends that delivered the cells. A carrier may merely have relayed what it received. */
   readonly carriers: readonly string[]
 }
 

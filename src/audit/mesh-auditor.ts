@@ -26,7 +26,7 @@ export interface MeshAuditOptions {
   readonly timeoutMs?: number
   /** Ends the audit; the call rejects with AbortedError. */
   readonly signal?: AbortSignal
-  /** Called now and then with how many rows have been looked at, here and elsewhere, of about how many. */
+  /** Called periodically with the number of rows checked on all servers and the estimated total. */
   readonly onProgress?: (progress: AuditProgress) => void
 }
 

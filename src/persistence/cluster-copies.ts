@@ -14,7 +14,7 @@ export const MAX_STATE_WRITERS = 256
 const PART_BYTES = 48 * 1024
 const MAX_PARTS = Math.ceil(MAX_CLUSTER_STATE_BYTES / PART_BYTES)
 const FORMAT_VERSION = 1
-/** While a copy is being replaced, its parts and its description do not fit together. */
+/** Reads are retried, because a copy's parts and its description disagree while it is being replaced. */
 const READ_ATTEMPTS = 3
 
 /** What one server has saved last. */
@@ -44,7 +44,9 @@ export interface ClusterCopiesOptions {
  */
 export class ClusterCopies {
   private readonly root: string
-  /** Parts in each half, as far as this run has written them. */
+  /**
+   * How many parts each half may hold. It starts at the maximum, because an earlier run may have left any number.
+   */
   private readonly written = [MAX_PARTS, MAX_PARTS]
   private half = 0
 
@@ -57,7 +59,7 @@ export class ClusterCopies {
     await this.options.provider.getState(this.root, { ...options, level: 'QUORUM' })
   }
 
-  /** As this server sees them; the server that saved first comes first. */
+  /** Returns the copies that this server can see, in the order in which their servers first saved. */
   async read(): Promise<ClusterCopy[]> {
     const copies: ClusterCopy[] = []
     for (const writer of await this.writers()) {
@@ -99,7 +101,7 @@ export class ClusterCopies {
     await Promise.all(writes)
   }
 
-  /** Removes the copy of this server: another one has a later state. */
+  /** Removes this server's copy, once another server has saved a later state. */
   async remove(): Promise<void> {
     const key = `${this.root}/${this.options.serverId}`
     if ((await this.options.provider.getState(key)) === undefined) return
@@ -117,7 +119,7 @@ export class ClusterCopies {
     }
   }
 
-  /** The copy of a server that is gone expires. Then its name can go, too. */
+  /** Filters out the servers whose copy has expired, so that the list of writers does not grow for ever. */
   private async withCopy(writers: readonly string[]): Promise<string[]> {
     const found: string[] = []
     for (const writer of writers)

@@ -9,7 +9,9 @@ export type StateVersion = VectorClock
 export interface SavedState<State> {
   /** The host's own data. */
   readonly state: State
-  /** Keep it with the data, and give it back with `load`. Undefined: not known, as in a file from before. */
+  /**
+   * Store this with the data and return it from `load`. It is undefined if unknown, as for a file saved without one.
+   */
   readonly version: StateVersion | undefined
 }
 
@@ -19,7 +21,7 @@ export interface PersistenceProvider<State> {
    * Returns what was saved last; undefined when nothing was. What it throws is reported, and counts as nothing saved.
    */
   load(): Promise<SavedState<State> | undefined>
-  /** Saves all of it or nothing. */
+  /** Saves the state atomically. */
   save(saved: SavedState<State>): Promise<void>
 }
 
@@ -34,7 +36,7 @@ export interface StateCodec<State> {
 /** Most servers that a version names; beyond that it omits those with the fewest saves. */
 export const MAX_VERSION_ENTRIES = 1_024
 
-/** Everything that both include. */
+/** Returns the least version that includes both. */
 export function joinVersions(first: StateVersion, second: StateVersion): StateVersion {
   const joined: Record<string, number> = Object.assign(Object.create(null), first)
   for (const [server, save] of Object.entries(second)) joined[server] = Math.max(joined[server] ?? 0, save)
@@ -50,8 +52,8 @@ export function nextVersion(version: StateVersion, server: string): StateVersion
 }
 
 /**
- * A state without the entry of a server is at worst taken for one that was changed apart. Without that of the server that
- * saves, the new save would look like the one before.
+ * Truncates a version to its size limit. Dropping an entry can at worst cause a false conflict, but the saving
+ * server's entry must stay, or its new save would look like the previous one.
  */
 function bounded(version: StateVersion, saving?: string): StateVersion {
   const entries = Object.entries(version)

@@ -82,7 +82,7 @@ export function stateFile<State>(options: StateFileOptions<State>): PersistenceP
       await disk.makeDirectory(directory)
       const file = await disk.openAppend(`${path}.new`)
       try {
-        // Left by a crash.
+        // A crash may have left an earlier temporary file.
         if (file.size > 0) await file.truncate(0)
         await file.append([Buffer.from(`${JSON.stringify(header)}\n`), bytes], { durable: true })
       } finally {

@@ -11,7 +11,7 @@ import {
   type StateVersion,
 } from './saved-state.js'
 
-/** Decides what becomes of two states that were changed apart. */
+/** Merges two states that were changed concurrently. */
 export interface StateResolver<State> {
   /** Returns a state with the changes of both. All servers should come to the same one, whichever is `local`. */
   resolve(local: State, remote: State, context: StateConflictContext): State
@@ -19,7 +19,7 @@ export interface StateResolver<State> {
   requiresManualResolution?(local: State, remote: State): boolean
 }
 
-/** What two states are about that were changed apart. */
+/** Describes a conflict between two concurrently changed states. */
 export interface StateConflictContext {
   /** Name of the state in the cluster. */
   readonly key: string
@@ -27,7 +27,10 @@ export interface StateConflictContext {
   readonly writer: string
 }
 
-/** A state of another server that a person must look at. Saving again settles it: what is saved counts as the decision. */
+/**
+ * Another server's state that needs manual resolution. The next save resolves the conflict in favour of what is
+ * saved.
+ */
 export interface StateConflict<State> {
   /** Server id of the server that saved it. */
   readonly writer: string
@@ -35,11 +38,11 @@ export interface StateConflict<State> {
   readonly remote: State
 }
 
-/** What is to be used from now on, and what came up on the way. */
+/** The state to use from now on, with any problems and conflicts found while merging. */
 export interface MergedState<State> {
   /** The state to go on with; undefined when nobody has saved one. */
   readonly state: State | undefined
-  /** Where it comes from. 'merged': the resolver has joined states that were changed apart. */
+  /** Where the state came from. 'merged' means that the resolver combined concurrent changes. */
   readonly source: 'none' | 'local' | 'cluster' | 'merged'
   /**
    * What went wrong and was worked around: DamagedStateError, ForeignStateError or OutdatedStateError for the host's own
@@ -54,7 +57,7 @@ export interface MergedState<State> {
 export interface SyncAwarePersistenceOptions<State> {
   /** The connected provider, for example `node.provider`. */
   readonly provider: Pick<SyncProvider, 'getState' | 'setState'>
-  /** This server's lasting name. */
+  /** This server's permanent name. */
   readonly serverId: string
   /** Names the state in the cluster: 1 to 200 characters. Servers that share a state use one name. */
   readonly key: string
@@ -62,7 +65,7 @@ export interface SyncAwarePersistenceOptions<State> {
   readonly local: PersistenceProvider<State>
   /** Turns the state into the bytes that the cluster holds. */
   readonly codec: StateCodec<State>
-  /** Joins states that were changed apart. */
+  /** Merges states that were changed concurrently. */
   readonly resolver: StateResolver<State>
   /** How long `load` waits for other servers, in milliseconds; default 5,000. Then it goes on without them. */
   readonly timeoutMs?: number
@@ -90,7 +93,7 @@ export class SyncAwarePersistence<State> {
   readonly #options: SyncAwarePersistenceOptions<State>
   readonly #copies: ClusterCopies
   #held: Held<State> | undefined
-  /** Of copies that were reported as conflicts: the next save settles them. */
+  /** The joined versions of the copies reported as conflicts, which the next save supersedes. */
   #reported: StateVersion = {}
   #last: Promise<unknown> = Promise.resolve()
   #waiting = 0
@@ -114,9 +117,9 @@ export class SyncAwarePersistence<State> {
   }
 
   /**
-   * Loads the host's own copy, merges what the cluster has, and puts both right. A cluster that does not answer, or a copy that
-   * cannot be read, is among the `problems`: the start goes on.
-   * @throws OverloadedError when too many calls wait
+   * Loads the host's copy, merges it with the cluster's, and updates both. An unresponsive cluster or an unreadable
+   * copy is reported in `problems` and does not fail the call.
+   * @throws OverloadedError when too many calls are waiting
    */
   load(): Promise<MergedState<State>> {
     return this.#inTurn(async () => {
@@ -130,9 +133,10 @@ export class SyncAwarePersistence<State> {
   }
 
   /**
-   * Saves a state that builds on the last one that `load` or `save` returned. It goes to the host's own copy first, then to the
-   * cluster. When another server has saved meanwhile, the result has the changes of both: go on with that.
-   * @throws what the host's `save` throws; then the cluster has nothing of it. OverloadedError
+   * Saves a state derived from the last one that `load` or `save` returned, first to the host's copy and then to the
+   * cluster. If another server has saved in the meantime, the result contains both sets of changes; continue from
+   * that result.
+   * @throws what the host's `save` throws, in which case the cluster is unchanged; OverloadedError
    */
   save(state: State): Promise<MergedState<State>> {
     return this.#inTurn(async () => {
@@ -159,7 +163,7 @@ export class SyncAwarePersistence<State> {
     const holders = copies.filter(({ version }) => isSame(version, held?.version))
     if (held !== undefined && holders.length === 0)
       await noting(problems, async () => this.#copies.write(held.version, codec.encode(held.state)))
-    // Another server has a later copy. One is enough, and conflicts are reported from it, too.
+    // Another server holds the latest copy, so this server's is redundant.
     else if (conflicts.length === 0 && !holders.some(({ writer }) => writer === serverId))
       await noting(problems, () => this.#copies.remove())
     return { state: held?.state, source: from, problems, conflicts }
@@ -183,7 +187,7 @@ export class SyncAwarePersistence<State> {
       return source === 'merged' ? source : 'cluster'
     }
     const joined = joinVersions(held.version, version)
-    // Changed apart in the same way, or merged by both servers: then there is nothing to resolve.
+    // Identical bytes need no resolution. Both servers made the same change or the same merge.
     const own = await noting(report.problems, () => codec.encode(held.state))
     if (own !== undefined && Buffer.compare(own, bytes) === 0) {
       this.#held = { state: held.state, version: joined }

@@ -8,11 +8,11 @@ import { createRealEnvironment } from '../platform/real-environment.js'
 /** A store for one test. */
 export interface BackendUnderTest {
   /**
-   * A new client of that store, as a server in another process has it. Two clients may share nothing but the store. So a backend
-   * that keeps something in the memory of its client fails.
+   * Returns a new client of the store, as a server in another process would have. Clients must share nothing but the
+   * store, so that a backend that keeps state in its client fails the tests.
    */
   open(): Backend | Promise<Backend>
-  /** Where the store is, as a text that the program of another process understands: see `BackendConformanceOptions.program`. */
+  /** The store's location, as a string that another process can use; see `BackendConformanceOptions.program`. */
   readonly place?: string
   /** Releases what the test has used. The test has closed its sessions before. */
   close(): Promise<void>

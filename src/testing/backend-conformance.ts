@@ -32,10 +32,9 @@ export interface BackendConformanceOptions {
 export type CheckBackend = (rule: string, body: (bench: BackendBench) => Promise<void>) => void
 
 /**
- * The conformance suite of a backend. It defines one test for each rule of the contract, named by the rule, as
- * `networkConformance` does. The last ones run whole
- * servers without links. These borrow, settle, audit, lose connections, and get a store back that is older than it was.
- *
+ * The conformance suite for a backend. Like `networkConformance`, it defines one test for each rule of the contract.
+ * The last tests run whole servers without links, which borrow, settle, audit, lose connections and recover from a
+ * store that was rolled back.
  * @param test defines a test: `test` of node:test or vitest, `it` of mocha
  * @param create makes an empty store for one test; the test closes it
  */

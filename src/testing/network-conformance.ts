@@ -17,7 +17,7 @@ export interface NetworkUnderTest {
   readonly host: string
   /** A well-formed address at which nobody listens. */
   readonly nobodyAddress: string
-  /** A key pair of its own for each number. */
+  /** Returns a distinct key pair for each number. */
   keyPair(number: number): KeyPair
   /** Waits for a result. A network in virtual time lets its time pass meanwhile. */
   passUntil<T>(promise: Promise<T>): Promise<T>

@@ -10,7 +10,9 @@ import { TestTime } from './test-time.js'
 
 /** Options of a `TestMesh`. */
 export interface TestMeshOptions {
-  /** Draws delays and random numbers. The same seed and the same calls give the same run. Default 1. */
+  /**
+   * Seeds the simulated delays and random numbers. The same seed and the same calls give the same run. Default 1.
+   */
   readonly seed?: number | string
   /**
    * 'virtual' (default): time passes only while `start`, `passUntil` or `pass` waits, as fast as the machine can.
@@ -106,7 +108,7 @@ export class TestMesh implements AsyncDisposable {
     this.#network.conditions.cut(other.number, one.number)
   }
 
-  /** Ends all cuts. */
+  /** Restores all connections that `cut` has severed. */
   heal(): void {
     for (const { number: from } of this.#servers.values())
       for (const { number: to } of this.#servers.values()) this.#network.conditions.restore(from, to)

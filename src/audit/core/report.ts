@@ -2,10 +2,12 @@ import type { ListedCell } from './cell-scan.js'
 import type { OwnVerdict, Place } from './survey.js'
 
 /**
- * - 'equal': whatever both servers hold, they have it alike.
- * - 'differs': somewhere they know the same writes and have unequal state. A defect.
- * - 'undecided': it was not settled in time: it did not answer, or they never knew the same of some replica.
- * - 'unreachable': there is no link to it.
+ * The result of comparing this server with another:
+ * - 'equal': everything that both hold is identical.
+ * - 'differs': they have seen the same writes but have different state, which indicates a fault.
+ * - 'undecided': the comparison did not finish in time, because the other server did not answer or the two never
+ *   stood at the same point of some replica.
+ * - 'unreachable': there is no link to the other server.
  */
 export type ComparisonOutcome = 'equal' | 'differs' | 'undecided' | 'unreachable'
 
@@ -25,7 +27,10 @@ export interface ServerFindings {
   readonly verdict: OwnVerdict | undefined
 }
 
-/** 'mismatch': something is wrong for certain. 'incomplete': nothing is, of what could be compared. */
+/**
+ * The verdict of an audit. 'mismatch' means that something is certainly wrong. 'incomplete' means that no fault was
+ * found, but not everything could be compared.
+ */
 export type AuditOutcome = 'balanced' | 'mismatch' | 'incomplete'
 
 /** What follows from this server's own books and from what was found about all others. */

@@ -5,7 +5,7 @@ import type { Backend, BackendConnectOptions, BackendSession } from '../../base/
 import { refusalOf } from './nats-errors.js'
 import { NatsSession } from './nats-session.js'
 
-/** Options of `connect` in `@nats-io/transport-node`. The node itself connects again. */
+/** The options of `connect` in `@nats-io/transport-node`, except for reconnection, which the node handles itself. */
 export type NatsClientOptions = Omit<NodeConnectionOptions, 'reconnect' | 'servers'>
 
 /** Options of a `NatsBackend`. */
@@ -16,7 +16,7 @@ export interface NatsBackendOptions {
   readonly password?: string
   /** Options of the client, such as `token`, `tls` or `authenticator`. They take precedence over the URL. */
   readonly options?: NatsClientOptions
-  /** First part of the names of streams and subjects; default 'silo'. */
+  /** The prefix of stream and subject names. Default 'silo'. */
   readonly prefix?: string
   /** How many servers of a NATS cluster keep each stream, when this server creates them: 1, 3 or 5; default 1. */
   readonly replicas?: number
@@ -26,17 +26,17 @@ const DEFAULT_URL = 'nats://127.0.0.1:4222'
 const PREFIX = /^[\w-]{1,32}$/
 
 /**
- * Keeps the cells and the strong keys of a mesh in NATS JetStream. It needs NATS 2.9 or newer, and the packages
- * `@nats-io/transport-node` and `@nats-io/jetstream`. docs/guide/backends.md says how durable what is, and who can alter it.
+ * Stores a mesh's cells and strong keys in NATS JetStream. It needs NATS 2.9 or newer, and the packages
+ * `@nats-io/transport-node` and `@nats-io/jetstream`. docs/guide/backends.md describes its durability and security.
  */
 export class NatsBackend implements Backend {
-  /** For logs. */
+  /** The backend's name in logs and status. */
   readonly name = 'nats'
   readonly #connectOptions: NodeConnectionOptions
   readonly #prefix: string
   readonly #replicas: number
 
-  /** Does not connect yet. @throws InvalidArgumentError for an unknown option; ConfigError */
+  /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option; ConfigError */
   constructor(given: NatsBackendOptions = {}) {
     requireKnownOptions('NatsBackend', given, {
       url: true,
@@ -47,7 +47,7 @@ export class NatsBackend implements Backend {
     })
     const { url = DEFAULT_URL, password, options, prefix = 'silo', replicas = 1 } = given
     const urls = [url].flat()
-    // Without the URL, which may hold a password.
+    // The message omits the URL, which may contain a password.
     if (urls.length === 0 || !urls.every((each) => URL.canParse(each) && /^(nats|tls):/.test(each)))
       throw new ConfigError('NatsBackend: a URL that begins with nats:// or tls:// expected')
     if (!PREFIX.test(prefix))

@@ -7,36 +7,36 @@ import { RedisSession } from './redis-session.js'
 /** Options of a `RedisBackend`. */
 export interface RedisBackendOptions {
   /**
-   * `redis://user@host:port/db`, or `rediss://` with TLS. Of a cluster one server is enough, and several are better: any of them
-   * may be away. Default: redis://127.0.0.1:6379.
+   * `redis://user@host:port/db`, or `rediss://` for TLS. For a cluster one URL is enough, but several tolerate an
+   * outage. Default: redis://127.0.0.1:6379.
    */
   readonly url?: string | readonly string[]
-  /** Default: that in the URL, if there is one. */
+  /** The password. Default: the one in the URL, if any. */
   readonly password?: string
   /** Options of ioredis, such as `tls` or `sentinels`. They take precedence over the URL. */
   readonly options?: RedisClientOptions
-  /** First part of all keys; default 'silo'. */
+  /** The prefix of all keys. Default 'silo'. */
   readonly prefix?: string
 }
 
 const DEFAULT_URL = 'redis://127.0.0.1:6379'
 
 /**
- * Keeps the cells, the strong keys and the messages of a mesh in Redis: one server, one behind sentinels, or a cluster. It needs
- * the package `ioredis`. docs/guide/backends.md says how durable what is, and who can alter it.
+ * Stores a mesh's cells, strong keys and messages in Redis, which may be a single server, a Sentinel deployment or a
+ * cluster. It needs the package `ioredis`. docs/guide/backends.md describes its durability and security.
  */
 export class RedisBackend implements Backend {
-  /** For logs. */
+  /** The backend's name in logs and status. */
   readonly name = 'redis'
   #place: RedisPlace
   readonly #prefix: string
 
-  /** Does not connect yet. @throws InvalidArgumentError for an unknown option; ConfigError */
+  /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option; ConfigError */
   constructor(given: RedisBackendOptions = {}) {
     requireKnownOptions('RedisBackend', given, { url: true, password: true, options: true, prefix: true })
     const { url = DEFAULT_URL, password, options, prefix = 'silo' } = given
     const urls = [url].flat()
-    // Without the URL, which may hold a password.
+    // The message omits the URL, which may contain a password.
     if (urls.length === 0 || !urls.every((each) => URL.canParse(each) && /^rediss?:/.test(each)))
       throw new ConfigError('RedisBackend: a URL that begins with redis:// or rediss:// expected')
     // Braces would move all keys into one slot.

@@ -12,7 +12,7 @@ export type Brand<Value, Name extends string> = Value & { readonly [brand]: Name
  */
 export type Flavor<Value, Name extends string> = Value & { readonly [brand]?: Name }
 
-/** How many records had been appended to the journal since it was opened, the one it belongs to included. */
+/** A position in the journal: the number of records appended since it was opened, including the one referred to. */
 export type JournalPosition = Brand<number, 'JournalPosition'>
 
 /** The position before the first record. */

@@ -9,10 +9,10 @@ export const MAX_CLUSTER_ID_LENGTH = 64
  */
 export const AMOUNT_LIMIT = 2n ** 512n
 
-/** Farthest value of a counter from zero, in both directions. */
+/** The largest absolute value of a counter. */
 export const COUNTER_LIMIT = 2n ** 511n
 
-/** Also file names and parts of a replica id, hence no `@`, `:` or `/`. */
+/** Names also appear in file names and replica ids, so they may not contain `@`, `:` or `/`. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
 
 /** @throws InvalidArgumentError unless 1 to 64 of a-z A-Z 0-9 _ . - beginning with a letter or digit. */
@@ -52,7 +52,7 @@ function whyNotAmount(value: number): string {
 
 /** Longest key of a lock or a counter, in UTF-16 units. */
 export const MAX_KEY_UNITS = 128
-/** Would break lines where a key is shown. */
+/** Control characters and lone surrogates, which would garble a key wherever it is displayed. */
 const NOT_IN_KEYS = /[\p{Cc}\p{Surrogate}]/u
 
 /** The key of a lock or a counter. @throws InvalidArgumentError */

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from './errors.js'
 
 /** Most decimals that a scale may have. */
 export const MAX_SCALE = 30
-/** Longer texts are beyond every amount. */
+/** Any longer string exceeds the largest valid amount. */
 const MAX_LENGTH = 200
 const DECIMAL = /^(0|[1-9]\d*)(?:\.(\d+))?$/
 
@@ -25,7 +25,10 @@ export function parseDecimal(text: string, scale: number): bigint {
   return BigInt(whole + decimals.padEnd(scale, '0'))
 }
 
-/** The other way round: with a scale of 2, 1234n is '12.34'. @throws InvalidArgumentError */
+/**
+ * Formats a count of the smallest unit as a decimal: with a scale of 2, 1234n is '12.34'. @throws
+ * InvalidArgumentError
+ */
 export function formatDecimal(units: bigint, scale: number): string {
   checkScale(scale)
   const sign = units < 0n ? '-' : ''

@@ -4,9 +4,11 @@ import { toJsonValue } from '../util/json-safe.js'
 export abstract class SiloMeshError extends Error {
   /** Names the class in logs and across processes, in every version of silo-mesh. */
   abstract readonly code: string
-  /** True: the same call may succeed later, unchanged. */
+  /** Whether the same call may succeed later without any change. */
   abstract readonly retryable: boolean
-  /** True: the operation may have happened or may still happen. Retry it only with the same operation id. */
+  /**
+   * Whether the operation may have happened or may still happen. If so, retry it only with the same operation id.
+   */
   readonly indeterminate: boolean = false
 
   constructor(message: string, options?: ErrorOptions) {
@@ -14,7 +16,7 @@ export abstract class SiloMeshError extends Error {
     this.name = new.target.name
   }
 
-  /** For logs and wires. Quantities are decimal strings. */
+  /** Returns a form suitable for logs and other processes, with quantities as decimal strings. */
   toJSON(): Record<string, unknown> {
     const { name, code, message, retryable, indeterminate } = this
     const fields = Object.fromEntries(
@@ -30,7 +32,10 @@ export class InvalidArgumentError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The key of a large item has a hash, and this server lacks the text behind it. Nothing has changed: give the item itself. */
+/**
+ * A large item was given by its hashed key, and this server does not have its text. Nothing has changed; pass the
+ * item itself.
+ */
 export class DefinitionMissingError extends SiloMeshError {
   readonly code = 'DEFINITION_MISSING'
   readonly retryable = true
@@ -42,7 +47,10 @@ export class ConfigError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The caller asked for more items than are visible on this server, or than can be had at present. Nothing was taken. */
+/**
+ * The caller asked for more items than are visible on this server, or than can currently be withdrawn. Nothing was
+ * taken.
+ */
 export class InsufficientQuantityError extends SiloMeshError {
   readonly code = 'INSUFFICIENT_QUANTITY'
   readonly retryable = true
@@ -50,7 +58,10 @@ export class InsufficientQuantityError extends SiloMeshError {
   readonly requested: bigint
   /** How many are visible on this server. */
   readonly visible: bigint
-  /** Less than `visible` while former runs of servers hold rights that nobody has taken over yet. */
+  /**
+   * How many can be withdrawn now. It is less than `visible` while former incarnations of servers hold unreclaimed
+   * rights.
+   */
   readonly attainable: bigint
 
   constructor(facts: {
@@ -139,7 +150,7 @@ export class LevelNotReachedError extends SiloMeshError {
   }
 }
 
-/** A read could not get fresh enough for its consistency level in time. Nothing changed; local reads still work. */
+/** A read could not reach its consistency level in time. Nothing has changed, and local reads still work. */
 export class ReadLevelNotReachedError extends SiloMeshError {
   readonly code = 'READ_LEVEL_NOT_REACHED'
   readonly retryable = true
@@ -168,7 +179,7 @@ export class ReadLevelNotReachedError extends SiloMeshError {
   }
 }
 
-/** The caller's AbortSignal fired while waiting. What was begun may still complete. */
+/** The caller's AbortSignal fired during a wait. An operation that had already begun may still complete. */
 export class AbortedError extends SiloMeshError {
   readonly code = 'ABORTED'
   readonly retryable = true
@@ -188,7 +199,7 @@ export class DiskError extends SiloMeshError {
   override readonly indeterminate: boolean = true
 }
 
-/** No space left. What could not be written is kept in memory and tried again. */
+/** The disk is full. Writes that could not be stored are kept in memory and retried. */
 export class DiskFullError extends DiskError {
   override readonly code = 'DISK_FULL'
   override readonly retryable = true
@@ -206,7 +217,7 @@ export class DirectoryInUseError extends SiloMeshError {
   readonly retryable = true
 }
 
-/** The journal or a snapshot is damaged at a place that a crash cannot explain. */
+/** The journal or a snapshot is corrupt in a way that a crash cannot explain. */
 export class JournalDamagedError extends SiloMeshError {
   readonly code = 'JOURNAL_DAMAGED'
   readonly retryable = false
@@ -295,9 +306,9 @@ export type RefusalReason =
   | 'malformed-hello'
   | 'hello-timeout'
   | 'stopping'
-  /** An operator has cut the two servers apart (`LinkManager.setCut`). */
+  /** An operator has deliberately partitioned the two servers (`LinkManager.setCut`). */
   | 'cut'
-  /** The server was retired. It can only begin as a new one. */
+  /** The server was retired, and can only rejoin as a new server. */
   | 'retired'
   /** The mesh secret was rotated. The server has neither the present one nor a key that the mesh knows. */
   | 'old-secret'
@@ -307,7 +318,7 @@ export class LinkRefusedError extends SiloMeshError {
   readonly code = 'LINK_REFUSED'
   readonly retryable = false
   constructor(
-    /** Why. */
+    /** Why the link was refused. */
     readonly reason: RefusalReason,
     detail: string,
   ) {
@@ -315,7 +326,10 @@ export class LinkRefusedError extends SiloMeshError {
   }
 }
 
-/** The watcher is too far behind: the changes that it asks for are gone. Read the whole state and watch from there. */
+/**
+ * The watcher is too far behind, and the changes that it asked for have been compacted. Read the whole state and
+ * watch from there.
+ */
 export class RevisionCompactedError extends SiloMeshError {
   readonly code = 'REVISION_COMPACTED'
   readonly retryable = false
@@ -378,7 +392,9 @@ export class ConflictError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** An invariant of docs/internals/invariants.md does not hold. This is a defect of silo-mesh, never of its use. */
+/**
+ * An invariant of docs/internals/invariants.md does not hold. This is a bug in silo-mesh, not in the calling code.
+ */
 export class InvariantViolation extends SiloMeshError {
   readonly code = 'INVARIANT_VIOLATED'
   readonly retryable = false
@@ -396,13 +412,13 @@ export function assertInvariant(condition: boolean, invariant: string, detail: s
   if (!condition) throw new InvariantViolation(invariant, detail)
 }
 
-/** No node of the DHT answers, so servers cannot be found over the swarm. Links that exist live on. */
+/** No DHT node answers, so the swarm cannot discover servers. Existing links are unaffected. */
 export class SwarmError extends SiloMeshError {
   readonly code = 'SWARM_UNREACHABLE'
   readonly retryable = true
 }
 
-/** Something answers at that address, but it is no node of a DHT. */
+/** Something answers at that address, but it is not a DHT node. */
 export class DhtAddressError extends SiloMeshError {
   readonly code = 'DHT_ADDRESS_WRONG'
   readonly retryable = false
@@ -413,13 +429,18 @@ export class DhtAddressError extends SiloMeshError {
   }
 }
 
-/** A `wss://` address shows a certificate that Node.js does not trust. NODE_EXTRA_CA_CERTS names a file with further ones. */
+/**
+ * A `wss://` address presented a certificate that Node.js does not trust. NODE_EXTRA_CA_CERTS can name a file of
+ * additional CAs.
+ */
 export class CertificateError extends DialError {
   override readonly code = 'CERTIFICATE_REFUSED'
   override readonly retryable = false
 }
 
-/** The backend answers, and cannot be used as it is. Nothing was lost; its message says what to change. */
+/**
+ * The backend is reachable but cannot be used as configured. Nothing was lost, and the message says what to change.
+ */
 export class BackendRefusedError extends SiloMeshError {
   readonly code: string = 'BACKEND_REFUSED'
   readonly retryable: boolean = false
@@ -430,25 +451,28 @@ export class BackendLoginError extends BackendRefusedError {
   override readonly code = 'BACKEND_LOGIN'
 }
 
-/** The user may log in to the backend, and may not do there what a server has to do. Nothing was lost. */
+/** The backend's user can log in but lacks a permission that silo-mesh needs. Nothing was lost. */
 export class BackendPermissionError extends BackendRefusedError {
   override readonly code = 'BACKEND_PERMISSION'
 }
 
-/** No TLS connection to the backend came about: a certificate that is not trusted, or a port without TLS. Nothing was lost. */
+/**
+ * A TLS connection to the backend failed, because its certificate is not trusted or the port does not use TLS.
+ * Nothing was lost.
+ */
 export class BackendTlsError extends BackendRefusedError {
   override readonly code = 'BACKEND_TLS'
 }
 
-/** The backend takes no writes, as a replica or during a failover. The node goes on, and tries again. */
+/** The backend refuses writes because it is a replica or is failing over. The node keeps running and retries. */
 export class BackendReadOnlyError extends BackendRefusedError {
   override readonly code = 'BACKEND_READ_ONLY'
   override readonly retryable = true
 }
 
 /**
- * The backend has fewer strong keys than it had, or is another one. Strong operations wait until servers have put back what they
- * know. The call has changed nothing.
+ * The backend has lost strong keys, or was replaced by another store. Strong operations wait until the servers have
+ * restored the keys that they know. The call has changed nothing.
  */
 export class StoreWentBackError extends NoQuorumError {
   override readonly code = 'STORE_WENT_BACK'
@@ -479,12 +503,15 @@ export class UnknownBackendError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The tables in the database are those of a newer silo-mesh, or of another program. Nothing has changed there. */
+/** The database's tables belong to a newer silo-mesh or to another program. They were not changed. */
 export class BackendSchemaError extends BackendRefusedError {
   override readonly code = 'BACKEND_SCHEMA'
 }
 
-/** A server is not retired: it runs, is not known, or is the one that was asked. Nothing has changed. */
+/**
+ * A server cannot be retired because it is running, is unknown, or is the server that was asked. Nothing has
+ * changed.
+ */
 export class RetirementRefusedError extends SiloMeshError {
   readonly code = 'RETIREMENT_REFUSED'
   readonly retryable = false
@@ -492,7 +519,7 @@ export class RetirementRefusedError extends SiloMeshError {
   constructor(
     /** The server that was to be retired. */
     readonly serverId: string,
-    /** Why not. */
+    /** Why the retirement was refused. */
     readonly reason: 'alive' | 'self' | 'unknown',
     advice: string,
   ) {
@@ -501,21 +528,21 @@ export class RetirementRefusedError extends SiloMeshError {
 }
 
 /**
- * This server was retired: other servers have taken over what they knew of it. Start it again. It begins as a new server, and
- * what it had not sent is listed in a file of its data directory.
+ * This server was retired, and other servers have taken over the writes that they had received from it. Restart it
+ * to join as a new server; its unreplicated writes are then listed in a file in its data directory.
  */
 export class ServerRetiredError extends SiloMeshError {
   readonly code = 'SERVER_RETIRED'
   readonly retryable = false
 }
 
-/** This server cannot leave the mesh now, and goes on. Nothing has changed. */
+/** This server cannot leave the mesh now and keeps running. Nothing has changed. */
 export class DepartureRefusedError extends SiloMeshError {
   readonly code = 'DEPARTURE_REFUSED'
   readonly retryable = true
 
   constructor(
-    /** Who or what is missing. */
+    /** Why the departure was refused. */
     readonly reason: 'no-peer' | 'no-quorum' | 'last-voter' | 'last-host' | 'retiring',
     advice: string,
   ) {
@@ -550,13 +577,13 @@ export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
   'other-mesh': `the server that answers has no key that the token names, so it may belong to another mesh. ${ASK_AGAIN}`,
 }
 
-/** A token did not let this server join, and the server has got no secret. */
+/** This server could not join with the token, and did not receive the mesh secret. */
 export class JoinRefusedError extends SiloMeshError {
   readonly code = 'JOIN_REFUSED'
   readonly retryable: boolean
 
   constructor(
-    /** Why not. */
+    /** Why the token was refused. */
     readonly reason: JoinRefusal,
     options?: ErrorOptions,
   ) {
@@ -565,13 +592,16 @@ export class JoinRefusedError extends SiloMeshError {
   }
 }
 
-/** This mesh cannot make that invite, rotation or removal as it is. The message says what to do. Nothing has changed. */
+/**
+ * The mesh cannot make this invite, rotation or removal in its current state. Nothing has changed, and the message
+ * says what to do.
+ */
 export class TrustChangeRefusedError extends SiloMeshError {
   readonly code = 'TRUST_CHANGE_REFUSED'
   readonly retryable = false
 }
 
-/** This server is an observer, so it writes nothing. */
+/** This server is an observer and cannot write. */
 export class ObserverError extends SiloMeshError {
   readonly code = 'OBSERVER'
   readonly retryable = false
@@ -591,24 +621,35 @@ export class WorldNotHostedError extends SiloMeshError {
   }
 }
 
-/** The checkpoint is that of another server or of another scope. Nothing has changed: that server has to reconcile it. */
+/**
+ * The checkpoint belongs to another server or another scope. Nothing has changed; reconcile it on the server that
+ * made it.
+ */
 export class CheckpointForeignError extends SiloMeshError {
   readonly code = 'CHECKPOINT_FOREIGN'
   readonly retryable = false
 }
 
-/** This server does not know the checkpoint: its journal is older than that save, or is another one. Nothing has changed. */
+/**
+ * This server does not know the checkpoint, because its journal is older than the save or is a different journal.
+ * Nothing has changed.
+ */
 export class CheckpointUnknownError extends SiloMeshError {
   readonly code = 'CHECKPOINT_UNKNOWN'
   readonly retryable = false
 }
 
-/** The operations since the checkpoint are not all kept any more, so they cannot be undone. Nothing has changed. */
+/**
+ * Some of the operations since the checkpoint are no longer retained, so they cannot be undone. Nothing has changed.
+ */
 export class CheckpointTooOldError extends SiloMeshError {
   readonly code = 'CHECKPOINT_TOO_OLD'
   readonly retryable = false
 }
 
+<<<<<<< src/base/model/errors.ts
+/** A saved file is truncated or fails its checksum. The cluster's copy replaces it, if there is one. */
+=======
 /** The save session of this scope has ended, or none is open on this server. The operation or save was refused. */
 export class ScopeClosedError extends SiloMeshError {
   readonly code = 'SCOPE_CLOSED'
@@ -688,6 +729,7 @@ export class SaveUnverifiableError extends SiloMeshError {
 }
 
 /** A saved file is cut off, or its checksum does not fit. The copy in the cluster replaces it, if there is one. */
+>>>>>>> /tmp/cm/e-new.ts
 export class DamagedStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_DAMAGED'
   readonly retryable = false

@@ -13,11 +13,11 @@ const EVENT_TYPES = [
 ] as const
 
 /**
- * The type of a `SyncEvent`. A node emits the types of anchors, transfers, storages and servers by itself. An application
- * may publish any of them, and types of its own: `custom:` and up to 121 characters.
+ * The type of a `SyncEvent`. A node emits the anchor, transfer, storage and server types itself. An application may
+ * publish any of them, as well as its own types, which are `custom:` followed by up to 121 characters.
  *
- * STORAGE_SYNC_FULL says that events are missing, or that state has been repaired: what follows from earlier events has to
- * be read again. A server that does not know a type keeps the event, passes it on, and delivers it to nobody.
+ * STORAGE_SYNC_FULL means that events were missed or state was repaired, so anything derived from earlier events
+ * must be read again. A server that does not know a type stores and forwards the event but does not deliver it.
  */
 export type SyncEventType = (typeof EVENT_TYPES)[number] | `custom:${string}`
 
@@ -25,7 +25,7 @@ export type SyncEventType = (typeof EVENT_TYPES)[number] | `custom:${string}`
 export const MAX_EVENT_TYPE_LENGTH = 128
 
 const KNOWN: ReadonlySet<string> = new Set(EVENT_TYPES)
-/** Without what would break lines where it is shown, and without half characters. */
+/** Custom types may not contain control characters, line separators or lone surrogates. */
 const CUSTOM = /^custom:[^\p{Cc}\p{Zl}\p{Zp}\p{Surrogate}]+$/u
 
 export function isEventType(type: unknown): type is SyncEventType {
@@ -35,13 +35,16 @@ export function isEventType(type: unknown): type is SyncEventType {
 
 /** An immutable event. Every live subscriber gets it at least once; `eventId` identifies repeated deliveries. */
 export interface SyncEvent {
-  /** A UUID; version 7 of events that were published. */
+  /** A UUID that identifies the event. For published events it is a UUIDv7. */
   readonly eventId: string
   /** What happened. */
   readonly type: SyncEventType
-  /** 'server', 'replica', 'storage', 'anchor', 'transfer', or a word that the application chooses. */
+  /**
+   * The kind of entity concerned: 'server', 'replica', 'storage', 'anchor', 'transfer', or a name that the
+   * application chooses.
+   */
   readonly entityType: string
-  /** Which one it happened to, for example the id of an anchor. */
+  /** The id of the entity concerned, such as an anchor's id. */
   readonly entityId: string
   /** Server id of the server where it happened. */
   readonly origin: string
@@ -54,23 +57,26 @@ export interface SyncEvent {
   readonly vectorClock: VectorClock
   /** Bytes whose meaning depends on the type; for published events the application's own. */
   readonly payload: Uint8Array
-  /** The world that it belongs to. What is published for a world reaches the servers that host it. Undefined: none. */
+  /**
+   * The event's world, or undefined if it has none. An event published for a world reaches only that world's hosts.
+   */
   readonly world: string | undefined
 }
 
-/** Replica → how many of its writes had been seen. */
+/** Maps each replica to the sequence number up to which its writes had been seen. */
 export type VectorClock = Readonly<Record<string, number>>
 
 /** How two events are related: see `compareClocks`. */
 export type ClockOrder = 'before' | 'after' | 'equal' | 'concurrent'
 
 /**
- * Whether the first event came before the second, so that the origin of the second may have acted on it. Two events of
- * which neither origin knew the other are concurrent. Clocks of different worlds count different writes: do not compare
- * them.
+ * Compares two events by causality. 'before' means that the second event's origin had seen the first, and
+ * 'concurrent' that neither origin had seen the other. Clocks of different worlds count different writes and must
+ * not be compared.
  *
- * A clock has a bound. In a mesh of hundreds of servers it leaves out those that its origin has known longest, never the
- * origin. So concurrent events are never ordered, and ordered ones may be reported as concurrent.
+ * Clocks are bounded in size. In a mesh of hundreds of servers, a clock omits the replicas that its origin has known
+ * longest, but never the origin. Ordered events may then be reported as concurrent, but concurrent ones are never
+ * reported as ordered.
  */
 export function compareClocks(first: VectorClock, second: VectorClock): ClockOrder {
   const isBefore = isCovered(first, second)

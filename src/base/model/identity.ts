@@ -1,10 +1,10 @@
 /**
- * Who a server is. `serverId` is its lasting name within a cluster. A *replica* is one writer: the server and one
- * incarnation of it. A server comes back as a new replica under the same name when it keeps nothing on disk. It does so
- * too when it has lost writes that other servers know of.
+ * The identity of a server. `serverId` is its permanent name within a cluster. A *replica* is one writer, identified
+ * by the server and an incarnation. A server comes back as a new replica under the same name if it keeps nothing on
+ * disk, or has lost writes that other servers know of.
  */
 export interface ServerIdentity {
-  /** Lasting name of the server, unique in its cluster. */
+  /** The server's permanent name, unique in its cluster. */
   readonly serverId: string
   /** Name of the mesh. */
   readonly clusterId: string

@@ -1,10 +1,13 @@
-/** What the node logs through: pino's shape, so that a pino logger (or console-like object) fits as it is. */
+/**
+ * The interface through which the node logs. It matches pino's, so a pino logger or a console-like object can be
+ * passed as it is.
+ */
 export interface Logger {
   /** Details for a developer. */
   debug(fields: object, message: string): void
   /** Normal events: a start, a new leader, a link. */
   info(fields: object, message: string): void
-  /** Something to look at; the node has coped. */
+  /** A problem that deserves attention, although the node has handled it. */
   warn(fields: object, message: string): void
   /** Something failed or is defective. */
   error(fields: object, message: string): void

@@ -5,16 +5,16 @@ export const MAX_STORAGE_ID_LENGTH = 256
 /** Longest world id, in bytes of UTF-8. A server names all its worlds in one cell. */
 export const MAX_WORLD_ID_LENGTH = 128
 
-/** Most names: nothing in them needs a closer look. */
+/** Matches most names, which then need no further checks. */
 const PLAIN = /^[A-Za-z0-9][A-Za-z0-9_.:/-]*$/
-/** Would break lines or end a text, wherever a name is shown or logged. */
+/** Characters that would break a line or end a string wherever a name is displayed or logged. */
 const BREAKING = /[\p{Cc}\p{Zl}\p{Zp}]/u
 const LONE_SURROGATE = /\p{Surrogate}/u
 const VISIBLE = /[^\p{Z}\p{Cf}\p{Default_Ignorable_Code_Point}]/u
 
 /**
- * The id of a storage, as games and players name things: `New World`, `Bob's chest`, `.steve`, `世界`. Returns its one form,
- * because a letter with an accent can be written in two ways (Unicode normal form C).
+ * Validates a storage id, which may be any name that games and players use: `New World`, `Bob's chest`, `.steve`,
+ * `世界`. Returns it in Unicode normal form C, because accented letters can be encoded in two ways.
  * @throws InvalidArgumentError
  */
 export function checkStorageId(value: unknown): string {

@@ -5,11 +5,11 @@ import { checkWorldId } from './names.js'
 /** Most types in one filter. */
 export const MAX_FILTER_TYPES = 100
 
-/** Which events to get. A field that is absent lets all pass; an event must pass every field. */
+/** Selects events. An event must match every field that is given. */
 export interface EventFilter {
   /**
-   * Events of one of these types. STORAGE_DEPOSIT and STORAGE_WITHDRAW come only when they are named here: a server computes
-   * them for those who want them.
+   * Only events of these types. STORAGE_DEPOSIT and STORAGE_WITHDRAW are delivered only if listed here, because a
+   * server computes them on demand.
    */
   readonly types?: readonly SyncEventType[]
   /** Events about this kind of thing, such as 'anchor'. */
@@ -27,16 +27,17 @@ export interface EventStreamOptions extends EventFilter {
 }
 
 /**
- * Listens to the events that pass its filter. When it lets too many events wait, they are dropped: it gets an error, and
- * STORAGE_SYNC_FULL before the next event.
+ * Receives the events that match its filter. If it falls too far behind, queued events are dropped; it then gets an
+ * error, and STORAGE_SYNC_FULL before the next event.
  */
 export interface SyncSubscriber extends EventFilter {
   /**
-   * With a name, unique on its server, it also gets what it has missed: while it did not listen, and while the server was
-   * down. An event that `onEvent` rejects is given again. So the next one waits until it resolves.
+   * Makes the subscription durable. The name must be unique on its server. A named subscriber also receives what it
+   * missed while it was not listening or the server was down, and an event that `onEvent` rejects is redelivered
+   * until it succeeds.
    *
-   * Published events come again as long as they are kept (`retentionMs`). Where others are missing, STORAGE_SYNC_FULL comes
-   * first. A name that has not been used for a week is forgotten.
+   * Published events are replayed for as long as they are retained (`retentionMs`). If other events were missed,
+   * STORAGE_SYNC_FULL comes first. A name that is unused for a week is forgotten.
    */
   readonly name?: string
   /**
@@ -79,12 +80,12 @@ export function passesFilter(
   return world === undefined || world === event.world
 }
 
-/** Whether somebody reads what is computed from the state for those who ask. */
+/** Whether the filter selects deposit or withdrawal events, which are computed only on demand. */
 export function asksForStorageEvents({ types }: EventFilter): boolean {
   return types?.some(isStorageEvent) ?? false
 }
 
-/** Whether somebody reads events that no server keeps, because they are changes of state. */
+/** Whether the filter selects events that are derived from state changes, and so are not retained anywhere. */
 export function asksForPassingEvents({ types }: EventFilter): boolean {
   return types?.some((type) => isStorageEvent(type) || /^(ANCHOR|TRANSFER)_/.test(type)) ?? true
 }
@@ -93,7 +94,7 @@ function isStorageEvent(type: SyncEventType): boolean {
   return type === 'STORAGE_DEPOSIT' || type === 'STORAGE_WITHDRAW'
 }
 
-/** For an object that listens already. */
+/** Returns the error for a subscriber that is already listening. */
 export function subscribedTwice(): ConflictError {
   return new ConflictError('this subscriber is subscribed already')
 }

@@ -5,11 +5,11 @@ import type { Lock, LockOptions } from './lock.js'
 import type { EventStreamOptions, SyncSubscriber } from './subscriber.js'
 
 /**
- * What an application, and the registries above it, may ask of a mesh, whatever carries the data. Every backend has the
- * same contract: `MeshNode.provider` and `createSyncProvider()` give one.
+ * A backend-independent interface to a mesh, with the same contract whatever carries the data. Get one from
+ * `MeshNode.provider` or `createSyncProvider()`.
  *
- * Before `connect` and after `disconnect` every other call fails with NotConnectedError. A call that is refused has
- * changed nothing.
+ * Before `connect` and after `disconnect`, every other call fails with NotConnectedError. A refused call has changed
+ * nothing.
  */
 export interface SyncProvider {
   /**
@@ -24,7 +24,7 @@ export interface SyncProvider {
    */
   disconnect(): Promise<void>
 
-  /** Whether calls are accepted. It says nothing about other servers: one that is alone works, too. */
+  /** Whether calls are accepted. This says nothing about other servers, because an isolated server keeps working. */
   readonly connected: boolean
 
   /**
@@ -34,7 +34,7 @@ export interface SyncProvider {
    */
   publish(event: EventDraft, options?: LevelOptions): Promise<SyncEvent>
 
-  /** Publishes all of them in this order. When one is refused, none is published. @throws as `publish` */
+  /** Publishes the events in order. If one is refused, none is published. @throws as `publish` */
   publishBatch(events: readonly EventDraft[], options?: LevelOptions): Promise<SyncEvent[]>
 
   /**
@@ -43,12 +43,12 @@ export interface SyncProvider {
    */
   subscribe(subscriber: SyncSubscriber): void
 
-  /** Ends a subscription. It gets no further event. Nothing happens when there is none. */
+  /** Ends a subscription. It does nothing if the subscriber is not subscribed. */
   unsubscribe(subscriber: SyncSubscriber): void
 
   /**
-   * The events from now on that pass the filter, to read in a loop. Ends with `signal`, with `disconnect`, or with the
-   * loop. The iteration throws OverloadedError when the reader lets too many events wait.
+   * Iterates over future events that match the filter, until `signal` fires, `disconnect` is called or the loop
+   * exits. The iteration throws OverloadedError if the reader falls too far behind.
    */
   events(options?: EventStreamOptions): AsyncIterableIterator<SyncEvent>
 
@@ -64,10 +64,11 @@ export interface SyncProvider {
   ): Promise<Value>
 
   /**
-   * Adds `delta` to a counter, which begins at 0, and gives its value after that. The value is the sum that this server
-   * sees: two servers may get the same one. With `{ level: 'STRONG' }` the counter is linearizable, so each value of a
-   * counter that only grows comes once. The two are counters of their own, also under one key. A counter is kept for good.
-   * @throws InvalidArgumentError for a bad key, a delta that is no whole number, or a value beyond 2^511
+   * Adds `delta` to a counter, which starts at 0, and returns the new value. That is the sum that this server sees,
+   * so two servers may return the same value. With `{ level: 'STRONG' }` the counter is linearizable, and a counter
+   * that only grows returns each value once. The strong and the eventual counter under one key are separate.
+   * Counters are never deleted.
+   * @throws InvalidArgumentError for a bad key, a delta that is not an integer, or a value beyond 2^511
    */
   incrementCounter(key: string, delta: number | bigint, options?: LevelOptions): Promise<bigint>
 
@@ -88,13 +89,16 @@ export interface SyncProvider {
 export interface EventDraft {
   /** What happened. */
   readonly type: SyncEventType
-  /** What kind of thing it happened to: 1 to 256 characters. */
+  /** The kind of entity concerned: 1 to 256 characters. */
   readonly entityType: string
-  /** Which one: 1 to 256 characters. */
+  /** The id of the entity concerned: 1 to 256 characters. */
   readonly entityId: string
   /** The application's own bytes, at most 32 KiB; default none. */
   readonly payload?: Uint8Array
-  /** Only the servers that host this world get the event; this server must. Default: all servers get it. */
+  /**
+   * Sends the event only to the hosts of this world, of which this server must be one. By default all servers get
+   * it.
+   */
   readonly world?: string
 }
 
@@ -104,12 +108,12 @@ export interface LevelOptions {
   readonly level?: ConsistencyLevel
   /** How long to wait for other servers, in milliseconds; default 5,000. */
   readonly timeoutMs?: number
-  /** Ends that wait. What was written remains. */
+  /** Aborts the wait without undoing the write. */
   readonly signal?: AbortSignal
 }
 
 /** Options of `SyncProvider.setState()`. */
 export interface SetStateOptions extends LevelOptions {
-  /** After this time, in milliseconds, the value reads as absent everywhere. Default: it stays. */
+  /** The time in milliseconds after which the value reads as absent everywhere. By default it never expires. */
   readonly timeToLiveMs?: number
 }

@@ -28,7 +28,7 @@ export function checkPosition(given: Position): Position {
   return Object.freeze({ x: x + 0, y: y + 0, z: z + 0 })
 }
 
-/** Makes any text one part of a key: no `/` is left in it, and no two texts give the same part. */
+/** Escapes a string for use as one segment of a key. The result has no `/`, and distinct strings stay distinct. */
 export function keySegment(text: string): string {
   return text.replace(/[%/]/g, (character) => (character === '%' ? '%25' : '%2F'))
 }
@@ -51,14 +51,14 @@ export class WorldPosition {
     this.position = checkPosition(position)
   }
 
-  /** A text that no other place has, for maps and databases. */
+  /** Returns a string that uniquely identifies this position, for maps and databases. */
   toKey(): string {
     return placeKey(this.worldId, this.position)
   }
 
   /**
-   * A signed number of 64 bits, made as in Java: the hash code of the world id, XOR the packed position. That has 26 bits
-   * of x, 26 of z and 12 of y. Different places can have the same number. `toKey()` is the exact key.
+   * Returns a signed 64-bit key computed as in Java: the world id's hash code XOR the packed position, which has 26
+   * bits of x, 26 of z and 12 of y. Different positions can collide; `toKey()` is exact.
    */
   toGlobalKey(): bigint {
     const { x, y, z } = this.position

@@ -6,23 +6,26 @@
  * Everything here is plain bytes and plain values. A backend looks into none of the bytes.
  */
 export interface Backend {
-  /** For people and logs, such as 'memory'. Never a password. */
+  /** A name for operators and logs, such as 'memory'. It must not contain a password. */
   readonly name: string
-  /** Opens a session for one server. Rejects with any error while the backend is away: the node tries again. */
+  /**
+   * Opens a session for one server. It may reject with any error while the backend is unreachable, and the node will
+   * retry.
+   */
   connect(options: BackendConnectOptions): Promise<BackendSession>
 }
 
-/** Who connects, and whom the backend informs. */
+/** Identifies the connecting server, and gives the backend a way to notify it. */
 export interface BackendConnectOptions {
   /** Servers of different clusters share nothing. */
   readonly clusterId: string
   /** Name of the server, unique in its cluster: messages to it arrive in this session. */
   readonly serverId: string
   /**
-   * Something may have changed. It is a wake-up only, and never the truth: it may come too often, late, or not at all. The
-   * node also looks by itself, at every `syncIntervalMs`.
-   * @param what The pieces that were just stored, if the backend has them at hand: the node then need not read them.
-   * 'messages': only messages have arrived, so the node reads neither cells nor keys. Default: the node looks at everything.
+   * Tells the node that something may have changed. It is only a hint, and may come too often, late or not at all;
+   * the node also polls every `syncIntervalMs`.
+   * @param what The pieces that were just stored, if the backend has them, which saves the node a read. 'messages'
+   * means that only messages have arrived. If it is omitted, the node checks everything.
    */
   readonly onNews: (what?: readonly CellPiece[] | 'messages') => void
 }
@@ -39,18 +42,21 @@ export interface BackendSession {
   /** Carries messages between servers. */
   readonly messages: MessageStore
   /**
-   * Names the store as it runs now, in 1 to `MAX_IDENTITY_LENGTH` characters, the same for all servers. It is another text after
-   * everything that may have taken back what was acknowledged: a restart, a failover, a restored backup. From then on every call
-   * of the sessions before fails. Without it, servers notice a loss only when one of them has more strong keys than the store.
+   * Identifies the current run of the store, in 1 to `MAX_IDENTITY_LENGTH` characters that are the same for all
+   * servers. It must change after anything that may have lost acknowledged writes, such as a restart, a failover or
+   * a restore, and all calls on earlier sessions must then fail. Without it, servers notice a loss only when one of
+   * them has more strong keys than the store.
    */
   readonly identity?: string
-  /** What a crash of the store takes back of what it has acknowledged, as it is configured. Undefined: nobody knows. */
+  /**
+   * Which acknowledged writes the store would lose in a crash, as it is configured. Undefined if that is unknown.
+   */
   readonly losesOnCrash?: CrashLoss
-  /** Idempotent. What is under way may reject. */
+  /** Closes the session. It is idempotent, and calls in progress may reject. */
   close(): Promise<void>
 }
 
-/** 'latest': the writes of the last moments. */
+/** Which acknowledged writes a store loses in a crash. 'latest' means those of the last moments. */
 export type CrashLoss = 'nothing' | 'latest' | 'everything'
 
 /** Everything that one replica wrote with numbers in (`from`, `to`], as bytes. */
@@ -59,25 +65,25 @@ export interface CellPiece {
   readonly partition: string
   /** The writer: a server and its incarnation. */
   readonly replica: string
-  /** The piece follows what is known up to this number. */
+  /** The exclusive lower bound of the piece's sequence numbers. */
   readonly from: number
-  /** Above `from`. */
+  /** The inclusive upper bound, which is greater than `from`. */
   readonly to: number
   /** 1 to `MAX_PIECE_BYTES` bytes. */
   readonly bytes: Uint8Array
 }
 
-/** How far a backend has come with one replica. */
+/** How much of one replica a backend holds. */
 export interface CellPosition {
   /** The writer. */
   readonly replica: string
   /** The backend has its pieces from 0 up to this number, without a gap. */
   readonly to: number
-  /** How many pieces that are. The writer replaces them by fewer when they become too many. */
+  /** The number of stored pieces. The writer compacts them when there are too many. */
   readonly pieces: number
 }
 
-/** What is wanted of one replica. */
+/** A request for one replica's pieces. */
 export interface CellQuery {
   /** Name of the partition. */
   readonly partition: string
@@ -85,7 +91,10 @@ export interface CellQuery {
   readonly replica: string
   /** Only pieces whose `to` is above it. */
   readonly after: number
-  /** Enough bytes for one answer. It may have one piece more than that, and has at least one if there is any. */
+  /**
+   * A soft limit on the size of the answer. It may be exceeded by one piece, and at least one is returned if any
+   * exists.
+   */
   readonly maxBytes: number
 }
 
@@ -96,25 +105,33 @@ export interface CellQuery {
 export interface CellStore {
   /** The version vector of a partition: one position for each replica that has pieces. */
   positions(partition: string): Promise<readonly CellPosition[]>
-  /** What came after a number, in an order in which each piece begins at or below the end of those before it. */
+  /**
+   * Returns the pieces after a sequence number, ordered so that each begins at or below the end of those before it.
+   */
   read(query: CellQuery): Promise<readonly CellPiece[]>
   /**
-   * Takes pieces, one after the other; each is stored whole or not at all. A piece that begins above the position of its replica
-   * leaves a gap, and is refused. One that lies within a stored piece may be dropped. Any other replaces the pieces
-   * whose `to` is between its `from` and its `to`, both included. Only the first of them stays, if it begins before the new one.
-   * Resolves false when at least one left a gap. All others are stored then, and stay.
+   * Stores pieces in order, each one atomically.
+   * - A piece that begins above its replica's position would leave a gap, and is refused.
+   * - A piece that lies within a stored piece may be dropped.
+   * - Any other piece replaces the stored pieces whose `to` lies between its `from` and its `to`, inclusive. Only
+   *   the first of those is kept, and only if it begins before the new piece.
+   *
+   * Resolves to false if any piece was refused. All other pieces are still stored.
    * @param pieces at most `MAX_PIECES_OFFERED`
    */
   offer(pieces: readonly CellPiece[]): Promise<boolean>
-  /** Removes all pieces of a replica: its cells are part of another one by now. */
+  /** Removes all pieces of a replica, whose cells have been folded into another. */
   forget(partition: string, replica: string): Promise<void>
 }
 
-/** What is wanted of the log. */
+/** A request for part of the log. */
 export interface LogQuery {
   /** Index of the first command that is wanted. */
   readonly from: number
-  /** Enough bytes for one answer. It may have one command more than that, and has at least one if there is any. */
+  /**
+   * A soft limit on the size of the answer. It may be exceeded by one command, and at least one is returned if any
+   * exists.
+   */
   readonly maxBytes: number
 }
 
@@ -141,11 +158,15 @@ export interface LogAppend {
  * commands in the same order, so all have the same keys, leases and fencing tokens. The backend needs no clock and no locks.
  */
 export interface CommandLog {
-  /** A part of the log as it is now. It shows every command whose `append` has resolved before this call, on any server. */
+  /**
+   * Reads part of the log. The read is linearizable: it includes every command whose `append` resolved before this
+   * call, on any server.
+   */
   read(query: LogQuery): Promise<LogPage>
   /**
-   * Appends commands if `after` is the index of the last one, and says how many it has stored: all, or the first few, or none. Of
-   * two servers that append after the same index, one stores none. A new log, whose last index is 0, takes any `after`.
+   * Appends commands if `after` is the index of the last one (compare-and-swap), and returns how many were stored:
+   * all, a prefix or none. Of two servers that append after the same index, one stores none. A new log, whose last
+   * index is 0, accepts any `after`.
    */
   append(commands: LogAppend): Promise<number>
   /** Removes the commands before an index. The last index stays. */
@@ -187,5 +208,5 @@ export const MAX_SERVER_MESSAGE_BYTES = 256 * 1024
 export const MAX_MESSAGES_SENT = 256
 /** Most messages that a backend keeps for one server; beyond it some are dropped. */
 export const MAX_MESSAGES_WAITING = 4096
-/** A server that does not take its messages for so long has no use for them any more. */
+/** How long a message must be kept. A server that has not collected it by then no longer needs it. */
 export const MESSAGE_LIFE_MS = 30_000

@@ -1,11 +1,11 @@
 import type { Probe } from './probe.js'
 
 /**
- * The one door through which time, randomness, network and disk reach the code.
+ * The single interface through which time, randomness, network and disk reach the code. Production uses
+ * `createRealEnvironment()`, and the simulator runs the very same node in a virtual one.
  *
- * Production gets `createRealEnvironment()`; the simulator gets a virtual one and runs the very same
- * node. Nothing outside `src/platform/` may call `Date`, `Math.random`, timers, `node:fs`, `node:net`,
- * `ws` or anything else that is not a function of its arguments.
+ * Nothing outside `src/platform/` may call `Date`, `Math.random`, timers, `node:fs`, `node:net`, `ws` or anything
+ * else that is not a function of its arguments.
  */
 export interface Environment {
   /** The time. */
@@ -16,7 +16,7 @@ export interface Environment {
   readonly scheduler: Scheduler
   /** Connections to other servers. */
   readonly network: Network
-  /** Takes part in a DHT. Absent: the servers of this environment have none. @throws ConfigError, AddressInUseError */
+  /** Joins a DHT. It is absent if this environment has none. @throws ConfigError, AddressInUseError */
   readonly openSwarm?: (options: SwarmOptions) => Promise<Swarm>
   /** Files. */
   readonly disk: Disk
@@ -26,7 +26,7 @@ export interface Environment {
   readonly signer: Signer
   /** Receives reports of what the protocols of the node do. Without a probe, reporting costs nothing. */
   readonly probe?: Probe
-  /** What outlives a process, but not the machine's power. */
+  /** Storage that outlives a process but not a reboot. */
   readonly machineMemory: MachineMemory
   /**
    * Keeps the process alive until the returned function is called, which is idempotent. Timers, listeners and channels
@@ -46,9 +46,9 @@ export const MAX_MACHINE_MEMORY_BYTES = 256
 export interface MachineMemory {
   /** What was last written under that name since the machine started; undefined when that is not known. */
   read(name: string): Uint8Array | undefined
-  /** At once, without waiting for a disk. Never throws. */
+  /** Stores the bytes synchronously, without waiting for a disk. It never throws. */
   write(name: string, bytes: Uint8Array): void
-  /** Idempotent. Never throws. */
+  /** Erases a value. It is idempotent and never throws. */
   forget(name: string): void
 }
 
@@ -97,9 +97,9 @@ export interface KeyPair {
 
 /** Ed25519 signatures (RFC 8032). */
 export interface Signer {
-  /** Gives 64 bytes. */
+  /** Returns a 64-byte signature. */
   sign(message: Uint8Array, keyPair: KeyPair): Uint8Array
-  /** Never throws, whatever the bytes are. */
+  /** Checks a signature. It never throws, whatever the input. */
   verify(
     message: Uint8Array,
     signed: { readonly signature: Uint8Array; readonly publicKey: Uint8Array },
@@ -115,9 +115,9 @@ export interface Channel {
   readonly initiator: boolean
   /** 32-byte public key that the other side has proven in the handshake. */
   readonly remotePublicKey: Uint8Array
-  /** Same bytes on both sides, unique to this handshake: what proofs are bound to. */
+  /** A value unique to this handshake and equal on both sides, to which proofs are bound. */
   readonly handshakeHash: Uint8Array
-  /** For people and logs. */
+  /** The peer's address, for operators and logs. */
   readonly remoteAddress: string
   /** Bytes accepted by `send` that have not left yet. */
   readonly bufferedBytes: number
@@ -138,11 +138,11 @@ export interface Channel {
 
 /** What a channel calls; see `Channel.setHandler`. */
 export interface ChannelHandler {
-  /** The array belongs to the receiver. */
+  /** Called with each message. The handler owns the array. */
   message(message: Uint8Array): void
-  /** `bufferedBytes` has fallen to (nearly) nothing after having been above it. */
+  /** Called when `bufferedBytes` has fallen back to nearly zero. */
   drain(): void
-  /** Exactly once, and nothing after it. */
+  /** Called exactly once, as the last call. */
   closed(reason: string): void
 }
 
@@ -160,7 +160,7 @@ export interface Network {
    * @throws AddressInUseError when the address is taken.
    */
   listen(options: ListenOptions): Promise<Listener>
-  /** @throws DialError (retryable) when no secured channel came about in time. */
+  /** Opens a secured channel. @throws DialError (retryable) if none was established in time. */
   dial(options: DialOptions): Promise<Channel>
   /** The key pair that belongs to a 32-byte seed; the same seed gives the same pair. */
   keyPair(seed: Uint8Array): KeyPair
@@ -224,17 +224,19 @@ export interface Disk {
    * the process, however it died. @throws DirectoryInUseError
    */
   lock(path: string): Promise<DiskLock>
-  /** Where a directory is. Restarts, also of the machine, do not change it; a copy of the directory has another one. */
+  /** Identifies a directory. The result survives restarts and reboots, and differs for a copy of the directory. */
   placeOf(path: string): Promise<DirectoryPlace>
   /** Whether every user of the machine may open a file. A key in such a file is refused. Absent: there are no other users. */
   isOpenToOthers?(path: string): boolean
 }
 
-/** Each part is '' where it is not known; two directories differ when a part that both know differs. */
+/**
+ * The identity of a directory. Unknown fields are '', and two directories differ if a field known to both differs.
+ */
 export interface DirectoryPlace {
   /** Id of the machine. */
   readonly machine: string
-  /** Number of the directory in its file system. */
+  /** The directory's number in its file system (its inode). */
   readonly node: string
   /** When the directory was made. */
   readonly born: string
@@ -270,7 +272,7 @@ export interface AppendFile {
 export interface ReadFile {
   /** Length in bytes when it was opened. */
   readonly size: number
-  /** From the byte at `offset` on, `length` bytes: the place comes first. Shorter only at the end of the file. */
+  /** Reads `length` bytes starting at `offset`. The result is shorter only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>
   /** Closes the file; the object must not be used again. */
   close(): Promise<void>
@@ -281,8 +283,9 @@ export interface DiskLock {
   /** The process that had the directory before may still run, and write to files that it has open. */
   readonly mayHaveWriter: boolean
   /**
-   * False once another process has taken the directory. That happens to a frozen process, since a network file system ends
-   * its locks. What this process had written before a call that gives true, any later holder of the lock reads.
+   * Returns false once another process has taken the directory, which can happen to a frozen process on a network
+   * file system that expires its locks. Any later holder of the lock is guaranteed to see what this process wrote
+   * before a call that returned true.
    */
   isHeld(): boolean | Promise<boolean>
   /** Releases the lock. Idempotent. */
@@ -299,7 +302,7 @@ export interface Compressor {
 
 /** How a server takes part in a DHT. */
 export interface SwarmOptions {
-  /** DHT nodes to begin with, `host:port`; none: the public ones of hyperswarm. */
+  /** The DHT bootstrap nodes as `host:port`. If empty, Hyperswarm's public nodes are used. */
   readonly dht: readonly string[]
   /** UDP port; 0 picks a free one. */
   readonly port: number

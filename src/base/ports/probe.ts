@@ -1,11 +1,10 @@
 /**
- * What a node reports of its protocols: for checkers, metrics and a dashboard. Give one as `Environment.probe`; each
- * method that it has is called for the events of its name.
+ * Receives a node's protocol events, for checkers, metrics and dashboards. Pass one as `Environment.probe`; each
+ * method that it defines is called for the event of that name. Events without a listener are never constructed, and
+ * a single deposit, read or backed withdrawal reports nothing.
  *
- * Without a listener not even the event is made. A single deposit, read or backed withdrawal reports nothing.
- *
- * A listener is called on the node's own turn, between two steps of a protocol. It must not throw, call the node, or
- * change what it is given. What a node holds, rather than what it does, is in `inspect(node)`.
+ * Listeners are called synchronously between two steps of a protocol. They must not throw, call the node or modify
+ * their argument. For a node's state rather than its actions, see `inspect(node)`.
  */
 export type Probe = { readonly [Name in ProbeEventName]?: (event: ProbeEvents[Name]) => void }
 
@@ -49,13 +48,13 @@ export interface ProbeEvents {
   deltaUnhosted: { readonly peer: string; readonly partition: string; readonly replica: string }
   /** This server hosts a world from now on, or has dropped it. */
   hostingChanged: { readonly partition: string; readonly isHosted: boolean }
-  /** All known servers hold the same of a former replica, the last writes of which nobody has any more. */
+  /** All known servers hold the same cells of a former replica whose last writes were lost. */
   formerReplicaAgreed: { readonly partition: string; readonly replica: string }
   /** A replica's cells are complete up to its horizon again: the rest of a delta in several parts has arrived. */
   horizonReached: { readonly partition: string; readonly replica: string }
   /** A peer has sent its version vectors. */
   digestReceived: { readonly peer: string }
-  /** That server is known to hold a replica durably up to `number`; also said of this server itself. */
+  /** A server, possibly this one, is known to hold a replica's writes durably up to `number`. */
   holdingKnown: {
     readonly server: string
     readonly partition: string
@@ -70,7 +69,7 @@ export interface ProbeEvents {
   startupGraceOver: { readonly graceMs: number }
 
   /**
-   * This server wrote how far the running time of a replica has come, mostly its own: cells whose time is over are forgotten
+   * This server published a replica's running time, usually its own, which expires that replica's old cells
    * everywhere.
    */
   runningTimeWritten: { readonly partition: string; readonly replica: string; readonly timeMs: number }
@@ -87,7 +86,7 @@ export interface ProbeEvents {
   /** A message of a link, by its type in docs/reference/protocol.md. */
   messageReceived: { readonly peer: string; readonly type: number; readonly bytes: number }
 
-  /** This server asks the donor to have granted it `target` in all, ever. */
+  /** This server asks the donor to raise its cumulative grant to `target`. */
   rightsRequested: {
     readonly partition: string
     readonly storage: string
@@ -98,7 +97,7 @@ export interface ProbeEvents {
     /** To settle what is owed or waited for now, or to have rights at hand later. */
     readonly purpose: 'debt' | 'reserve'
   }
-  /** This server, the donor, grants so many in answer to a request for `wanted`; 0 is a refusal. */
+  /** This server, the donor, grants `granted` in answer to a request for `wanted`. 0 is a refusal. */
   rightsAnswered: {
     readonly partition: string
     readonly storage: string
@@ -109,8 +108,8 @@ export interface ProbeEvents {
     readonly granted: number | bigint
   }
   /**
-   * This server, the donor, has granted `total` in all to another one, unasked at last. It leaves, or the items are in transit to that
-   * server.
+   * This server, the donor, raised its cumulative grant to `total` without being asked, because it is leaving or the
+   * items are in transit to the receiver.
    */
   rightsHandedOver: {
     readonly partition: string
@@ -122,14 +121,14 @@ export interface ProbeEvents {
   }
   /** This server has stopped giving its rights away, before it leaves or drops a world. */
   handOverEnded: {
-    /** Those in which a linked server could take rights. */
+    /** The partitions in which a linked server could receive rights. */
     readonly partitions: readonly string[]
     /** Nothing is left here, and the receivers hold what they got. */
     readonly isGiven: boolean
-    /** Its time was over. */
+    /** Whether the hand-over timed out. */
     readonly isLate: boolean
   }
-  /** The donor has answered this server that it has granted it `total` in all, ever. */
+  /** The donor has answered that its cumulative grant to this server is `total`. */
   rightsReceived: {
     readonly partition: string
     readonly storage: string
@@ -142,14 +141,17 @@ export interface ProbeEvents {
   withdrawalDecided: {
     readonly partition: string
     readonly id: string
-    /** Who made it. */
+    /** The replica that made the withdrawal. */
     readonly replica: string
     readonly storage: string
     readonly item: string
     readonly before: string
     readonly after: string
   }
-  /** A transfer owned by this server has moved items. `half`: into transit, or out of it into a storage of this server. */
+  /**
+   * A transfer has moved items on this server. `half` is 'taken' for a move into transit, and 'put' for a delivery
+   * from it.
+   */
   itemsMoved: {
     readonly transferId: string
     readonly source: string
@@ -176,7 +178,10 @@ export interface ProbeEvents {
   memberStopped: { readonly error: unknown }
   /** This member leads its group in `term`. */
   leaderElected: { readonly group: string; readonly term: number; readonly leader: string }
-  /** `refuses`: it denies a vote or a pre-vote, or entries that do not follow the log. */
+  /**
+   * This member sent a Raft message. `refuses` is set if it denies a vote or a pre-vote, or rejects entries that do
+   * not match the log.
+   */
   raftMessageSent: { readonly type: string; readonly to: string; readonly refuses: boolean }
   /** A committed command was applied: its bytes in the log, and what the state machine answered. */
   commandApplied: {
@@ -191,7 +196,10 @@ export interface ProbeEvents {
   logCompacted: { readonly index: number }
   /** The log was replaced by a snapshot from the leader. */
   snapshotInstalled: { readonly index: number }
-  /** A backend lacked strong keys that this server has, and got them back: it ended at `last`, and this server at `known`. */
+  /**
+   * A backend had lost strong keys, and this server restored them. The backend's log ended at `last`, and this
+   * server's at `known`.
+   */
   storeWentBack: { readonly last: number; readonly known: number }
   /** This server has begun a new epoch of the strong keys in a backend. */
   epochBegun: { readonly epoch: number }

@@ -5,50 +5,61 @@ export const MAX_ACTOR_LENGTH = 128
 
 /** One operation on this server, or its refusal. A batch or a transfer's move is several lines. */
 export interface LedgerLine {
-  /** 'settlement': how a provisional withdrawal went on. */
+  /** The kind of operation. A 'settlement' line records a state change of a provisional withdrawal. */
   readonly type: 'deposit' | 'withdraw' | 'settlement'
   /** When it was done, wall time of this server. */
   readonly timeMs: number
   /** Id of the storage. */
   readonly storage: string
-  /** Undefined: a storage shared by all servers. */
+  /** The storage's world, or undefined for a shared storage. */
   readonly world: string | undefined
   /** Canonical item key. */
   readonly item: string
   /** How many items. */
   readonly amount: bigint
-  /** Who, as the caller named it (`by`); of a move `transfer:` and the transfer's id. */
+  /**
+   * The actor that the caller gave as `by`. For a transfer's move it is `transfer:` followed by the transfer's id.
+   */
   readonly by: string | undefined
   /** The operation id that the caller gave. */
   readonly operationId: string | undefined
-  /** Of withdrawals beyond rights and of what became of them. */
+  /** The withdrawal's id, on the lines of a provisional withdrawal and its settlement. */
   readonly withdrawalId: string | undefined
-  /** Of withdrawals that were made. */
+  /** Whether a successful withdrawal was backed or provisional. Undefined on other lines. */
   readonly kind: 'backed' | 'provisional' | undefined
-  /** Lines of one batch or move have the same number, new for each of them within one run; 0 otherwise. */
+  /**
+   * A number shared by the lines of one batch or move, and unique within one run of the server. It is 0 for other
+   * lines.
+   */
   readonly group: number
   /**
-   * 'durable': made, and this server's journal had it when the line was written. 'confirmed', 'compensated', 'kept',
-   * 'parked': how a provisional withdrawal went on. 'refused': nothing has happened, see `code`.
+   * The result of the operation:
+   * - 'durable': it succeeded, and was in this server's journal when the line was written.
+   * - 'confirmed', 'compensated', 'kept', 'parked': the new state of a provisional withdrawal.
+   * - 'refused': nothing happened; see `code`.
    */
   readonly outcome: 'durable' | 'confirmed' | 'compensated' | 'kept' | 'parked' | 'refused'
   /** Code of the error with which it was refused. */
   readonly code: string | undefined
 }
 
-/** Lines are missing here. */
+/** Marks a place where ledger lines are missing. */
 export interface LedgerGap {
   /** Distinguishes a gap from a line. */
   readonly type: 'gap'
   /** When it was noticed, wall time of this server. */
   readonly timeMs: number
   /**
-   * 'crash': the process ended without a proper stop; the lines of its last moments may be missing. 'overload': they
-   * came faster than they could be written. 'disk': the disk took none. 'damage': a part of the file is unreadable.
-   * 'journal': it is not known whether these became durable. 'removed': older than what is kept.
+   * Why lines are missing:
+   * - 'crash': the process did not stop cleanly, so its last lines may be lost.
+   * - 'overload': lines arrived faster than they could be written.
+   * - 'disk': the disk refused them.
+   * - 'damage': part of the file is unreadable.
+   * - 'journal': it is unknown whether their operations became durable.
+   * - 'removed': they were older than the retention period.
    */
   readonly reason: 'crash' | 'overload' | 'disk' | 'damage' | 'journal' | 'removed'
-  /** How many lines; undefined when nobody knows. */
+  /** The number of missing lines, or undefined if it is unknown. */
   readonly missing: number | undefined
 }
 

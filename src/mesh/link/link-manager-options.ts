@@ -52,25 +52,25 @@ export interface LinkTrust {
   join(request: JoinRequest, channel: Channel): Promise<JoinAnswer>
 }
 
-/** How a server does with a backend, or with a swarm. */
+/** The state of a server's connection to a backend or to the swarm. */
 export interface RelayStatus {
   /** Type of the backend, such as 'redis'; or 'swarm'. */
   readonly name: string
   /** Whether this server has a session with it. */
   readonly connected: boolean
-  /** Why it has none; undefined while it has one. */
+  /** Why there is no session. Undefined while there is one. */
   readonly problem: string | undefined
-  /** More about a backend. */
+  /** Further details, for a backend. */
   readonly store?: StoreStatus
 }
 
 /** A store that servers share. */
 export interface StoreStatus {
-  /** How long it has been connected, or away, in milliseconds. */
+  /** How long the store has been connected or unreachable, in milliseconds. */
   readonly forMs: number
-  /** How the store calls itself since it runs; undefined while it is away, or when it has no name. */
+  /** The identity of the store's current run. Undefined while it is unreachable, or if it reports none. */
   readonly identity: string | undefined
-  /** What a crash of the store takes back of what it has acknowledged; undefined: not known. */
+  /** Which acknowledged writes the store would lose in a crash. Undefined if that is unknown. */
   readonly losesOnCrash: CrashLoss | undefined
   /** The strong keys in the backend, as this server knows them; undefined when they are elsewhere. */
   readonly strongKeys: StoredKeysStatus | undefined
@@ -78,11 +78,14 @@ export interface StoreStatus {
 
 /** Strong keys in a backend. */
 export interface StoredKeysStatus {
-  /** Of the last change that this server has seen. */
+  /** The revision of the last change that this server has seen. */
   readonly revision: number
-  /** It rises whenever the backend may have lost strong keys. */
+  /** Increases whenever the backend may have lost strong keys. */
   readonly epoch: number
-  /** Whether strong operations go on. They wait while the backend is away, and until servers have put back what it lost. */
+  /**
+   * Whether strong operations can proceed. They wait while the backend is unreachable, and until servers have
+   * restored what it lost.
+   */
   readonly open: boolean
 }
 

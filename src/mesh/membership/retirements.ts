@@ -37,11 +37,14 @@ export interface RetirementsOptions {
   readonly onTaken: (entry: Retirement) => void
 }
 
-/** Servers that are being taken over, and who is missing before it can go on. */
+/** The progress of one server's retirement. */
 export interface RetirementStatus {
   /** Name of the server that is gone for good. */
   readonly serverId: string
-  /** 'fenced': members report what they have of it. 'taken': another server takes it over. */
+  /**
+   * While 'fenced', members report how much of its writes they hold. Once 'taken', another server is folding those
+   * writes.
+   */
   readonly phase: 'fenced' | 'taken'
   /** Members that have yet to report, or the servers that take it over. */
   readonly waitsFor: readonly string[]

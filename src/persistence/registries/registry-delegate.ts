@@ -4,13 +4,13 @@
  */
 export interface RegistryDelegate<Entity> {
   /**
-   * Takes an entity, or a new version of one that it has. `revision` never decreases from call to call. After a crash the same
-   * call may come again, unless `revision()` says that it was stored.
+   * Stores a new entity or a new version of one. `revision` never decreases between calls. After a crash the same
+   * call may be repeated, unless `revision()` shows that it was stored.
    */
   register(entity: Entity, revision: number): Promise<void> | void
   /** Removes an entity; nothing happens when it is not there. */
   unregister(id: string, revision: number): Promise<void> | void
-  /** Ids of all entities that it has. Asked once, at the start. */
+  /** Returns the ids of all stored entities. It is called once, at start-up. */
   ids(): Promise<Iterable<string>> | Iterable<string>
   /**
    * For a delegate that stores the revision together with the data: the highest one it has stored. Then `register` comes
@@ -19,7 +19,7 @@ export interface RegistryDelegate<Entity> {
   revision?(): Promise<number | undefined> | number | undefined
 }
 
-/** What a delegate has taken. */
+/** A change that has been applied to a delegate. */
 export type RegistryChange<Entity> =
   | {
       /** What happened. */

@@ -6,30 +6,32 @@ import type { StrongChange, StrongStore } from '../../structure/group/strong-sto
 import type { KeyEvent, KeyValue } from '../../structure/kv/key-value-store.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
 
-/** Changes that may wait for a slow delegate. Beyond that it gets the difference to the state of then. */
+/**
+ * The most changes queued for a slow delegate. Beyond this the queue is dropped, and the delegate gets a fresh diff.
+ */
 export const MAX_DELEGATE_BACKLOG = 10_000
 const FIRST_RETRY_MS = 100
 const MAX_RETRY_MS = 10_000
 
 export interface RegistryMirrorOptions<Entity> {
   readonly store: StrongStore
-  /** Of the keys of the entities. Each transaction puts at most one of them. */
+  /** The prefix of the entities' keys. Each transaction puts at most one of them. */
   readonly prefix: string
   /** @throws FrameError when a later version wrote it */
   readonly decode: (entry: KeyValue) => Entity
   readonly delegate: RegistryDelegate<Entity>
   readonly scheduler: Scheduler
   readonly logger: Logger
-  /** The delegate has taken it. Must not throw. */
+  /** Called once the delegate has applied a change. It must not throw. */
   readonly onChange: (change: RegistryChange<Entity>) => void
 }
 
 /**
- * Carries the entities under one prefix of the strong store into a host's registry: first the difference between both, then
- * each change in its order. A change that was missed shows in the next difference.
+ * Mirrors the entities under one prefix of the strong store into a host's registry: first the difference between the
+ * two, then each change in order. Missed changes are covered by the next diff.
  */
 export class RegistryMirror<Entity extends { readonly id: string; readonly version: number }> {
-  /** What the delegate has: id → version; 0 for one that it had before. */
+  /** The delegate's entities with their versions. The version is 0 for those that it had at start-up. */
   private readonly held = new Map<string, number>()
   /** Key → id, for deletions. */
   private readonly idOf = new Map<string, string>()
@@ -37,7 +39,7 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
   private isBehind = true
   /** Nothing is left to do. */
   private isIdle = false
-  /** Everything up to here was in the last difference. */
+  /** The revision up to which the last diff covered all changes. */
   private comparedAt = 0
   private revision = 0
   private wake: (() => void) | undefined
@@ -128,7 +130,7 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
   /** Deletions first, since new entities may have taken their place. */
   private async compare(): Promise<void> {
     const { store, prefix } = this.options
-    // Both at one moment: what changes from here on is pending.
+    // Take the revision and the listing in the same turn, so that every later change lands in `pending`.
     this.isBehind = false
     this.comparedAt = store.revision
     const entries = store.list(prefix)

@@ -59,8 +59,8 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   }
 
   /**
-   * What the delegate takes from now on, in order. Ends with `signal`, with `close`, or with the loop. The iteration throws
-   * OverloadedError when the reader lets too many changes wait.
+   * Iterates over the changes applied to the delegate from now on, until `signal` fires, `close` is called or the
+   * loop exits. The iteration throws OverloadedError if the reader falls too far behind.
    */
   changes(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<RegistryChange<Entity>> {
     requireKnownOptions('changes', options, { signal: true })
@@ -72,7 +72,7 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     return stream
   }
 
-  /** Ends after the call of the delegate that is under way. The mesh keeps everything. Idempotent. */
+  /** Stops mirroring once the delegate's current call returns. The mesh's data is unaffected. Idempotent. */
   async close(): Promise<void> {
     await this.#mirror.stop()
     for (const stream of [...this.#streams]) stream.end()
@@ -83,7 +83,7 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     return this.close()
   }
 
-  /** @internal The delegate has what was just written. */
+  /** @internal Waits until the delegate has the entity that was just written. */
   protected async taken<Result extends Entity>(
     entity: Result,
     signal: AbortSignal | undefined,
@@ -102,7 +102,7 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
 export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
   readonly #node: MeshNode
 
-  /** Begins to call the delegate. */
+  /** Starts mirroring into the delegate. */
   constructor(node: MeshNode, delegate: RegistryDelegate<Anchor>) {
     super(node, delegate, { prefix: ANCHOR_PREFIX, decode: anchorOf })
     this.#node = node
@@ -127,7 +127,7 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
 export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
   readonly #node: MeshNode
 
-  /** Begins to call the delegate. */
+  /** Starts mirroring into the delegate. */
   constructor(node: MeshNode, delegate: RegistryDelegate<Transfer>) {
     super(node, delegate, { prefix: TRANSFER_PREFIX, decode: transferOf })
     this.#node = node
@@ -149,7 +149,7 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
 export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinition> {
   readonly #node: MeshNode
 
-  /** Begins to call the delegate. */
+  /** Starts mirroring into the delegate. */
   constructor(node: MeshNode, delegate: RegistryDelegate<StorageDefinition>) {
     super(node, delegate, { prefix: STORAGE_PREFIX, decode: definitionOf })
     this.#node = node

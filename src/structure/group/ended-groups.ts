@@ -5,17 +5,20 @@ import { removeIfThere } from '../../base/util/text-file.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { MAX_ENDED_GROUPS } from './core/group-advertisement.js'
 
-/** A strong group that this server has left, because another one of the same mesh went on instead. */
+/** A strong group that this server left because another group in the same mesh prevailed. */
 export interface EndedGroup {
   /** Id of the ended group. */
   readonly groupId: string
-  /** The group that goes on; '' when this server does not know it. */
+  /** The id of the prevailing group, or '' if this server does not know it. */
   readonly otherGroupId: string
   /** Wall time at which this server left it, in milliseconds since the Unix epoch. */
   readonly endedAtMs: number
-  /** Keys that it held: anchors, transfers, and what belongs to them. */
+  /** The number of keys that the group held: anchors, transfers and their indexes. */
   readonly entries: number
-  /** Where these are; undefined for a server without a data directory, which keeps them until it stops. */
+  /**
+   * The file that holds those keys. Undefined on a server without a data directory, which keeps them in memory until
+   * it stops.
+   */
   readonly file: string | undefined
 }
 

@@ -6,9 +6,9 @@ import { checkPrefix, loading } from '../settings.js'
 export interface MariaBackendOptions {
   /** `mariadb://user@host:port/database`. Default: mariadb://root@127.0.0.1:3306/silo. */
   readonly url?: string
-  /** Takes precedence over the one in the URL. */
+  /** The password, which overrides the one in the URL. */
   readonly password?: string
-  /** First part of the names of all tables: at most 40 letters, digits and _ . - Default: silo. */
+  /** The prefix of all table names: at most 40 letters, digits, `_`, `.` and `-`. Default 'silo'. */
   readonly prefix?: string
   /** Options of the pool of `mysql2`, such as `ssl`. What the URL says takes precedence. */
   readonly options?: Readonly<Record<string, unknown>>
@@ -17,15 +17,16 @@ export interface MariaBackendOptions {
 const DEFAULT_URL = 'mariadb://root@127.0.0.1:3306/silo'
 
 /**
- * Keeps the cells, the strong keys and the messages of a mesh in MariaDB 10.6 or newer. It needs the packages `kysely` and `mysql2`.
- * A session has up to four connections. docs/guide/backends.md says how durable what is, and who can alter it.
+ * Stores a mesh's cells, strong keys and messages in MariaDB 10.6 or newer. It needs the packages `kysely` and
+ * `mysql2`, and each session uses up to four connections. docs/guide/backends.md describes its durability and
+ * security.
  */
 export class MariaBackend implements Backend {
-  /** For logs. */
+  /** The backend's name in logs and status. */
   readonly name = 'mariadb'
   readonly #options: MariaBackendOptions
 
-  /** Does not connect yet. @throws InvalidArgumentError for an unknown option, ConfigError */
+  /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option, ConfigError */
   constructor(options: MariaBackendOptions = {}) {
     requireKnownOptions('MariaBackend', options, { url: true, password: true, prefix: true, options: true })
     checkPrefix(options.prefix)

@@ -6,9 +6,9 @@ import { checkPrefix, loading } from '../settings.js'
 export interface PostgresBackendOptions {
   /** `postgres://user@host:port/database`. Default: postgres://127.0.0.1:5432. */
   readonly url?: string
-  /** Takes precedence over the one in the URL. */
+  /** The password, which overrides the one in the URL. */
   readonly password?: string
-  /** First part of the names of all tables: at most 40 letters, digits and _ . - Default: silo. */
+  /** The prefix of all table names: at most 40 letters, digits, `_`, `.` and `-`. Default 'silo'. */
   readonly prefix?: string
   /** Options of the pool of `pg`, such as `ssl` or `max`. What the URL says takes precedence. */
   readonly options?: Readonly<Record<string, unknown>>
@@ -17,15 +17,15 @@ export interface PostgresBackendOptions {
 const DEFAULT_URL = 'postgres://127.0.0.1:5432'
 
 /**
- * Keeps the cells, the strong keys and the messages of a mesh in PostgreSQL 13 or newer. It needs the packages `kysely` and `pg`. A
- * session has up to five connections. docs/guide/backends.md says how durable what is, and who can alter it.
+ * Stores a mesh's cells, strong keys and messages in PostgreSQL 13 or newer. It needs the packages `kysely` and
+ * `pg`, and each session uses up to five connections. docs/guide/backends.md describes its durability and security.
  */
 export class PostgresBackend implements Backend {
-  /** For logs. */
+  /** The backend's name in logs and status. */
   readonly name = 'postgres'
   readonly #options: PostgresBackendOptions
 
-  /** Does not connect yet. @throws InvalidArgumentError for an unknown option */
+  /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option */
   constructor(options: PostgresBackendOptions = {}) {
     requireKnownOptions('PostgresBackend', options, {
       url: true,

@@ -8,11 +8,11 @@ export interface SqliteBackendOptions {
   /** Path of the file. It is created when it does not exist; its folder must exist, on a disk of this machine. */
   readonly file: string
   /**
-   * 'full' writes each commit to the disk. With 'normal', the default, a crash of the machine may take back the newest commits. A
-   * crash of a process takes back nothing.
+   * With 'full', every commit is synced to disk. With 'normal', the default, a crash of the machine may lose the
+   * latest commits, but a crash of a process loses nothing.
    */
   readonly synchronous?: 'normal' | 'full'
-  /** First part of the names of all tables: at most 40 letters, digits and _ . - Default: silo. */
+  /** The prefix of all table names: at most 40 letters, digits, `_`, `.` and `-`. Default 'silo'. */
   readonly prefix?: string
 }
 
@@ -21,11 +21,13 @@ export interface SqliteBackendOptions {
  * and on Node.js 20 `better-sqlite3`. Each session has a thread, so a commit never delays a tick.
  */
 export class SqliteBackend implements Backend {
-  /** For logs. */
+  /** The backend's name in logs and status. */
   readonly name = 'sqlite'
   readonly #options: SqliteBackendOptions
 
-  /** Does not open the file yet. @throws InvalidArgumentError for an unknown option, ConfigError */
+  /**
+   * Validates the options without opening the file. @throws InvalidArgumentError for an unknown option, ConfigError
+   */
   constructor(options: SqliteBackendOptions) {
     requireKnownOptions('SqliteBackend', options, { file: true, synchronous: true, prefix: true })
     const { file, prefix, synchronous = 'normal' } = options

@@ -19,8 +19,10 @@ export interface SignedSum extends Sum {
 }
 
 /**
- * 'differs': the cells are not what their writer signed. 'refetched': they were not, and now they are. 'unsigned': their
- * writer runs, and has not signed these numbers.
+ * The result of checking relayed cells against their writer's signed checksum:
+ * - 'differs': the cells do not match what their writer signed.
+ * - 'refetched': they did not match, but were fetched again and now do.
+ * - 'unsigned': their writer is running but has not signed these sequence numbers.
  */
 export type ForgeryState = 'differs' | 'refetched' | 'unsigned'
 export const FORGERY_STATES = ['differs', 'refetched', 'unsigned'] as const satisfies readonly ForgeryState[]
