@@ -647,9 +647,6 @@ export class CheckpointTooOldError extends SiloMeshError {
   readonly retryable = false
 }
 
-<<<<<<< src/base/model/errors.ts
-/** A saved file is truncated or fails its checksum. The cluster's copy replaces it, if there is one. */
-=======
 /** The save session of this scope has ended, or none is open on this server. The operation or save was refused. */
 export class ScopeClosedError extends SiloMeshError {
   readonly code = 'SCOPE_CLOSED'
@@ -728,8 +725,7 @@ export class SaveUnverifiableError extends SiloMeshError {
   }
 }
 
-/** A saved file is cut off, or its checksum does not fit. The copy in the cluster replaces it, if there is one. */
->>>>>>> /tmp/cm/e-new.ts
+/** A saved file is truncated or fails its checksum. The cluster's copy replaces it, if there is one. */
 export class DamagedStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_DAMAGED'
   readonly retryable = false
