@@ -2,11 +2,11 @@ import { log } from 'node:console'
 import { randomBytes } from 'node:crypto'
 import { InsufficientQuantityError, MeshNode } from 'silo-mesh'
 
-// Every server of a mesh has the same secret; keep it in a file (`secretFile`) in real life.
+// All servers of a mesh share one secret. In production, keep it in a file (`secretFile`).
 const secret = randomBytes(32)
 const common = { clusterId: 'skyblock', secret, listen: { host: '127.0.0.1', port: 0 } }
 
-// One node per game server. With `dataDir` everything survives a crash; without it, as here, a restart forgets it.
+// Each game server embeds one node. These two have no `dataDir`, so a restart forgets their state.
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
 await using mine = await MeshNode.start({ ...common, serverId: 'mine-1', peers: [lobby.address] })
 await mine.ready
@@ -18,14 +18,14 @@ log('lobby-1 sees', lobby.storage('vault').quantity('minecraft:diamond'))
 await receipt.durable // this server's journal holds it
 await receipt.reached('QUORUM', { timeoutMs: 2_000 }) // a majority's journals hold it
 
-// It spreads by itself; wait here only so that the lines below always see it.
-while (mine.storage('vault').quantity('minecraft:diamond') < 100n) await new Promise(setImmediate)
+// The deposit spreads by itself. A read at a level waits until this server has caught up.
+log('mine-1 sees', await mine.storage('vault').read('minecraft:diamond', { level: 'STRONG' }))
 
-// Within the tick: backed by this server's rights and final, or undefined.
+// `tryWithdraw` is synchronous and final. It returns undefined if this server lacks the rights.
 const taken = lobby.storage('vault').tryWithdraw('minecraft:diamond', 30)
 log('lobby-1 takes', taken?.amount, taken?.kind)
 
-// Elsewhere: at once, and settled in the background when the rights are not here yet.
+// `withdraw` also succeeds without the rights, provisionally, and is settled in the background.
 const other = await mine.storage('vault').withdraw('minecraft:diamond', 50)
 log('mine-1 takes', other.amount, other.kind, await other.settled)
 
@@ -36,7 +36,7 @@ try {
   log('refused:', error.code, error.visible)
 }
 
-// What changed, on any server: latest values, so a slow reader never makes a queue grow.
+// `changes` reports the latest quantities, so a slow reader never makes a queue grow.
 const changes = lobby.storage('vault').changes()
 mine.storage('vault').deposit({ id: 'minecraft:diamond_sword', components: { damage: 5 } }, 1)
 for await (const { item, quantity } of changes) {

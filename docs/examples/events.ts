@@ -7,7 +7,7 @@ await using lobby = await MeshNode.start({ ...common, serverId: 'lobby', found: 
 await using mine = await MeshNode.start({ ...common, serverId: 'mine', peers: [lobby.address] })
 await mine.ready
 
-// What any server puts into the vault, or takes out of it.
+// Follow what any server deposits into the vault or withdraws from it.
 const changes = lobby.events.subscribe({
   types: ['STORAGE_DEPOSIT', 'STORAGE_WITHDRAW'],
   entityType: 'storage',
@@ -20,7 +20,7 @@ for await (const event of changes) {
   break
 }
 
-// A subscriber with a name also gets what it misses. Save `books` as one: then each sale counts once.
+// A named subscriber also gets the events that it missed. Save `books` atomically to count each sale once.
 const books = { sold: 0, seen: new SeenEvents() }
 const twoSales = new Promise<void>((resolve) => {
   lobby.events.listen({

@@ -1,12 +1,14 @@
 import { log } from 'node:console'
 import { createSyncProvider, type SyncProvider } from 'silo-mesh'
 
-/** Code like this runs on every backend: it knows the contract alone. */
+/** This function depends only on `SyncProvider`, so it runs on every backend. */
 async function sell(provider: SyncProvider, lot: string): Promise<void> {
   const number = await provider.incrementCounter('sales', 1, { level: 'STRONG' })
   await provider.executeAtomic(`auction:${lot}`, async () => {
-    if (await provider.getState(`sold:${lot}`)) return
-    await provider.setState(`sold:${lot}`, Buffer.from(String(number)), { timeToLiveMs: 3_600_000 })
+    // A lock does not wait for replication, so the read and the write both name a level.
+    if (await provider.getState(`sold:${lot}`, { level: 'QUORUM' })) return
+    const options = { timeToLiveMs: 3_600_000, level: 'QUORUM' } as const
+    await provider.setState(`sold:${lot}`, Buffer.from(String(number)), options)
     await provider.publish({ type: 'custom:sold', entityType: 'lot', entityId: lot })
   })
 }

@@ -33,8 +33,9 @@ const transfer = await mine.transfers.create({ from: chest.id, to: hopper.id, it
 log('transfer', transfer.items, transfer.rate)
 
 // One server at a time runs it: moves items at its rate, each move a batch that is never half done.
+const arrivals = mine.storage('bank').changes()
 lobby.storage('vault').deposit('minecraft:iron_ore', 40)
-while (mine.storage('bank').quantity('minecraft:iron_ore') < 40n) await new Promise(setImmediate)
+for await (const { quantity } of arrivals) if (quantity >= 40n) break
 const { owner } = mine.transfers.status(transfer.id)
 log('run by', owner, [...lobby.transfers.progress(), ...mine.transfers.progress()][0]?.moved)
 

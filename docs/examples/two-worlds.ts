@@ -27,8 +27,9 @@ const smelter = await north.anchors.create({ storage: 'smelter', ownWorld: true,
 
 // A transfer takes ores from one world to the other.
 await south.transfers.create({ from: mine.id, to: smelter.id, items: ['minecraft:*_ore'], rate: 1_000 })
+const arrivals = north.storageOf(smelter).changes()
 south.storageOf(mine).deposit('minecraft:iron_ore', 40)
-while (north.storageOf(smelter).quantity('minecraft:iron_ore') < 40n) await new Promise(setImmediate)
+for await (const { quantity } of arrivals) if (quantity >= 40n) break
 log('left in the mine:', south.storageOf(mine).quantity('minecraft:iron_ore'))
 
 // The game saves the overworld, with a mark in the save.

@@ -9,8 +9,8 @@ const south = await mesh.start('south')
 await south.ready
 
 // The server that deposits has the rights to the items: it may withdraw them without asking another server.
-north.storage('vault').deposit('minecraft:emerald', 10)
-while (south.storage('vault').quantity('minecraft:emerald') < 10n) await new Promise(setImmediate)
+await north.storage('vault').deposit('minecraft:emerald', 10).durable
+await south.storage('vault').read('minecraft:emerald', { level: 'STRONG' })
 
 // The application must be able to take items back from a player whose withdrawal lost a conflict.
 for (const node of [north, south]) {

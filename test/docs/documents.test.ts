@@ -18,6 +18,8 @@ const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
 const DOCUMENTS = [
   'README.md',
   'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'SECURITY.md',
   ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name.replaceAll('\\', '/')}`),
@@ -91,13 +93,7 @@ t.test('comments cite only documents of this repository', async (t) => {
       t.fail(`${source} cites a design document`)
     for (const [, path] of text.matchAll(/\b(docs\/[\w/-]+\.(?:md|json))/g))
       t.ok(existsSync(join(ROOT, path!)), `${source}: ${path}`)
-    for (const [, number] of text.matchAll(/\bdecision (\d+)\b/g))
-      t.ok(
-        readdirSync(join(ROOT, 'docs/decisions')).some(
-          (name) => Number.parseInt(name, 10) === Number(number),
-        ),
-        `${source}: decision ${number}`,
-      )
+    if (/\bdecision \d+\b/i.test(text)) t.fail(`${source} cites a decision by number`)
   }
 })
 
@@ -195,19 +191,23 @@ t.test('what the invariants name exists', async (t) => {
     for (const [, list] of text.matchAll(/mutants? ((?:`[a-z-]+`(?:, )?)+)/g))
       for (const [, name] of list!.matchAll(/`([a-z-]+)`/g)) t.ok(mutants.has(name!), `${id}: ${name}`)
   }
-  for (const document of DOCUMENTS.filter((name) => name !== 'CHANGELOG.md' && !name.includes('decisions')))
+  for (const document of DOCUMENTS)
     for (const [path] of read(document).matchAll(/(?<=`)(?:src|test)\/[\w/-]+\.(?:ts|txt)(?=`)/g))
       t.ok(existsSync(join(ROOT, path)), `${document}: ${path}`)
 })
 
-t.test('every dependency is explained, in the version that is installed', async (t) => {
-  const { dependencies, optionalDependencies, devDependencies } = JSON.parse(read('package.json'))
-  const shown = Object.fromEntries(
-    rowsOf(read('docs/dependencies.md'))
-      .filter(([name]) => name!.startsWith('`'))
-      .map(([name, version]) => [name!.slice(1, -1), version]),
+t.test('every package that a user installs is explained', async (t) => {
+  const { dependencies, optionalDependencies } = JSON.parse(read('package.json'))
+  const shown = rowsOf(ARCHITECTURE.slice(ARCHITECTURE.indexOf('## Dependencies'))).flatMap(([names]) =>
+    [...names!.matchAll(/`([^`]+)`/g)].map(([, name]) => name),
   )
-  t.same(shown, { ...dependencies, ...optionalDependencies, ...devDependencies })
+  t.same(shown.sort(), Object.keys({ ...dependencies, ...optionalDependencies }).sort())
+})
+
+t.test('the README lists every page', async (t) => {
+  const readme = read('README.md')
+  for (const document of DOCUMENTS.filter((name) => name.startsWith('docs/')))
+    t.ok(readme.includes(`](${document})`), document)
 })
 
 t.test('the command line is described as it is', async (t) => {

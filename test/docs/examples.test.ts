@@ -20,12 +20,14 @@ export type TypeChecked = [
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
+  typeof import('../../docs/examples/items.js'),
   typeof import('../../docs/examples/joining.js'),
   typeof import('../../docs/examples/money.js'),
   typeof import('../../docs/examples/persistence.js'),
   typeof import('../../docs/examples/provider.js'),
   typeof import('../../docs/examples/quickstart.js'),
   typeof import('../../docs/examples/registries.js'),
+  typeof import('../../docs/examples/scenario.js'),
   typeof import('../../docs/examples/shared-state.js'),
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
@@ -51,12 +53,20 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'embed.ts': [
     /^lobby-1 sees 100n$/m,
+    /^mine-1 sees 100n$/m,
     /^lobby-1 takes 30n backed$/m,
     /^mine-1 takes 50n (backed|provisional) confirmed$/m,
     /^refused: INSUFFICIENT_QUANTITY 20n$/m,
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],
   'events.ts': [/^STORAGE_DEPOSIT on mine 5n minecraft:diamond now 5n$/m, /^sold for 42$/m],
+  'items.ts': [
+    /^2n$/m,
+    /^minecraft:diamond_sword\[damage=5\]$/m,
+    /^second page: minecraft:bow\{custom_data:\{speed:0.5f\}\}$/m,
+    /^nuggets: 36n$/m,
+    /^12.34$/m,
+  ],
   'joining.ts': [/^mine-1 sees 100n$/m, /^refused: used-up$/m],
   'money.ts': [/^balance: 12.30$/m, /^lost: 0n$/m],
   'persistence.ts': [
@@ -71,6 +81,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^mine-1 draws a block at 1,64,1$/m,
     /^mine-1 removes a block$/m,
   ],
+  // A scenario prints nothing when it is loaded. test/package plays it with the installed command.
+  'scenario.ts': [],
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
   'storage-network.ts': [
     /^found: minecraft:iron_sword\{damage:5\} 2n$/m,
@@ -167,14 +179,19 @@ t.test('the examples do what they say', async (t) => {
   }
 })
 
-t.test('the README and the guides show examples as they are', async (t) => {
-  const guides = readdirSync(join(ROOT, 'docs/guide')).map((name) => join('docs/guide', name))
+t.test('the code in the README and the manual is an excerpt of an example that runs', async (t) => {
+  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => join('docs', name))
   const examples = readdirSync(EXAMPLES).map((name) => readFileSync(join(EXAMPLES, name), 'utf8'))
-  for (const document of ['README.md', ...guides.filter((name) => name.endsWith('.md'))]) {
+  for (const document of ['README.md', ...pages]) {
     const text = readFileSync(join(ROOT, document), 'utf8')
-    const blocks = [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code!)
-    if (document === 'README.md') t.ok(blocks.length > 0)
+    const blocks = [...text.matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, code]) => code!)
+    if (document === 'README.md') t.ok(examples.includes(blocks[0]!), 'the README shows a whole program')
     for (const block of blocks)
-      t.ok(examples.includes(block), `${document}: a file of docs/examples holds: ${block.slice(0, 80)}`)
+      t.ok(
+        examples.some((example) => example.includes(block)),
+        `${document}: a file of docs/examples holds: ${block.slice(0, 80)}`,
+      )
   }
 })

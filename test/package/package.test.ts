@@ -107,6 +107,9 @@ t.test('an operator follows the README with the packed package, by addresses and
   const dht = inShell(t, `${folder}/swarm`, `npx silo-mesh dht --host 127.0.0.1 --port ${port} --json`)
   const address = await dht.says(/127\.0\.0\.1:\d+/)
   await walkThrough(t, `${folder}/swarm`, { init: `--swarm --dht ${address}`, join: '--swarm' })
+  const scenario = join(ROOT, 'dist/docs/examples/scenario.js')
+  const line = `npx silo-mesh chaos run '${scenario}' --servers 3 --seconds 5`
+  t.match(await inShell(t, `${folder}/chaos`, line).ended, { code: 0 }, 'the scenario of the testing guide')
 })
 
 t.test('an old Node gets one sentence', async (t) => {

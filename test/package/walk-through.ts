@@ -37,7 +37,8 @@ export async function walkThrough(
 ): Promise<void> {
   const [, block] = /## Run a mesh.*?```sh\n(.*?)\n```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))!
   const servers: ReturnType<typeof inShell>[] = []
-  for (const line of block!.split('\n')) {
+  for (const commented of block!.split('\n')) {
+    const line = commented.replace(/ +#.*/, '')
     const word = line.split(' ')[2]!
     const command = word === 'init' || word === 'join' ? `${line} ${flags[word]}` : line
     if (word === 'up' || word === 'join') {

@@ -88,7 +88,7 @@ t.test('users: who they are, and what they may do', { skip }, async (t) => {
   await node.storage('vault').deposit('stone', 1).durable
   await node.stop()
   for (const name of ['scriptless', 'elsewhere', 'deaf'])
-    await refuses(t, as(name), BackendPermissionError, /docs\/guide\/redis\.md/)
+    await refuses(t, as(name), BackendPermissionError, /docs\/guide\/backends\.md/)
   await refuses(
     t,
     { ...as('silo'), password: `${SECRET}-not` },
