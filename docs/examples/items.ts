@@ -19,10 +19,10 @@ const types = { ...MINECRAFT_TYPES, custom_data: { speed: 'float' } } as const
 vault.deposit(itemFromJson(stack, types), stack.count)
 
 for (const { item } of vault.items({ items: ['*_sword'], has: ['damage'] })) log(gameText(node.item(item)))
-const first = await vault.list({ sort: 'quantity', limit: 1 })
-const second = await vault.list({ sort: 'quantity', limit: 1, after: first.next })
+let page = await vault.list({ sort: 'quantity', limit: 1 })
+if (page.next) page = await vault.list({ sort: 'quantity', limit: 1, after: page.next })
 
-log('second page:', second.items[0]?.item)
+log('second page:', page.entries[0]?.item)
 vault.deposit('iron_ingot', 4)
 
 using transaction = vault.transaction()

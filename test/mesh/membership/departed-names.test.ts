@@ -62,7 +62,7 @@ t.test('the entry of a retired name keeps an old backup from doubling its items'
     return a.storage('match-1').quantity('minecraft:diamond')
   }
   t.equal(await quantityAfterRestore('kept'), 10n)
-  t.equal(await quantityAfterRestore('deleted'), 20n, 'the reason for decision 89')
+  t.equal(await quantityAfterRestore('deleted'), 20n, 'this is why retired names are kept')
 })
 
 async function backUp(disk: Disk): Promise<void> {

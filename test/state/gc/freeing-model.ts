@@ -1,7 +1,8 @@
 import type { Holds, MeshServer } from './freeing-mesh.js'
 
 /**
- * A small model of how cells of items that are gone everywhere are removed (decision 65). A log holds what one server
+ * A small model of how cells of items that are gone everywhere are removed
+ * (docs/internals/garbage-collection.md). A log holds what one server
  * wrote: rows with numbers. Servers pull rows from each other, a few at a time. Only a write of its own server
  * removes a row. So what a server has of a log depends only on how far it knows that log.
  */
