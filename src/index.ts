@@ -46,17 +46,22 @@ export type { ReadOptions } from './items/levels/fresh-reads.js'
 export type { ReachOptions } from './items/levels/levels.js'
 export type { Amount } from './items/storage/amounts.js'
 export type { BatchOptions, BatchWrite } from './items/storage/batch.js'
+export type { CapacityExcess } from './items/storage/capacity-alarm.js'
+export type { DrainedItem, DrainOptions, DrainResult } from './items/storage/drain.js'
 export type { ItemFilter } from './items/storage/item-filter.js'
-export type { ItemPage, ItemQuery } from './items/storage/item-listing.js'
+export type { ItemPage, ItemQuery, ListedItem } from './items/storage/item-listing.js'
 export type { ItemTransaction, Savepoint, StepOptions } from './items/storage/item-transaction.js'
 export type { ChangeOptions } from './items/storage/item-view.js'
 export type { ByOption } from './items/storage/ledger-recorder.js'
+export type { WatchOptions } from './items/storage/page-watch.js'
 export type { Receipt } from './items/storage/receipt.js'
+export type { StorageTotals } from './items/storage/room.js'
 export type { Storage } from './items/storage/storage.js'
 export type { ItemQuantity, QuantityChange } from './items/storage/storage-host.js'
 export type { CounterShareJson, CrdtCounterJson } from './state/counter/counter-json.js'
 export { CrdtCounter } from './state/counter/crdt-counter.js'
 export type { Quantity } from './state/model/rights.js'
+export type { NewStorageCapacity, StorageCapacity } from './structure/registry/capacity.js'
 
 // Withdrawals and their conflicts
 
@@ -68,7 +73,11 @@ export {
   manualResolver,
   serverPriorityResolver,
 } from './items/withdrawals/core/resolver.js'
-export type { OperationOptions, WithdrawOptions } from './items/withdrawals/withdraw-options.js'
+export type {
+  BorrowOptions,
+  OperationOptions,
+  WithdrawOptions,
+} from './items/withdrawals/withdraw-options.js'
 export type { Withdrawal, WithdrawalCase } from './items/withdrawals/withdrawal.js'
 export type { Settled } from './items/withdrawals/withdrawal-driver.js'
 export type { WithdrawalGroup } from './node/api/withdrawals.js'
@@ -164,6 +173,7 @@ export {
   ScopeClosedError,
   ServerRetiredError,
   SiloMeshError,
+  StorageFullError,
   StoreWentBackError,
   SwarmError,
   TrustChangeRefusedError,
@@ -214,6 +224,7 @@ export type { Metadata } from './structure/registry/metadata.js'
 export type { Page, PageOptions } from './structure/registry/pages.js'
 export type {
   NewStorageDefinition,
+  StorageChanges,
   StorageDefinition,
   StorageDefinitions,
 } from './structure/registry/storages.js'

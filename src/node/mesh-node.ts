@@ -13,6 +13,7 @@ import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../durable
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
+import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import { Storage } from '../items/storage/storage.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { EntryRow } from '../state/model/rows.js'
@@ -35,6 +36,7 @@ import { StrongHome } from './api/strong-home.js'
 import { TransferGroup } from './api/transfers.js'
 import { WithdrawalGroup } from './api/withdrawals.js'
 import { Worlds } from './api/worlds.js'
+import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
 import { createCheckpoints } from './assembly/create-checkpoints.js'
 import { openBackends } from './config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions, type NodeConfig } from './config/config.js'
@@ -101,6 +103,7 @@ export class MeshNode implements AsyncDisposable {
   readonly #config: NodeConfig
   readonly #core: NodeCore
   readonly #settings: ItemSettings
+  readonly #capacityAlarm: CapacityAlarm
   readonly #letProcessEnd: () => void
 
   private constructor(config: NodeConfig, core: NodeCore, letProcessEnd: () => void) {
@@ -129,6 +132,7 @@ export class MeshNode implements AsyncDisposable {
     const { checkpoints, saves } = createCheckpoints(core, this.#settings)
     this.checkpoints = checkpoints
     this.saves = saves
+    this.#capacityAlarm = createCapacityAlarm(core)
     core.changedHere = (partition, entry) => this.#entryChanged(partition, entry)
   }
 
@@ -220,6 +224,7 @@ export class MeshNode implements AsyncDisposable {
         awaitsDisk: this.#config.durability === 'sync',
         recorder: this.#core.recorder,
         settings: this.#settings,
+        capacityOf: (other) => this.storages.capacityOf({ storage: other, world }),
         checkpoints: this.#core.durableState.checkpoints,
         onWatched: (isWatched) => this.#storages.setPinned(key, isWatched),
       })
@@ -338,5 +343,8 @@ export class MeshNode implements AsyncDisposable {
   #entryChanged(partition: Partition, entry: EntryRow): void {
     const { name } = partition.table.namespaceOf(entry)
     this.#storages.get(`${partition.name}\n${name}`)?.changed(entry)
+    if (!this.storages.hasCapacities) return
+    const place = { storage: name, world: worldOfPartition(partition.name) }
+    if (this.storages.capacityOf(place)) this.#capacityAlarm.itemChanged(place, partition.table.keyOf(entry))
   }
 }

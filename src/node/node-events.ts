@@ -3,6 +3,7 @@ import type { RefusalReason, SiloMeshError } from '../base/model/errors.js'
 import type { SyncEvent } from '../base/model/event.js'
 import type { Logger } from '../base/model/logger.js'
 import { callHost } from '../base/util/host-callback.js'
+import type { CapacityExcess } from '../items/storage/capacity-alarm.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 
 /** Events of a node, for `node.on()`. Each has the arguments of its listener. */
@@ -78,6 +79,11 @@ export interface NodeEvents {
   conflict: [withdrawal: WithdrawalCase]
   /** A provisional withdrawal of this server has ended: confirmed, compensated or kept. */
   settled: [withdrawal: WithdrawalCase]
+  /**
+   * A change from another server, a batch or a transfer has left a storage above its capacity, typically when a split
+   * heals. It is reported once, and again only after the storage has been within that limit.
+   */
+  overCapacity: [excess: CapacityExcess]
   /** This server has seen the strong group's leader change or disappear. */
   leader: [
     {

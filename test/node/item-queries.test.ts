@@ -6,7 +6,13 @@ const SWORD = 'minecraft:diamond_sword{damage:5}'
 t.test('a storage lists what it is asked for', async (t) => {
   await using mesh = new TestMesh()
   const vault = (await mesh.start('a')).storage('vault')
-  t.same(await mesh.passUntil(vault.list()), { entries: [], next: undefined })
+  t.same(await mesh.passUntil(vault.list()), {
+    entries: [],
+    next: undefined,
+    previous: undefined,
+    total: 0,
+    offset: 0,
+  })
   vault.deposit('minecraft:stone', 2_000)
   vault.deposit('minecraft:dirt', 10n ** 20n)
   vault.deposit(SWORD, 3)

@@ -83,6 +83,12 @@ export class InsufficientQuantityError extends SiloMeshError {
   }
 }
 
+/** A transaction could not commit, because the space that its `insert` had found was filled in the meantime. */
+export class StorageFullError extends SiloMeshError {
+  readonly code = 'STORAGE_FULL'
+  readonly retryable = true
+}
+
 /** The withdrawal must be backed, and other servers hold the rights to the items. Nothing was taken. */
 export class InsufficientRightsError extends SiloMeshError {
   readonly code = 'INSUFFICIENT_RIGHTS'

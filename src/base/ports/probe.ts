@@ -95,7 +95,7 @@ export interface ProbeEvents {
     readonly receiver: string
     readonly target: number | bigint
     /** To settle what is owed or waited for now, or to have rights at hand later. */
-    readonly purpose: 'debt' | 'reserve'
+    readonly purpose: 'debt' | 'claim' | 'reserve'
   }
   /** This server, the donor, grants `granted` in answer to a request for `wanted`. 0 is a refusal. */
   rightsAnswered: {

@@ -100,6 +100,7 @@ async function listTransfers(
 function describeState({ state, waiting_for_rights: waiting }: Given<'transfer'>): string {
   if (state === null) return ''
   if (state === 'circling') return 'circling: other transfers bring its items back'
+  if (state === 'target-full') return 'waits for space in its target'
   if (state === 'no-host') return 'waits for a server that hosts its worlds'
   return state === 'waiting-for-rights' ? `waits for rights to ${waiting} kinds of items` : state
 }

@@ -9,6 +9,7 @@ import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { RightsWanted } from '../withdrawals/acquisitions.js'
 import type { ItemEntries } from '../withdrawals/core/item-entries.js'
 import { rightsHolders } from '../withdrawals/rights-holders.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
@@ -102,6 +103,16 @@ function requireRights(
   })
 }
 
+/** The rights that a batch spends, by item. Items that no server has ever held are left out. @throws InvalidArgumentError */
+export function rightsNeeded(at: BatchPlace, writes: readonly BatchWrite[]): RightsWanted['items'] {
+  return collect(at, writes).flatMap(({ storage, item, deposited, withdrawn }) => {
+    const amount = subtractQuantities(withdrawn, deposited)
+    const namespace = at.partition.table.findNamespace(CellKind.counter, storage)
+    const entry = amount > 0 ? namespace && at.entries.find(namespace, item) : undefined
+    return entry === undefined ? [] : [{ entry, amount }]
+  })
+}
+
 /**
  * Returns a canonical description of a batch, by which a retry of its operation id is recognised.
  * @throws InvalidArgumentError
@@ -140,12 +151,12 @@ function collect(
       change.deposited = addQuantities(change.deposited, narrowQuantity(countOf(at, item, deposit)))
     if (withdraw !== undefined)
       change.withdrawn = addQuantities(change.withdrawn, narrowQuantity(countOf(at, item, withdraw)))
+    if (changes.size > MAX_BATCH_CHANGES)
+      throw new InvalidArgumentError(
+        `batch: it changes ${changes.size} items or more, at most ${MAX_BATCH_CHANGES} are possible (one item in two ` +
+          'storages counts twice); use several batches',
+      )
   }
-  if (changes.size > MAX_BATCH_CHANGES)
-    throw new InvalidArgumentError(
-      `batch: it changes ${changes.size} items, at most ${MAX_BATCH_CHANGES} are possible (one item in two storages ` +
-        'counts twice); use several batches',
-    )
   return [...changes.values()]
 }
 

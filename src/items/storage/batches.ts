@@ -1,6 +1,13 @@
+import { InsufficientRightsError } from '../../base/model/errors.js'
+import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { ScopedWrites } from '../checkpoints/scoped-writes.js'
-import { checkOperationOptions, type OperationOptions } from '../withdrawals/withdraw-options.js'
+import {
+  type BorrowOptions,
+  checkBorrowOptions,
+  checkOperationOptions,
+  type OperationOptions,
+} from '../withdrawals/withdraw-options.js'
 import {
   type BatchOptions,
   type BatchPlace,
@@ -8,11 +15,13 @@ import {
   batchContent,
   checkBatch,
   prepareBatch,
+  rightsNeeded,
 } from './batch.js'
-import type { IdempotentCalls } from './idempotent-calls.js'
+import type { IdempotentCalls, NamedCall } from './idempotent-calls.js'
 import type { TransactionPorts } from './item-transaction.js'
 import { operationsOf } from './ledger-recorder.js'
 import { Receipt } from './receipt.js'
+import { Room } from './room.js'
 import type { StorageParts } from './storage-parts.js'
 
 /** Executes or dry-runs the batches of one storage. */
@@ -33,8 +42,49 @@ export class Batches implements TransactionPorts {
       return this.writeTogether(writes, options, simulate)
     } catch (error) {
       if (!simulate) this.parts.recorder?.refused(operationsOf(this.place, writes), options, error)
+      if (!simulate && error instanceof InsufficientRightsError) this.fetchRights(writes)
       throw error
     }
+  }
+
+  /** Borrows the rights to all withdrawn items, and writes the batch the moment they are here. */
+  async borrowAndWrite(writes: readonly BatchWrite[], options: BorrowOptions): Promise<Receipt> {
+    const { limit, operation } = checkBorrowOptions('borrowingBatch', options)
+    const { host, withdrawals } = this.parts
+    if (!host.isWritable) return this.write(writes, operation)
+    const items = rightsNeeded(this.place, writes)
+    // The caller may reuse its array and objects while this call waits.
+    const copied = writes.map((write) => ({ ...write }))
+    const known = this.named.receipt(this.callOf(copied, operation), 0)
+    return (
+      known ??
+      withdrawals.acquisitions.acquire({ items, acceptsFewer: false }, limit, () =>
+        this.write(copied, operation),
+      )
+    )
+  }
+
+  lacks(entry: EntryRow, amount: Quantity): void {
+    this.parts.withdrawals.polled(entry, { amount, acceptsFewer: true, keepsWhenMet: true })
+  }
+
+  isRepeat({ operationId }: OperationOptions): boolean {
+    return operationId !== undefined && this.parts.operations.has(this.place.storage, operationId)
+  }
+
+  roomIn(storage: string): Room {
+    return new Room(this.parts.capacityOf(storage), this.place, storage)
+  }
+
+  /** Claims all items of a refused batch, so that those which are here stay until the others have arrived. */
+  private fetchRights(writes: readonly BatchWrite[]): void {
+    const items = rightsNeeded(this.place, writes)
+    for (const { amount, entry } of items)
+      this.parts.withdrawals.polled(entry, { amount, acceptsFewer: false, keepsWhenMet: items.length === 1 })
+  }
+
+  private callOf(writes: readonly BatchWrite[], { operationId }: OperationOptions): NamedCall | undefined {
+    return operationId === undefined ? undefined : { operationId, content: batchContent(this.place, writes) }
   }
 
   /** Returns the receipt for a transaction that changed nothing. */
@@ -47,10 +97,8 @@ export class Batches implements TransactionPorts {
     options: OperationOptions,
     simulate: boolean,
   ): Receipt {
-    const { host, partition, recorder } = this.parts
-    const { operationId } = options
-    const call =
-      operationId === undefined ? undefined : { operationId, content: batchContent(this.place, writes) }
+    const { host, partition, recorder, withdrawals } = this.parts
+    const call = this.callOf(writes, options)
     const known = this.named.receipt(call, 0)
     if (known) return known
     if (simulate) {
@@ -60,7 +108,10 @@ export class Batches implements TransactionPorts {
     const prepared = prepareBatch(this.place, writes, this.spendable)
     const noted = this.scoped.noted(prepared, options)
     partition.own.batch(call ? [...noted, this.named.record(call)] : noted)
-    for (const { entry } of prepared) host.changedHere(partition, entry)
+    for (const { entry, withdrawn } of prepared) {
+      if (withdrawn) withdrawals.took(entry, withdrawn)
+      host.changedHere(partition, entry)
+    }
     const group = host.groupOf(partition)
     recorder?.madeTogether(operationsOf(this.place, writes), options, group)
     return new Receipt(host, group, 0)

@@ -3,6 +3,7 @@ import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -28,6 +29,8 @@ export interface OperationRecord {
   readonly withdrawalId: string
   /** True while the operation is on its way to the journal, false once it is durable on this server. */
   readonly isPending: boolean
+  /** What an operation that may move fewer items than it was asked for really moved. */
+  readonly amount: bigint | undefined
 }
 
 /**
@@ -48,18 +51,33 @@ export class IdempotencyStore {
    * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation
    */
   find({ storage, operationId, content }: NamedWrite): OperationRecord | undefined {
+    const found = this.lookUp(storage, operationId)
+    if (!found) return undefined
+    const { isPending, value } = found
+    // Records written by earlier versions hold long descriptions in full, without hashing.
+    if (value[1] !== content && value[1] !== shortened(content)) {
+      throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
+    }
+    const amount = typeof value[3] === 'string' ? BigInt(value[3]) : undefined
+    return { withdrawalId: String(value[2] ?? ''), isPending, amount }
+  }
+
+  /** Whether the id has taken effect, whatever it was used for. @throws InvalidArgumentError for a malformed id */
+  has(storage: string, operationId: string): boolean {
+    return this.lookUp(storage, operationId) !== undefined
+  }
+
+  private lookUp(
+    storage: string,
+    operationId: string,
+  ): { value: ObjectValue; isPending: boolean } | undefined {
     requireOperationId(operationId)
     const { table, own } = this.partition
     const entry = table.findNamespace(CellKind.operation, storage)?.entries.get(operationId)
     if (entry === undefined) return undefined
     const pending = own.pendingObject(entry)
     const value = pending ?? this.remembered(entry)
-    if (!value || value[1] === UNDONE) return undefined
-    // Records written by earlier versions hold long descriptions in full, without hashing.
-    if (value[1] !== content && value[1] !== shortened(content)) {
-      throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
-    }
-    return { withdrawalId: String(value[2] ?? ''), isPending: pending !== undefined }
+    return value && value[1] !== UNDONE ? { value, isPending: pending !== undefined } : undefined
   }
 
   private remembered(entry: EntryRow): ObjectValue | undefined {
@@ -80,10 +98,14 @@ export class IdempotencyStore {
   }
 
   /** Returns the write that records an operation. It belongs in the same batch as the operation. */
-  write({ storage, operationId, content }: NamedWrite, withdrawalId: string): OwnWrite {
+  write({ storage, operationId, content }: NamedWrite, withdrawalId: string, amount?: Quantity): OwnWrite {
     const { table } = this.partition
     const entry = table.entry(table.namespace(CellKind.operation, storage), operationId)
-    return { entry, object: [this.time.nowMs() + this.retentionMs, shortened(content), withdrawalId] }
+    const moved = amount === undefined ? [] : [String(amount)]
+    return {
+      entry,
+      object: [this.time.nowMs() + this.retentionMs, shortened(content), withdrawalId, ...moved],
+    }
   }
 }
 

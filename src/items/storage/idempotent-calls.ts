@@ -34,7 +34,7 @@ export class IdempotentCalls {
    */
   receipt(call: NamedCall | undefined, quantity: number | bigint): Receipt | undefined {
     const known = call && this.find(call)
-    return known && new Receipt(this.host, this.groupOf(known.isPending), quantity)
+    return known && new Receipt(this.host, this.groupOf(known.isPending), known.amount ?? quantity)
   }
 
   /** Returns the withdrawal made by the earlier call with this id, in its current state. @throws as `receipt` */
@@ -42,15 +42,15 @@ export class IdempotentCalls {
     const known = call && this.find(call)
     if (!known) return undefined
     const made = this.withdrawals.recall(this.storage, known.withdrawalId)
-    return new Withdrawal(this.host, this.groupOf(known.isPending), quantity, made)
+    return new Withdrawal(this.host, this.groupOf(known.isPending), known.amount ?? quantity, made)
   }
 
   /**
    * Returns the write that records the call, to be batched with the call's own writes. It allocates a table row, so
    * call it only once the operation is certain to happen.
    */
-  record({ operationId, content }: NamedCall, withdrawalId = ''): OwnWrite {
-    return this.log.write({ storage: this.storage, operationId, content }, withdrawalId)
+  record({ operationId, content }: NamedCall, withdrawalId = '', amount?: number | bigint): OwnWrite {
+    return this.log.write({ storage: this.storage, operationId, content }, withdrawalId, amount)
   }
 
   /** Reserves the operation id while `work` runs, so that a concurrent call cannot use it. */

@@ -11,12 +11,21 @@ import {
   type ItemPattern,
   matchesUnderAnyName,
 } from '../../structure/registry/item-patterns.js'
+import { SearchIndex } from './search-index.js'
 
 /** Selects items of a storage. An item must meet every condition given; an empty filter selects all items. */
 export interface ItemFilter {
   /** The item's canonical key begins with this text, like `minecraft:` or `minecraft:diamond_`. */
   readonly prefix?: string
-  /** Item keys, or item id patterns with `*` as a wildcard, as in a transfer. At least one must match. */
+  /**
+   * What a player types into a search box: a substring of the item's id or custom name, in any case. A space matches
+   * an underscore. The default namespace is searched only when the text contains a colon.
+   */
+  readonly search?: string
+  /**
+   * Item keys, or item id patterns with `*` as a wildcard, as in a transfer. An entry that begins with `!` excludes.
+   * An item must match no exclusion, and one of the other entries if there are any.
+   */
   readonly items?: readonly ItemPattern[]
   /** Components that the item must have, whatever their values: `['enchantments']`. */
   readonly has?: readonly string[]
@@ -31,7 +40,13 @@ export interface ItemTest {
   readonly readsData: boolean
 }
 
-export const ITEM_FILTER: OptionNames<ItemFilter> = { prefix: true, items: true, has: true, components: true }
+export const ITEM_FILTER: OptionNames<ItemFilter> = {
+  prefix: true,
+  search: true,
+  items: true,
+  has: true,
+  components: true,
+}
 
 const MAX_NAMES = 64
 /** Matches component names that appear verbatim in a key, which allows a substring test before parsing. */
@@ -46,14 +61,16 @@ export function itemTest(
   namespace: string,
   names: ItemNames = new RenamedIds(),
   definitionOf: DefinitionLookup = () => undefined,
+  index: SearchIndex = new SearchIndex(namespace, definitionOf),
 ): ItemTest | undefined {
-  const { prefix, items } = filter
+  const { prefix, search, items } = filter
   const tests: ((key: string) => boolean)[] = []
   if (prefix !== undefined) {
     if (typeof prefix !== 'string' || prefix.length > MAX_ITEM_KEY_LENGTH)
       throw new InvalidArgumentError(`prefix: a text of up to ${MAX_ITEM_KEY_LENGTH} characters expected`)
     tests.push((key) => key.startsWith(prefix))
   }
+  if (search !== undefined) tests.push(index.test(search))
   if (items !== undefined) {
     const patterns = checkItemPatterns(items, namespace)
     tests.push((key) => matchesUnderAnyName(patterns, key, names))
@@ -61,7 +78,8 @@ export function itemTest(
   const data = dataTest(filter, definitionOf)
   if (data) tests.push(data)
   if (tests.length === 0) return undefined
-  return { matches: (key) => tests.every((test) => test(key)), readsData: data !== undefined }
+  const matches = tests.length === 1 ? tests[0]! : (key: string) => tests.every((test) => test(key))
+  return { matches, readsData: data !== undefined }
 }
 
 function dataTest(

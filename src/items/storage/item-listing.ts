@@ -14,14 +14,30 @@ export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions>
   readonly sort?: 'key' | 'quantity'
   /** Reverses the sort order. Default false. */
   readonly reverse?: boolean
+  /** The `previous` of a page, to get the page before it. It cannot be combined with `after`. */
+  readonly before?: string
+}
+
+/** An item on a page, with what a chest window needs to draw it. */
+export interface ListedItem extends ItemQuantity {
+  /** How many this server can take right now, without borrowing rights. */
+  readonly available: bigint
+  /** The item's full canonical text. It equals `item`, except that the key of a large item is only a hash. */
+  readonly text: string
 }
 
 /** One page of the items of a storage. */
 export interface ItemPage {
   /** At most `limit` items, as they are now. */
-  readonly entries: readonly ItemQuantity[]
+  readonly entries: readonly ListedItem[]
   /** The cursor to pass as `after` to get the next page, or undefined on the last page. */
   readonly next: string | undefined
+  /** Pass it as `before` to get the previous page. It is undefined on the first page. */
+  readonly previous: string | undefined
+  /** How many kinds of items match the query, on all pages together. */
+  readonly total: number
+  /** How many of them come before this page. */
+  readonly offset: number
 }
 
 type Freshness = { readonly [Name in keyof ReadOptions]?: ReadOptions[Name] | undefined }
@@ -41,6 +57,7 @@ const ITEM_QUERY: OptionNames<ItemQuery> = {
   reverse: true,
   limit: true,
   after: true,
+  before: true,
   level: true,
   timeoutMs: true,
   signal: true,
@@ -59,14 +76,19 @@ export const LISTED_A_TURN = 50
 export function checkItemQuery(query: ItemQuery) {
   requireKnownOptions('list', query, ITEM_QUERY)
   checkPageOptions(query)
-  const { sort = 'key', reverse = false, limit = DEFAULT_PAGE_SIZE, after } = query
+  const { sort = 'key', reverse = false, limit = DEFAULT_PAGE_SIZE, after, before } = query
+  if (after !== undefined && before !== undefined)
+    throw new InvalidArgumentError('list: give `after` or `before`, not both')
   if (!SORTS.includes(sort))
     throw new InvalidArgumentError(`list: no order ${String(sort)}; ${SORTS.join(', ')}`)
   if (typeof reverse !== 'boolean') throw new InvalidArgumentError('list: reverse is true or false')
   return {
     order: orderOf(sort, reverse),
     limit,
-    after: after === undefined ? undefined : readCursor(after),
+    after:
+      after === undefined ? undefined : readCursor(after, 'after: the `next` of the page before expected'),
+    before:
+      before === undefined ? undefined : readCursor(before, 'before: the `previous` of a page expected'),
     read: freshness(query),
   }
 }
@@ -76,6 +98,30 @@ export function freshness({ level = 'LOCAL', timeoutMs, signal }: Freshness): Re
   const options = { level, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) }
   checkReadOptions(options)
   return options
+}
+
+/** A page as positions in the order, before its items are described. */
+export interface Selection {
+  readonly places: readonly ItemPlace[]
+  readonly total: number
+  readonly offset: number
+}
+
+/** Selects the page that a query asks for. `scan` starts a pass over the storage. */
+export async function selectPage(
+  scan: () => Iterable<ItemPlace>,
+  { order, after, before, limit }: Omit<ReturnType<typeof checkItemQuery>, 'read'>,
+  test: ItemTest | undefined,
+  pause: () => Promise<void>,
+): Promise<Selection> {
+  if (before) {
+    const backwards: Order = (left, right) => order(right, left)
+    const found = await firstPlaces(scan(), { order: backwards, after: before, count: limit }, test, pause)
+    const offset = found.total - found.offset - found.places.length
+    // A window should not show a half-empty first page, so going back to the start gives the ordinary first page.
+    if (offset > 0) return { places: found.places.toReversed(), total: found.total, offset }
+  }
+  return firstPlaces(scan(), { order, after, count: limit }, test, pause)
 }
 
 /**
@@ -91,7 +137,7 @@ export async function firstPlaces(
   }: { readonly order: Order; readonly after: ItemPlace | undefined; readonly count: number },
   test: ItemTest | undefined,
   pause: () => Promise<void>,
-): Promise<ItemPlace[]> {
+): Promise<Selection> {
   /** The item that sorts last is at the top of the heap. */
   const kept = new Heap<ItemPlace>((left, right) => order(left, right) > 0)
   const aTurn = test?.readsData ? READ_ITEMS_A_TURN : ITEMS_A_TURN
@@ -103,11 +149,21 @@ export async function firstPlaces(
     return last
   }
   let looked = 0
+  let total = 0
+  let offset = 0
   for (const place of items) {
     if (++looked % aTurn === 0) await pause()
-    if (after && order(place, after) <= 0) continue
+    if (test?.matches(place.key) === false) continue
+    total += 1
+    if (after && order(place, after) <= 0) {
+      offset += 1
+      continue
+    }
     if (kept.size === count && order(place, kept.peek()!) >= 0) continue
-    if (keys.has(place.key) || test?.matches(place.key) === false) continue
+    if (keys.has(place.key)) {
+      total -= 1
+      continue
+    }
     if (kept.size === count) take()
     kept.push(place)
     keys.add(place.key)
@@ -117,7 +173,7 @@ export async function firstPlaces(
     places.push(last)
     if (places.length % LISTED_A_TURN === 0) await pause()
   }
-  return places.reverse()
+  return { places: places.reverse(), total, offset }
 }
 
 function orderOf(sort: 'key' | 'quantity', reverse: boolean): Order {
@@ -135,12 +191,12 @@ export function cursorOf({ key, quantity }: ItemPlace): string {
   return Buffer.from(JSON.stringify([String(quantity), key])).toString('base64url')
 }
 
-function readCursor(text: string): ItemPlace {
+function readCursor(text: string, expected: string): ItemPlace {
   try {
     const [quantity, key] = JSON.parse(Buffer.from(text, 'base64url').toString())
     if (typeof key === 'string') return { key, quantity: narrowQuantity(BigInt(quantity)) }
   } catch {
     // Fall through to the error below.
   }
-  throw new InvalidArgumentError('after: the `next` of the page before expected')
+  throw new InvalidArgumentError(expected)
 }

@@ -1,15 +1,18 @@
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { InvalidArgumentError, StorageFullError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
 import { checkStorageId } from '../../base/model/names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { CellKind } from '../../state/model/cell.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
+import { narrowQuantity } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import { type Amount, countOf } from './amounts.js'
 import type { BatchPlace, BatchWrite } from './batch.js'
 import type { Receipt } from './receipt.js'
+import type { Room } from './room.js'
 import { storedKey } from './stored-key.js'
 
 /** Options of one step of a transaction. */
@@ -29,6 +32,8 @@ interface Change {
   readonly item: string
   /** The amount inserted minus the amount extracted. */
   readonly net: bigint
+  /** The item as it was inserted. The key of a large item that no storage holds yet is not enough to write it. */
+  readonly inserted?: string | ItemKey
 }
 
 /** What a transaction needs of its storage. */
@@ -36,6 +41,11 @@ export interface TransactionPorts {
   readonly place: BatchPlace
   /** Rights that may be spent now. */
   readonly spendable: (entry: EntryRow) => Quantity
+  /** A step wanted `amount` rights and found fewer. */
+  lacks(entry: EntryRow, amount: Quantity): void
+  roomIn(storage: string): Room
+  /** Whether an operation with this id has already taken effect. */
+  isRepeat(options: OperationOptions): boolean
   /** Writes one atomic batch. */
   write(writes: readonly BatchWrite[], options: OperationOptions): Receipt
   writeNothing(): Receipt
@@ -65,7 +75,7 @@ export class ItemTransaction implements Disposable {
 
   /**
    * Takes up to `most` items and returns the amount taken, which may be 0. The limit is this server's rights plus
-   * the transaction's own net change.
+   * the transaction's own net change. If other servers hold the rights to more, the node fetches them for next time.
    * @throws InvalidArgumentError, also when the transaction has ended
    */
   extract(item: string | ItemKey, most: Amount, options: StepOptions = {}): bigint {
@@ -74,20 +84,25 @@ export class ItemTransaction implements Disposable {
     const rights = entry === undefined ? 0n : BigInt(this.#ports.spendable(entry))
     const possible = rights + change.net
     const taken = possible < wanted ? possible : wanted
+    if (taken < wanted && entry !== undefined) this.#ports.lacks(entry, narrowQuantity(wanted - change.net))
     if (taken <= 0n) return 0n
     this.#set(key, { ...change, net: change.net - taken })
     return taken
   }
 
   /**
-   * Inserts items and returns the amount inserted. That is always the full amount, because a storage has no capacity
-   * limit.
+   * Inserts as many of `amount` as the storage's capacity admits after the earlier steps, and returns how many, which
+   * may be 0. A storage without a capacity takes all of them.
    * @throws InvalidArgumentError, also when the transaction has ended
    */
   insert(item: string | ItemKey, amount: Amount, options: StepOptions = {}): bigint {
     const { key, change } = this.#find(item, options)
-    const put = BigInt(countOf(this.#ports.place, item, amount))
-    this.#set(key, { ...change, net: change.net + put })
+    const offered = BigInt(countOf(this.#ports.place, item, amount))
+    const room = this.#ports.roomIn(change.storage)
+    for (const each of room.capacity ? this.#changes.values() : [])
+      if (each.storage === change.storage) room.add(each.item, each.net)
+    const put = room.fits(change.item, offered)
+    if (put > 0n) this.#set(key, { ...change, net: change.net + put, inserted: item })
     return put
   }
 
@@ -110,12 +125,16 @@ export class ItemTransaction implements Disposable {
   /**
    * Writes all steps as one batch and returns its receipt, as `Storage.batch()` does.
    * @throws whatever `batch` throws, in which case nothing has changed and the transaction stays open.
-   * InsufficientRightsError means that the items were taken by someone else after `extract`.
+   * InsufficientRightsError means that the items were taken by someone else after `extract`, and
+   * StorageFullError that the space was filled after `insert`.
    */
   commit(options: OperationOptions = {}): Receipt {
     this.#requireOpen()
-    const writes = [...this.#changes.values()].map(({ storage, item, net }) =>
-      net > 0n ? { storage, item, deposit: net } : { storage, item, withdraw: -net },
+    if (!this.#ports.isRepeat(options)) this.#requireRoom()
+    const writes = [...this.#changes.values()].map(({ storage, item, net, inserted = item }) =>
+      net > 0n
+        ? { storage, item: definitionHash(item) === undefined ? item : inserted, deposit: net }
+        : { storage, item, withdraw: -net },
     )
     const receipt = writes.length > 0 ? this.#ports.write(writes, options) : this.#ports.writeNothing()
     this.#isOpen = false
@@ -131,6 +150,25 @@ export class ItemTransaction implements Disposable {
   /** Calls `abort`; for `using`. */
   [Symbol.dispose](): void {
     this.abort()
+  }
+
+  /** Extractions count first, since they make the space that an insertion may have relied on. */
+  #requireRoom(): void {
+    const rooms = new Map<string, Room>()
+    const changes = [...this.#changes.values()].sort(
+      (left, right) => Number(left.net > 0n) - Number(right.net > 0n),
+    )
+    for (const { storage, item, net } of changes) {
+      const room = rooms.get(storage) ?? this.#ports.roomIn(storage)
+      rooms.set(storage, room)
+      if (!room.capacity) continue
+      const fitting = net > 0n ? room.fits(item, net) : net
+      if (fitting < net)
+        throw new StorageFullError(
+          `storage ${storage} now has space for only ${fitting} of ${net} ${item}; nothing was changed, so begin a new transaction`,
+        )
+      room.add(item, net)
+    }
   }
 
   #find(item: string | ItemKey, options: StepOptions) {

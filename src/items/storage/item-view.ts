@@ -1,3 +1,4 @@
+import { definitionHash, LARGE_KEY_ENDING } from '../../base/model/items/large-item.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -10,13 +11,16 @@ import { ITEM_FILTER, type ItemFilter, type ItemTest, itemTest } from './item-fi
 import {
   checkItemQuery,
   cursorOf,
-  firstPlaces,
   freshness,
   type ItemPage,
   type ItemPlace,
   type ItemQuery,
   LISTED_A_TURN,
+  type ListedItem,
+  selectPage,
 } from './item-listing.js'
+import { PageWatch, type WatchOptions } from './page-watch.js'
+import { SearchIndex } from './search-index.js'
 import type { ItemQuantity, QuantityChange } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
 
@@ -26,15 +30,23 @@ export interface ChangeOptions extends ItemFilter {
   readonly signal?: AbortSignal
 }
 
+/** An open `changes` or `watch` iteration. */
+interface Watcher {
+  push(item: string): void
+  end(): void
+}
+
 /** The read side of a storage: iteration, filters, sorted pages and change streams. */
 export class ItemView {
   readonly #parts: StorageParts
   /** Streams track item keys rather than rows, because a row may be reused before a slow reader gets to it. */
-  readonly #streams = new Set<ChangeStream<string, QuantityChange>>()
+  readonly #streams = new Set<Watcher>()
+  readonly #search: SearchIndex
   #hasEnded = false
 
   constructor(parts: StorageParts) {
     this.#parts = parts
+    this.#search = new SearchIndex(parts.settings.itemNamespace, parts.partition.definitions.textOf)
   }
 
   /** Whether any change stream is open. */
@@ -65,28 +77,57 @@ export class ItemView {
   }
 
   async list(query: ItemQuery): Promise<ItemPage> {
-    const { after, limit, order, read } = checkItemQuery(query)
+    const { read, ...asked } = checkItemQuery(query)
     const test = this.#testOf(query)
     const { host, partition } = this.#parts
     if (read.level !== 'LOCAL') await host.read(partition, read, () => undefined)
     const pause = () => nextTurn(host.environment.scheduler)
-    // Fetch one extra item to learn whether another page follows.
-    const places = await firstPlaces(this.#places(), { order, after, count: limit + 1 }, test, pause)
-    const entries: ItemQuantity[] = []
-    for (const { key } of places.slice(0, limit)) {
+    const { places, total, offset } = await selectPage(() => this.#places(), asked, test, pause)
+    const entries: ListedItem[] = []
+    for (const { key } of places) {
       if (entries.length % LISTED_A_TURN === LISTED_A_TURN - 1) await pause()
       const entry = this.#namespace?.entries.get(key)
-      if (entry !== undefined && this.visible(entry) > 0n) entries.push(this.#describe(key, entry))
+      if (entry === undefined || this.visible(entry) === 0n) continue
+      const available = BigInt(this.#parts.withdrawals.takeable(entry))
+      entries.push(jsonSafe({ ...this.#describe(key, entry), available, text: this.textOf(key) }))
     }
-    return { entries, next: places.length > limit ? cursorOf(places[limit - 1]!) : undefined }
+    // A page whose items have all gone has no first item, so the way back starts at its cursor.
+    const first = places[0] ?? asked.after
+    const previous = offset > 0 && first ? cursorOf(first) : undefined
+    const next = offset + places.length < total ? cursorOf(places.at(-1)!) : undefined
+    return { entries, next, previous, total, offset }
+  }
+
+  /** The full text of an item that is in the storage. */
+  textOf(key: string): string {
+    if (definitionHash(key) === undefined) return key
+    return key.slice(0, -LARGE_KEY_ENDING) + this.#parts.partition.definitions.textOf(key)
+  }
+
+  watch({ signal, intervalMs, ...query }: WatchOptions): AsyncIterableIterator<ItemPage> {
+    checkItemQuery(query)
+    const watch = new PageWatch({
+      environment: this.#parts.host.environment,
+      intervalMs,
+      signal,
+      test: this.#testOf(query),
+      read: () => this.list(query),
+      onEnd: (ended) => this.#unwatch(ended),
+    })
+    return this.#begin(watch, signal)
   }
 
   *#places(): IterableIterator<ItemPlace> {
     const { partition, withdrawals } = this.#parts
     const { entries } = withdrawals
+    const seen = new Set<EntryRow>()
     for (const entry of this.#namespace?.entries.fromTheEnd() ?? []) {
       // Former names are scanned too, because the entry for the current name may be created only by this lookup.
       const current = entries.current(entry)
+      if (!entries.arePlain) {
+        if (seen.has(current)) continue
+        seen.add(current)
+      }
       const quantity = entries.total(current)
       if (quantity > 0 && partition.isShown(current)) yield { key: partition.table.keyOf(current), quantity }
     }
@@ -102,6 +143,10 @@ export class ItemView {
       return jsonSafe({ storage: id, item, quantity: entry === undefined ? 0n : this.visible(entry) })
     }
     const stream = new ChangeStream(read, (ended) => this.#unwatch(ended), signal)
+    return this.#begin(stream, signal)
+  }
+
+  #begin<Stream extends Watcher>(stream: Stream, signal: AbortSignal | undefined): Stream {
     if (this.#hasEnded || signal?.aborted) stream.end()
     else {
       this.#streams.add(stream)
@@ -110,7 +155,7 @@ export class ItemView {
     return stream
   }
 
-  #unwatch(stream: ChangeStream<string, QuantityChange>): void {
+  #unwatch(stream: Watcher): void {
     if (this.#streams.delete(stream)) this.#parts.onWatched(this.isWatched)
   }
 
@@ -141,7 +186,8 @@ export class ItemView {
   #testOf(filter: ItemFilter): ItemTest | undefined {
     const { partition, settings, withdrawals } = this.#parts
     const { textOf } = partition.definitions
-    return itemTest(filter, settings.itemNamespace, withdrawals.entries.names, textOf)
+    this.#search.trim(this.#namespace?.entries.size ?? 0)
+    return itemTest(filter, settings.itemNamespace, withdrawals.entries.names, textOf, this.#search)
   }
 
   get #namespace(): Namespace | undefined {

@@ -26,9 +26,7 @@ export class Receipt {
 
   /** @internal Returns a receipt that is already durable, for a call that wrote nothing. */
   static ofNothing(host: ReceiptHost): Receipt {
-    const group = new WriteGroup()
-    group.durable.reach(undefined)
-    return new Receipt(host, group, 0)
+    return new Receipt(...nothingWritten(host), 0)
   }
 
   /** How many items were deposited or withdrawn. */
@@ -70,4 +68,11 @@ export class Receipt {
   [INSPECT](_depth: number, options: unknown, inspect: (value: unknown, options: unknown) => string): string {
     return inspected(this, options, inspect)
   }
+}
+
+/** The host and group for a receipt without a write, which has trivially reached every level. */
+export function nothingWritten(host: ReceiptHost): [ReceiptHost, WriteGroup] {
+  const group = new WriteGroup()
+  group.durable.reach(undefined)
+  return [{ reached: (_group, _level, options) => host.reached(group, 'LOCAL', options) }, group]
 }

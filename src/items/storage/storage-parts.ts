@@ -1,5 +1,6 @@
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { StorageCapacity } from '../../structure/registry/capacity.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { ItemSettings } from './amounts.js'
 import type { IdempotencyStore } from './idempotency-store.js'
@@ -16,6 +17,8 @@ export interface StorageParts {
   readonly withdrawals: WithdrawalDriver
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
+  /** The present limits of a storage in the same partition. */
+  readonly capacityOf: (storage: string) => StorageCapacity | undefined
   /** Records the operations that carry a checkpoint scope. */
   readonly checkpoints: CheckpointLog
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */

@@ -4,12 +4,16 @@ import type { ItemKey } from '../../base/model/items/item-key.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CrdtCounter } from '../../state/counter/crdt-counter.js'
 import { counterOf } from '../../state/counter/entry-counter.js'
+import { narrowQuantity } from '../../state/model/quantity.js'
+import { lesser } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { ScopedWrites, withdrawalCaller } from '../checkpoints/scoped-writes.js'
 import { checkReadOptions, type ReadOptions } from '../levels/fresh-reads.js'
 import {
+  type BorrowOptions,
   type CheckedWithdrawOptions,
+  checkBorrowOptions,
   checkOperationOptions,
   checkWithdrawOptions,
   type OperationOptions,
@@ -20,6 +24,7 @@ import type { MadeWithdrawal, WithdrawalDriver } from '../withdrawals/withdrawal
 import { type Amount, countOf } from './amounts.js'
 import type { BatchOptions, BatchPlace, BatchWrite } from './batch.js'
 import { Batches } from './batches.js'
+import { type DrainOptions, type DrainResult, drain } from './drain.js'
 import { IdempotentCalls, type NamedCall, withdrawCall } from './idempotent-calls.js'
 import type { ItemFilter } from './item-filter.js'
 import type { ItemPage, ItemQuery } from './item-listing.js'
@@ -27,9 +32,12 @@ import { ItemLookup } from './item-lookup.js'
 import { ItemTransaction } from './item-transaction.js'
 import { type ChangeOptions, ItemView } from './item-view.js'
 import type { Attribution, LedgerRecorder, Operation } from './ledger-recorder.js'
+import type { WatchOptions } from './page-watch.js'
 import { Receipt } from './receipt.js'
+import type { StorageTotals } from './room.js'
 import type { ItemQuantity, QuantityChange, StorageHost } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
+import { readOnce } from './stored-key.js'
 
 /** A named collection of items. All servers that host its partition share it. */
 export class Storage {
@@ -48,12 +56,14 @@ export class Storage {
   readonly #place: BatchPlace
   readonly #lookup: ItemLookup
   readonly #scoped: ScopedWrites
+  readonly #parts: StorageParts
 
   /** @internal */
   constructor(parts: StorageParts) {
     const { id, world, partition, host, withdrawals, settings } = parts
     this.id = id
     this.world = world
+    this.#parts = parts
     this.#partition = partition
     this.#host = host
     this.#withdrawals = withdrawals
@@ -69,7 +79,8 @@ export class Storage {
 
   /**
    * Adds items immediately, without coordinating with other servers. The write is replicated once it is durable
-   * here. With an `operationId`, a repeated call adds nothing and returns a receipt for the first.
+   * here. A deposit ignores the storage's capacity; `insert` respects it. With an `operationId`, a repeated call adds
+   * nothing and returns a receipt for the first.
    * @throws InvalidArgumentError, NotRunningError, DiskFullError, JournalFailedError, or ConflictError when the
    * operation id belongs to another operation. Nothing was added.
    */
@@ -108,9 +119,116 @@ export class Storage {
   }
 
   /**
+   * Adds as many of `most` items as the storage's capacity admits, immediately. The receipt's `amount` says how many
+   * that was, and may be 0; the caller keeps the rest. Space is judged by what this server sees, so servers that
+   * insert at the same moment or during a split can overshoot together (see `totals`).
+   *
+   * With an `operationId`, a repeated call adds nothing and reports the first call's amount. A call that added nothing
+   * does not use up its id.
+   * @throws what `deposit` throws. Nothing was added.
+   */
+  insert(given: string | ItemKey, most: Amount, options: OperationOptions = {}): Receipt {
+    const item = readOnce(given, this.#place.itemNamespace)
+    const offered = countOf(this.#place, item, most)
+    checkOperationOptions('insert', options)
+    this.#requireWritable('deposit', item, offered, options)
+    const call = this.#callOf('insert', item, offered, options)
+    const known = this.#named.receipt(call, offered)
+    if (known) return known
+    const room = this.#batches.roomIn(this.id)
+    const quantity = narrowQuantity(room.fits(this.#lookup.presentKey(item), BigInt(offered)))
+    if (quantity === 0) return Receipt.ofNothing(this.#host)
+    const entry = this.#lookup.enter(item)
+    const deposit = this.#scoped.noted([{ entry, deposited: quantity }], options)
+    this.#partition.own.batch(call ? [...deposit, this.#named.record(call, '', quantity)] : deposit)
+    this.#host.changedHere(this.#partition, entry)
+    return this.#deposited(entry, quantity, options)
+  }
+
+  /**
+   * Takes what there is of an item, up to `most`, and borrows the rights from other servers if necessary. The
+   * withdrawal is always backed, and so final. Its `amount` may be 0. Items whose rights are on servers that are
+   * unreachable, or that do not answer within `timeoutMs`, stay in the storage.
+   *
+   * With an `operationId`, a repeated call takes nothing and reports the first call's amount. A call that took nothing
+   * does not use up its id.
+   * @throws InvalidArgumentError, AbortedError, ConflictError, OverloadedError, NotRunningError, DiskFullError,
+   * JournalFailedError: nothing was taken.
+   * @throws OutcomeUnknownError with durability 'sync': repeat the call with the same `operationId`.
+   */
+  async take(item: string | ItemKey, most: Amount, options: BorrowOptions = {}): Promise<Withdrawal> {
+    const { limit, operation } = checkBorrowOptions('take', options)
+    const amount = countOf(this.#place, item, most)
+    const key = this.#lookup.key(item)
+    this.#requireWritable('withdraw', key, amount, operation)
+    const call = this.#callOf('take', key, amount, operation)
+    const entry = this.#lookup.find(key)
+    const wanted = { items: entry === undefined ? [] : [{ entry, amount }], acceptsFewer: true }
+    const takeNow = () => this.#named.withdrawal(call, amount) ?? this.#takeHeld(key, amount, operation, call)
+    const withdrawal =
+      this.#named.withdrawal(call, amount) ??
+      (await this.#withdrawals.acquisitions.acquire(wanted, limit, takeNow))
+    if (this.#awaitsDisk) await whenDurable(withdrawal)
+    return withdrawal
+  }
+
+  /** Takes up to `most` within the rights that are here now. */
+  #takeHeld(key: string, most: number | bigint, options: OperationOptions, call?: NamedCall): Withdrawal {
+    this.#requireWritable('withdraw', key, most, options)
+    const entry = this.#lookup.find(key)
+    const quantity = entry === undefined ? 0 : narrowQuantity(lesser(most, this.#withdrawals.takeable(entry)))
+    if (entry === undefined || quantity === 0) return Withdrawal.ofNothing(this.#host)
+    const record = call && (() => this.#named.record(call, '', quantity))
+    const alsoWrite = this.#scoped.alsoWrite(entry, quantity, options, record)
+    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite)) return Withdrawal.ofNothing(this.#host)
+    return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, options)
+  }
+
+  /**
+   * Starts to fetch the rights to up to `most` items, so that a withdrawal a moment later needs no round trip. Call it
+   * when a player opens the chest. It is only a hint: it reserves nothing, and other servers can borrow the rights back.
+   * @throws InvalidArgumentError
+   */
+  requestRights(item: string | ItemKey, most: Amount): void {
+    const amount = countOf(this.#place, item, most)
+    const entry = this.#lookup.find(item)
+    if (entry !== undefined && this.#host.isWritable) this.#withdrawals.prefetch(entry, amount)
+  }
+
+  /**
+   * Empties the storage by backed withdrawals, and returns what it removed and what stayed behind because its rights
+   * were out of reach. Once it has removed anything it no longer throws: an abort or a stopping node ends it with a
+   * partial result, so the caller always learns what it holds. The storage's definition stays.
+   * @throws what `take` throws, before anything was removed
+   */
+  drain(options: DrainOptions = {}): Promise<DrainResult> {
+    return drain(this.#parts, this.#view, options, (key, most, operation) =>
+      this.#takeHeld(key, most, operation),
+    )
+  }
+
+  /**
+   * Returns how many items and kinds the storage holds, its free space, and by how much it exceeds its capacity, as
+   * this server sees them. The totals are maintained on every write, so the call takes constant time.
+   */
+  totals(): StorageTotals {
+    return this.#batches.roomIn(this.id).totals()
+  }
+
+  #callOf(
+    verb: 'insert' | 'take',
+    item: string | ItemKey,
+    most: number | bigint,
+    { operationId }: OperationOptions,
+  ): NamedCall | undefined {
+    if (operationId === undefined) return undefined
+    return { operationId, content: `${verb} ${most} ${this.#lookup.key(item)}` }
+  }
+
+  /**
    * Takes items if this server holds the escrow rights to them. Such a withdrawal is final and is never compensated.
-   * If this server lacks the rights, the call takes nothing and returns undefined; `withdraw` may still succeed by
-   * borrowing them.
+   * If this server lacks the rights, the call takes nothing and returns undefined, and the node starts to fetch them,
+   * so a machine that polls every tick succeeds after a round trip and from then on.
    *
    * With an `operationId`, a repeated call takes nothing and returns the first call's withdrawal.
    * @throws InvalidArgumentError, ConflictError, NotRunningError, DiskFullError, JournalFailedError. Nothing was
@@ -118,16 +236,18 @@ export class Storage {
    */
   tryWithdraw(item: string | ItemKey, amount: Amount, options?: OperationOptions): Withdrawal | undefined {
     const known = options === undefined && this.#host.isWritable ? this.#lookup.plain(item) : undefined
-    if (known === undefined || typeof amount !== 'number') return this.#tryWithdrawWith(item, amount, options)
+    if (known === undefined || typeof amount !== 'number')
+      return this.#tryWithdrawWith(item, amount, options, true)
     const quantity = checkAmount(amount)
-    if (!this.#withdrawals.tryWithdraw(known, quantity)) return undefined
+    if (!this.#withdrawals.tryWithdraw(known, quantity)) return this.#refusePoll(known, quantity)
     return this.#withdrawn(known, quantity, this.#host.groupOf(this.#partition), undefined, undefined)
   }
 
   #tryWithdrawWith(
     item: string | ItemKey,
     amount: Amount,
-    options?: OperationOptions,
+    options: OperationOptions | undefined,
+    isPoll: boolean,
   ): Withdrawal | undefined {
     const quantity = countOf(this.#place, item, amount)
     if (options) checkOperationOptions('tryWithdraw', options)
@@ -141,8 +261,13 @@ export class Storage {
     if (entry === undefined) return undefined
     const record = call && (() => this.#named.record(call))
     const alsoWrite = this.#scoped.alsoWrite(entry, quantity, options, record)
-    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite)) return undefined
+    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite))
+      return isPoll ? this.#refusePoll(entry, quantity) : undefined
     return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, options)
+  }
+
+  #refusePoll(entry: EntryRow, amount: number | bigint): undefined {
+    this.#withdrawals.polled(entry, { amount, acceptsFewer: false, keepsWhenMet: true })
   }
 
   /**
@@ -177,7 +302,7 @@ export class Storage {
         const kind = this.#withdrawals.dryRun(place, quantity, checked.mode)
         return Withdrawal.simulated(this.#host, quantity, kind)
       }
-      withdrawal = await this.#take(key, quantity, { ...checked, timeoutMs, signal })
+      withdrawal = await this.#withdrawInMode(key, quantity, { ...checked, timeoutMs, signal })
     } catch (error) {
       if (!checked.simulate)
         this.#recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
@@ -196,7 +321,7 @@ export class Storage {
     return withdrawal
   }
 
-  async #take(
+  async #withdrawInMode(
     key: string,
     quantity: number | bigint,
     options: Omit<CheckedWithdrawOptions, 'level'>,
@@ -227,7 +352,7 @@ export class Storage {
    */
   withdrawNow(item: string | ItemKey, amount: Amount, options?: OperationOptions): Withdrawal {
     const quantity = countOf(this.#place, item, amount)
-    const taken = this.tryWithdraw(item, quantity, options)
+    const taken = this.#tryWithdrawWith(item, quantity, options, false)
     if (taken) return taken
     const key = this.#lookup.key(item)
     try {
@@ -241,12 +366,25 @@ export class Storage {
   /**
    * Applies several deposits and withdrawals atomically: all servers and the journal see them as one write. A batch
    * may span the storages of one partition and change up to 256 items, where an item in two storages counts twice.
-   * This server must already hold the rights to every withdrawn item; `withdraw` in mode 'backed' borrows rights.
+   * This server must already hold the rights to every withdrawn item. If it does not, the call throws and the node
+   * starts to fetch them for a retry; `borrowingBatch` waits for them instead. Like `deposit`, a batch ignores capacity.
    * @throws InvalidArgumentError, InsufficientRightsError, ConflictError, NotRunningError, DiskFullError,
    * JournalFailedError. Nothing was changed.
    */
   batch(writes: readonly BatchWrite[], options: BatchOptions = {}): Receipt {
     return this.#batches.write(writes, options)
+  }
+
+  /**
+   * Like `batch`, but first borrows the rights that this server lacks, for at most `timeoutMs`. It fails at once when
+   * the reachable servers do not have enough.
+   * @throws what `batch` throws, AbortedError or OverloadedError: nothing was changed.
+   * @throws OutcomeUnknownError with durability 'sync': repeat the call with the same `operationId`.
+   */
+  async borrowingBatch(writes: readonly BatchWrite[], options: BorrowOptions = {}): Promise<Receipt> {
+    const receipt = await this.#batches.borrowAndWrite(writes, options)
+    if (this.#awaitsDisk) await whenDurable(receipt)
+    return receipt
   }
 
   /**
@@ -355,6 +493,16 @@ export class Storage {
   }
 
   /**
+   * A live view of one page, for a window that stays open. The iteration yields the page at once, and again whenever
+   * it differs: once for all changes of a tick, whichever server made them. A slow reader skips to the latest page. It
+   * ends with `signal`, with the node, or when the loop ends.
+   * @throws InvalidArgumentError
+   */
+  watch(options: WatchOptions = {}): AsyncIterableIterator<ItemPage> {
+    return this.#view.watch(options)
+  }
+
+  /**
    * Reports changes of quantities from now on, whichever server made them: of all items, or of those that a filter names. A
    * slow reader gets only the latest quantity of each item, so no queue grows. The iteration ends with `signal`, with the
    * node, or when the loop ends. @throws InvalidArgumentError
@@ -405,9 +553,9 @@ export class Storage {
 }
 
 /** Waits for a withdrawal to reach the journal, as durability 'sync' requires. @throws OutcomeUnknownError */
-export async function whenDurable(withdrawal: Withdrawal): Promise<void> {
+async function whenDurable(receipt: Receipt): Promise<void> {
   try {
-    await withdrawal.durable
+    await receipt.durable
   } catch (error) {
     const detail = `taken, but not on disk yet (${(error as Error).message}); repeat it only with its operationId`
     throw new OutcomeUnknownError(detail, { cause: error })

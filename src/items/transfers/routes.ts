@@ -2,11 +2,14 @@ import { FrameError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { transitTo } from '../../state/table/namespace.js'
 import { storageOf } from '../../structure/registry/anchor.js'
 import { matchesUnderAnyName } from '../../structure/registry/item-patterns.js'
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Transfer } from '../../structure/registry/transfer.js'
+import type { Room } from '../storage/room.js'
 import type { Route } from './core/transfer-run.js'
 import type { Crossings } from './crossings.js'
 
@@ -21,7 +24,8 @@ export interface FoundRoute {
 
 export interface RoutesOptions {
   readonly partitions: ReadonlyMap<string, Partition>
-  readonly registry: Pick<Registry, 'anchors' | 'names'>
+  readonly registry: Pick<Registry, 'anchors' | 'names' | 'storages'>
+  readonly roomIn: (partition: Partition, place: StoragePlace) => Room
   readonly crossings: Crossings
   /** Returns a reachable server that hosts the world and can deliver items there, if there is one. */
   readonly receiver: (world: string) => ReplicaId | undefined
@@ -48,15 +52,18 @@ export class Routes {
     const route = { ...ends, rate, matches: (item: string) => matchesUnderAnyName(items, item, names) }
     const target = this.partitionOf(end)
     if (!target) return this.handOver(source, route, end)
+    const fits = (item: string, most: number) =>
+      Number(this.options.roomIn(target, end).fits(names.current(item), BigInt(most)))
     if (target === source) {
       const mayClose = start.world !== undefined
-      return { source, route: { ...route, ...(mayClose && { isOpen: () => this.isHere(source) }) } }
+      return { source, route: { ...route, fits, ...(mayClose && { isOpen: () => this.isHere(source) }) } }
     }
     const { crossings } = this.options
     return {
       source,
       route: {
         ...route,
+        fits,
         carry: (entry, _, amount) => crossings.move(source, entry, amount, target, end.storage),
         isOpen: () => this.isHere(source) && this.isHere(target),
       },
@@ -86,7 +93,19 @@ export class Routes {
       next = receiver(to.world)
       return next !== undefined && this.isHere(source) && !this.partitionOf(to)
     }
-    return { source, route: { ...route, carry, isHandOver: true, isOpen } }
+    // This server cannot see how full the target is. The receiver leaves what does not fit in transit, so a backlog
+    // of one second's rate there is the sign to stop.
+    const fits = (item: string, most: number) =>
+      this.options.registry.storages.capacityOf(to)
+        ? Math.max(0, Math.min(most, route.rate - this.inTransit(to, item)))
+        : most
+    return { source, route: { ...route, carry, fits, isHandOver: true, isOpen } }
+  }
+
+  private inTransit({ storage, world }: { storage: string; world: string }, item: string): number {
+    const { table } = this.options.partitions.get(SHARED_PARTITION)!
+    const entry = table.findNamespace(CellKind.counter, transitTo(world, storage))?.entries.get(item)
+    return entry === undefined ? 0 : Number(table.total(entry))
   }
 
   private placeOf(anchor: string): StoragePlace | undefined {

@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { EncodedDelta } from '../../durable/commit/committer.js'
@@ -7,6 +8,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import { lastSegment } from '../../structure/registry/keys.js'
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Transfer } from '../../structure/registry/transfer.js'
+import { Room } from '../storage/room.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { type Arrival, Arrivals } from './core/arrivals.js'
 import type { Move, MoverPorts, Route } from './core/transfer-run.js'
@@ -35,10 +37,11 @@ export interface TransferProgress {
    * - 'moving'
    * - 'idle': nothing to move
    * - 'waiting-for-rights': the items are there, but other servers hold the rights
+   * - 'target-full': the items are there, but the target's capacity has no space for them
    * - 'circling': other transfers bring its items back, so it moves them up to a minute apart
    * - otherwise why it is paused
    */
-  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'circling' | PauseReason
+  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'target-full' | 'circling' | PauseReason
   /** Items moved since this server took the transfer over. */
   readonly moved: bigint
   /** Kinds of items that are visible in the source and wait for rights; counted up to 1,024. */
@@ -106,12 +109,18 @@ export class TransferRunner {
   constructor(private readonly options: TransferRunnerOptions) {
     const { crossings, registry, shared } = options
     const receiver = (world: string) => (options.canHandOver() ? options.receiver(world) : undefined)
-    this.routes = new Routes({ ...options, receiver })
+    this.routes = new Routes({
+      ...options,
+      receiver,
+      roomIn: (partition, place) => this.roomIn(partition, place),
+    })
     this.movers = new Movers((partition) => this.portsOf(partition))
     this.arrivals = new Arrivals({
       partition: shared,
       hosts: (world) => this.routes.partitionOf({ world }) !== undefined,
       receiver,
+      fits: ({ amount, item, ...place }) =>
+        Number(this.roomIn(this.routes.partitionOf(place)!, place).fits(item, BigInt(amount))),
       deliver: (arrival) => this.receive(arrival),
       passOn: (arrival, next) => crossings.passOn(arrival, next),
     })
@@ -169,6 +178,12 @@ export class TransferRunner {
       for (const { kind, namespace, key } of delta.cells) if (kind === 0) mover.changedAt(namespace, key)
     }
     this.schedule()
+  }
+
+  private roomIn(partition: Partition, place: StoragePlace): Room {
+    const { registry, withdrawals } = this.options
+    const { entries } = withdrawals(partition)
+    return new Room(registry.storages.capacityOf(place), { partition, entries }, place.storage)
   }
 
   private portsOf(partition: Partition): MoverPorts {

@@ -14,7 +14,10 @@ import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_REPLICA_LENGTH } from '../../
 import { narrowQuantity } from '../../state/model/quantity.js'
 import { type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
 
-/** [type, partition, asker, [[storage, item, target, is debt, known], …], donor]. */
+/**
+ * [type, partition, asker, [[storage, item, target, is urgent, known, is claim], …], donor]. Only claims carry the last
+ * field. A version that does not know it treats a claim as a debt, which is safe because any grant is.
+ */
 export function asksToTuple(
   { partition, from, to }: { readonly partition: string; readonly from: ReplicaId; readonly to: ReplicaId },
   asks: readonly BorrowAsk[],
@@ -23,8 +26,8 @@ export function asksToTuple(
     storage,
     item,
     bigintToWire(BigInt(target)),
-    purpose === 'debt',
-    ...(known === undefined ? [] : [known]),
+    purpose !== 'reserve',
+    ...(known === undefined ? [] : [known, ...claimField(purpose)]),
   ])
   return [MessageType.borrow, partition, from, list, to]
 }
@@ -47,7 +50,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
   }))
 }
 
-/** [type, partition, donor, [[storage, item, total granted, is debt, target], …]]. */
+/** [type, partition, donor, [[storage, item, total granted, is urgent, target, is claim], …]]. */
 export function answersToTuple(
   partition: string,
   from: ReplicaId,
@@ -57,8 +60,8 @@ export function answersToTuple(
     storage,
     item,
     bigintToWire(BigInt(total)),
-    purpose === 'debt',
-    ...(target === undefined ? [] : [bigintToWire(BigInt(target))]),
+    purpose !== 'reserve',
+    ...(target === undefined ? [] : [bigintToWire(BigInt(target)), ...claimField(purpose)]),
   ])
   return [MessageType.borrowAnswer, partition, from, list]
 }
@@ -100,5 +103,10 @@ function quantityOf(fields: WireTuple, index = 2): number | bigint {
 }
 
 function purposeOf(fields: WireTuple): BorrowAsk['purpose'] {
-  return expectBoolean(fields[3], 'borrow.is_debt') ? 'debt' : 'reserve'
+  if (!expectBoolean(fields[3], 'borrow.is_urgent')) return 'reserve'
+  return fields.length > 5 && expectBoolean(fields[5], 'borrow.is_claim') ? 'claim' : 'debt'
+}
+
+function claimField(purpose: BorrowAsk['purpose']): boolean[] {
+  return purpose === 'claim' ? [true] : []
 }

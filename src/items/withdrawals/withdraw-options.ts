@@ -2,6 +2,7 @@ import type { ConsistencyLevel } from '../../base/model/consistency.js'
 import { CONSISTENCY_LEVELS } from '../../base/model/consistency.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
+import type { Limit } from '../../base/util/deadline.js'
 import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import { checkActor } from '../../durable/ledger/entry.js'
 import type { ScopeOption } from '../checkpoints/scoped-writes.js'
@@ -36,6 +37,14 @@ export interface WithdrawOptions extends ByOption, ScopeOption {
   readonly simulate?: boolean
   /** An idempotency key. A retry with the same id takes nothing, even after a restart. */
   readonly operationId?: string
+}
+
+/** Options of the calls that borrow rights before they write: `take`, `borrowingBatch` and `drain`. */
+export interface BorrowOptions extends OperationOptions {
+  /** How long to wait for rights from other servers, in milliseconds. The default is 5,000. */
+  readonly timeoutMs?: number
+  /** Ends the wait. */
+  readonly signal?: AbortSignal
 }
 
 const DEFAULT_TIMEOUT_MS = 5_000
@@ -76,6 +85,19 @@ const OPERATION_OPTIONS: OptionNames<OperationOptions> = { operationId: true, by
 export function checkOperationOptions(call: string, options: OperationOptions): void {
   requireKnownOptions(call, options, OPERATION_OPTIONS)
   checkCaller(options)
+}
+
+/** Separates the limits of the wait from the options of the write. @throws InvalidArgumentError */
+export function checkBorrowOptions(
+  call: string,
+  options: BorrowOptions,
+): { limit: Limit; operation: OperationOptions } {
+  requireKnownOptions(call, options, { ...OPERATION_OPTIONS, timeoutMs: true, signal: true })
+  checkCaller(options)
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, ...operation } = options
+  if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0))
+    throw new InvalidArgumentError(`${call}: timeoutMs must be a number of 0 or more`)
+  return { limit: { timeoutMs, signal }, operation }
 }
 
 function checkCaller({ by, scope }: ByOption & ScopeOption): void {

@@ -5,7 +5,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
-import type { Quantity } from '../../state/model/rights.js'
+import { lesser, notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -16,6 +16,7 @@ import {
   type ProvisionalWithdrawal,
   type WithdrawalCaller,
 } from '../../state/partition/provisional.js'
+import { Acquisitions } from './acquisitions.js'
 import {
   answersFromTuple,
   answersToTuple,
@@ -23,6 +24,7 @@ import {
   asksFromTuple,
   asksToTuple,
 } from './borrow-messages.js'
+import { type Claim, POLLS_AHEAD } from './core/claims.js'
 import { type Effect, type ItemPlace, URGENT_EFFECTS } from './core/effects.js'
 import type { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
@@ -55,6 +57,7 @@ export class WithdrawalDriver {
   private settlement: Settlement
   private readonly milestones = new Map<string, Milestone<Settled>>()
   private readonly waiters = new BackedWaiters()
+  readonly acquisitions: Acquisitions
   private timer: Timer | undefined
   private running = false
   private stopped = false
@@ -63,6 +66,11 @@ export class WithdrawalDriver {
 
   constructor(private readonly options: WithdrawalDriverOptions) {
     this.settlement = this.settle()
+    this.acquisitions = new Acquisitions({
+      scheduler: options.environment.scheduler,
+      settlement: () => this.settlement,
+      claimsChanged: () => this.runSoon(),
+    })
   }
 
   /** Groups the entries that belong to one item. */
@@ -86,14 +94,14 @@ export class WithdrawalDriver {
     this.paused = true
     this.timer?.cancel()
     this.settlement.waiting.cancel()
-    this.waiters.rejectAll(new NotRunningError('this server is giving up its rights'))
+    this.rejectWaiting(new NotRunningError('this server is giving up its rights'))
   }
 
   stop(): void {
     this.stopped = true
     this.timer?.cancel()
     const error = new NotRunningError('the node stopped')
-    this.waiters.rejectAll(error)
+    this.rejectWaiting(error)
     for (const milestone of this.milestones.values()) milestone.fail(error, true)
   }
 
@@ -103,7 +111,7 @@ export class WithdrawalDriver {
     this.carryOut()
     this.settlement = this.settle()
     this.settlement.setReachable(this.reachable)
-    this.waiters.rejectAll(new NotRunningError('this server took a new incarnation'))
+    this.rejectWaiting(new NotRunningError('this server took a new incarnation'))
     // From now on this incarnation reports how former withdrawals end.
     this.runSoon()
   }
@@ -122,6 +130,21 @@ export class WithdrawalDriver {
 
   tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
     return this.settlement.tryWithdraw(entry, amount, alsoWrite)
+  }
+
+  /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
+  polled(entry: EntryRow, wanted: Omit<Claim, 'untilMs'>): void {
+    if (this.settlement.poll(entry, wanted, POLLS_AHEAD, this.nowMs())) this.runSoon()
+  }
+
+  /** Fetches the rights to at most `amount` items ahead of a withdrawal. */
+  prefetch(entry: EntryRow, amount: Quantity): void {
+    if (this.settlement.poll(entry, { amount, acceptsFewer: true }, 1, this.nowMs())) this.runSoon()
+  }
+
+  /** How many items a backed withdrawal can take now without undercutting a provisional one that is already visible. */
+  takeable(entry: EntryRow): Quantity {
+    return notNegative(lesser(this.spendable(entry), this.entries.total(entry)))
   }
 
   /** Returns the local rights that no waiting withdrawal needs. */
@@ -267,6 +290,11 @@ export class WithdrawalDriver {
     return outcome === 'decided'
   }
 
+  private rejectWaiting(error: Error): void {
+    this.waiters.rejectAll(error)
+    this.acquisitions.rejectAll(error)
+  }
+
   private settle(): Settlement {
     const { conditions, entries, environment, partition, resolver } = this.options
     const reports = environment.probe && reportSettlement(environment.probe, partition)
@@ -349,6 +377,9 @@ export class WithdrawalDriver {
         this.waiters.settle(effect.id, ({ amount, place, reject }) =>
           reject(notBacked(this.self, place.item, amount, effect.shortage)),
         )
+        return
+      case 'claimed':
+        this.acquisitions.review(effect.owner)
         return
       case 'parked':
         options.onParked(effect.withdrawal)

@@ -1,9 +1,9 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
-import { WriteGroup } from '../../durable/commit/write-group.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
-import { Receipt, type ReceiptHost } from '../storage/receipt.js'
+import { nothingWritten, Receipt, type ReceiptHost } from '../storage/receipt.js'
 import type { MadeWithdrawal, Settled } from './withdrawal-driver.js'
 
 /** The result of a withdrawal. A backed withdrawal is final, while a provisional one is settled later. */
@@ -26,9 +26,12 @@ export class Withdrawal extends Receipt {
 
   /** @internal */
   static simulated(host: ReceiptHost, quantity: number | bigint, kind: MadeWithdrawal['kind']): Withdrawal {
-    const group = new WriteGroup()
-    group.durable.reach(undefined)
-    return new Withdrawal(host, group, quantity, undefined, kind)
+    return new Withdrawal(...nothingWritten(host), quantity, undefined, kind)
+  }
+
+  /** @internal Nothing was taken, so there is nothing to wait for. */
+  static override ofNothing(host: ReceiptHost): Withdrawal {
+    return new Withdrawal(...nothingWritten(host), 0, undefined)
   }
 
   /** True for `simulate`: nothing was taken. The withdrawal says what would have happened. */

@@ -9,8 +9,8 @@ import { type Anchor, anchorOf } from '../../structure/registry/anchor.js'
 import type { AnchorDeletionOptions, NewAnchor, VersionOptions } from '../../structure/registry/anchors.js'
 import { ANCHOR_PREFIX, STORAGE_PREFIX, TRANSFER_PREFIX } from '../../structure/registry/keys.js'
 import {
-  definitionOf,
   type NewStorageDefinition,
+  readDefinition,
   type StorageDefinition,
 } from '../../structure/registry/storages.js'
 import { type Transfer, transferOf } from '../../structure/registry/transfer.js'
@@ -151,7 +151,10 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
 
   /** Starts mirroring into the delegate. */
   constructor(node: MeshNode, delegate: RegistryDelegate<StorageDefinition>) {
-    super(node, delegate, { prefix: STORAGE_PREFIX, decode: definitionOf })
+    super(node, delegate, {
+      prefix: STORAGE_PREFIX,
+      decode: (entry) => readDefinition(coreOf(node).registry.parts.store, entry),
+    })
     this.#node = node
   }
 

@@ -41,6 +41,7 @@ import { strongLinearizable } from './strong-linearizable.js'
 import { strongWritesKept } from './strong-writes-kept.js'
 import { takenOverOnce } from './taken-over-once.js'
 import { timesToLive } from './times-to-live.js'
+import { totalsTrue } from './totals-true.js'
 import { transferRates } from './transfer-rates.js'
 import { transfersKept } from './transfers-kept.js'
 import { vectorsAdvance } from './vectors-advance.js'
@@ -67,6 +68,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   compensationsTold,
   ledgerTrue,
   conservation,
+  totalsTrue,
   outcomes,
   eventsDelivered,
   eventStreams,

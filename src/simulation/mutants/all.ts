@@ -1,5 +1,6 @@
 import { backendMutants } from './backends.js'
 import { checkpointMutants } from './checkpoints.js'
+import { chestMutants } from './chests.js'
 import { definitionMutants } from './definitions.js'
 import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
@@ -41,6 +42,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...freeingMutants,
   ...transferMutants,
   ...renameMutants,
+  ...chestMutants,
   ...ledgerMutants,
   ...longLivesMutants,
   ...definitionMutants,

@@ -187,6 +187,7 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
     const strong = forStrong(withoutForgetting(options), random.fork('strong'))
     return forCrossings(strong, random.fork('crossings'))
   }
+  if (workload === 'chests') return forStrong(withoutForgetting(options), random.fork('strong'))
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))

@@ -2,6 +2,7 @@ import { alone } from './alone.js'
 import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
 import { checkpoints } from './checkpoints.js'
+import { chests } from './chests.js'
 import { copyHunt } from './copy-hunt.js'
 import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
@@ -80,6 +81,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     olderCopyHunt,
     transfers,
     renames,
+    chests,
     reads,
     freeing,
     checkpoints,

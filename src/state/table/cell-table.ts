@@ -3,7 +3,7 @@ import { hashString } from '../../base/util/text-hash.js'
 import { type Cell, CellKind, type CounterValue, type ObjectValue } from '../model/cell.js'
 import type { FoldView } from '../model/fold.js'
 import { addQuantities, subtractQuantities } from '../model/quantity.js'
-import { counterContribution, grantedTo, type Quantity } from '../model/rights.js'
+import { counterContribution, grantedTo, notNegative, type Quantity } from '../model/rights.js'
 import {
   type CellRow,
   type EntryRow,
@@ -90,7 +90,7 @@ export class CellTable implements EntryRows {
     let namespace = this.namespaces.get(identifier)
     if (!namespace) {
       const entries = new EntryIndex(this, hashString(kind, name), this.recentKeys, this.followers.get(kind))
-      namespace = { kind, name, index: this.namespaceList.length, entries }
+      namespace = { kind, name, index: this.namespaceList.length, entries, totalItems: 0, totalKinds: 0 }
       this.namespaceList.push(namespace)
       this.namespaces.set(identifier, namespace)
     }
@@ -151,7 +151,17 @@ export class CellTable implements EntryRows {
   }
 
   addToTotal(entry: EntryRow, amount: number | bigint): void {
+    const before = this.entryTotal.get(entry)
     this.entryTotal.add(entry, amount)
+    const after = this.entryTotal.get(entry)
+    const namespace = this.namespaceOf(entry)
+    if (before > 0 && after > 0) {
+      namespace.totalItems = addQuantities(namespace.totalItems, amount)
+      return
+    }
+    const gain = subtractQuantities(notNegative(after), notNegative(before))
+    namespace.totalItems = addQuantities(namespace.totalItems, gain)
+    namespace.totalKinds += Number(after > 0) - Number(before > 0)
   }
 
   ownRights(entry: EntryRow): Quantity {
@@ -352,7 +362,7 @@ export class CellTable implements EntryRows {
     const entry = this.cellEntry.get(cell)
     let gain = counterContribution(value)
     if (this.cellNumber.get(cell) > 0) gain = subtractQuantities(gain, counters.contribution(cell))
-    this.entryTotal.add(entry, gain)
+    this.addToTotal(entry, gain)
     if (this.selfReplica !== undefined && (value.granted.length > 0 || counters.hasExtras(cell))) {
       const before = grantedToSelf(this, entry, counters.grants(cell))
       gain = subtractQuantities(gain, subtractQuantities(grantedToSelf(this, entry, value.granted), before))

@@ -14,6 +14,10 @@ export interface Namespace {
   readonly index: number
   /** Key → entry row. */
   readonly entries: EntryIndex
+  /** The sum of its counters that are above 0. `CellTable` keeps it current, so totals need no scan. */
+  totalItems: number | bigint
+  /** How many of its counters are above 0. */
+  totalKinds: number
 }
 
 /** Whether it has items: those of a storage, or those in transit to one. */

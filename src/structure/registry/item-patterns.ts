@@ -1,16 +1,23 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import { endOfItemId } from '../../base/model/items/item-id.js'
+import { DEFAULT_NAMESPACE, endOfItemId } from '../../base/model/items/item-id.js'
 import { canonicalItemKey, MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 
-/** Which items a transfer takes: canonical item keys, or patterns of item ids with `*` for any characters. */
+/**
+ * Selects items: an item key, or a pattern of item ids in which `*` stands for any characters. A pattern without a
+ * colon belongs to the default namespace unless it begins with `*`. A leading `!` excludes what the rest selects, and
+ * a list of nothing but exclusions selects every other item.
+ */
 export type ItemPattern = string
 
 export const MAX_ITEM_PATTERNS = 64
 /** The total length of all patterns, in UTF-16 units. With the metadata it fits an event payload even as UTF-8. */
 export const MAX_ITEM_PATTERNS_LENGTH = 8192
 
-const PATTERN = /^[a-z0-9_.*-]*(:[a-z0-9_./*-]*)?$/
+const PATTERN = /^([a-z0-9_.*-]*:[A-Za-z0-9_./*-]*|[A-Za-z0-9_./*-]*)$/
+const EXCLUDES = '!'
+/** Marks the other entries of a stored list that has exclusions. */
+const INCLUDES = '+'
 
 /**
  * The list in canonical form: sorted, without repetitions.
@@ -32,10 +39,36 @@ export function checkItemPatterns(given: unknown, namespace?: string): readonly 
   return Object.freeze(patterns)
 }
 
-function checkItemPattern(given: unknown, namespace: string | undefined): ItemPattern {
+function checkItemPattern(given: unknown, namespace = DEFAULT_NAMESPACE): ItemPattern {
+  if (typeof given === 'string' && given.startsWith(EXCLUDES))
+    return EXCLUDES + checkSelection(given.slice(1), namespace)
+  return checkSelection(given, namespace)
+}
+
+function checkSelection(given: unknown, namespace: string): ItemPattern {
   if (typeof given !== 'string' || !isPattern(given)) return canonicalItemKey(given as string, namespace)
-  if (given.length <= MAX_ITEM_KEY_LENGTH && PATTERN.test(given)) return given.replace(/\*+/g, '*')
-  throw new InvalidArgumentError(`items: ${JSON.stringify(given.slice(0, 64))} is no pattern of item ids`)
+  const pattern = given.startsWith('*') || given.includes(':') ? given : `${namespace}:${given}`
+  if (pattern.length <= MAX_ITEM_KEY_LENGTH && PATTERN.test(pattern)) return pattern.replace(/\*+/g, '*')
+  throw new InvalidArgumentError(
+    `items: ${JSON.stringify(given.slice(0, 64))} is no pattern of item ids; use letters, digits, _ . - / and *`,
+  )
+}
+
+/**
+ * A server that predates exclusions would ignore them and move the excluded items. Marking the other entries makes
+ * such a server match nothing instead, so the transfer waits until a newer server owns it.
+ */
+export function patternsToWire(patterns: readonly ItemPattern[]): readonly string[] {
+  if (!patterns.some(isExclusion)) return patterns
+  return patterns.map((pattern) => (isExclusion(pattern) ? pattern : INCLUDES + pattern))
+}
+
+export function patternFromWire(stored: string): ItemPattern {
+  return stored.startsWith(INCLUDES) ? stored.slice(1) : stored
+}
+
+function isExclusion(pattern: ItemPattern): boolean {
+  return pattern.startsWith(EXCLUDES)
 }
 
 /** An item may hold a `*` too, but only within its data or within quotes. */
@@ -49,8 +82,24 @@ function isPattern(text: string): boolean {
  * components; a key takes exactly that kind of item.
  */
 export function matchesItem(patterns: readonly ItemPattern[], itemKey: string): boolean {
-  const id = itemKey.slice(0, endOfItemId(itemKey))
-  return patterns.some((pattern) => (isPattern(pattern) ? matchesId(pattern, id) : pattern === itemKey))
+  return selects(patterns, [itemKey])
+}
+
+/** `keys` are the names of one item. An exclusion of any of them wins. */
+function selects(patterns: readonly ItemPattern[], keys: readonly string[]): boolean {
+  let isIncluded: boolean | undefined
+  for (const pattern of patterns) {
+    if (!isExclusion(pattern)) isIncluded ||= keys.some((key) => matchesOne(pattern, key))
+    else if (keys.some((key) => matchesOne(pattern.slice(1), key))) return false
+  }
+  return isIncluded ?? patterns.length > 0
+}
+
+function matchesOne(pattern: ItemPattern, key: string): boolean {
+  if (!isPattern(pattern)) return pattern === key
+  const id = key.slice(0, endOfItemId(key))
+  // A key has an id with capitals in quotes, which a pattern with capitals does not spell out.
+  return matchesId(pattern, id.endsWith('"') && /[A-Z]/.test(pattern) ? id.replaceAll('"', '') : id)
 }
 
 /** Like `matchesItem`, but also tries the item's former names, which a pattern may still use. */
@@ -61,7 +110,7 @@ export function matchesUnderAnyName(
 ): boolean {
   if (names.isEmpty) return matchesItem(patterns, itemKey)
   const current = names.current(itemKey)
-  return [current, ...names.former(current)].some((key) => matchesItem(patterns, key))
+  return selects(patterns, [current, ...names.former(current)])
 }
 
 /**

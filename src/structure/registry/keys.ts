@@ -13,6 +13,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     transfer-at/<anchor>/<id>                  transfers from or to the anchor
  *     transfer-owner/<id>                        server that runs it; under that server's lease
  *     storage/<storage>                          a storage that somebody has defined
+ *     storage-capacity/<storage>                 the limits of a defined storage
  *     item-names                                 put with each change of a renamed item; has no value
  *     item-name/<former id>                      a renamed item: its present id, who renamed it, and when
  *     counter/<key>                              value of a strong counter, in decimals
@@ -26,6 +27,7 @@ export const DELETION_KEY = `${ENTITY_PREFIX}deletion`
 export const OWNER_PREFIX = 'transfer-owner/'
 export const PLACE_PREFIX = 'anchor-at/'
 export const STORAGE_PREFIX = 'storage/'
+export const CAPACITY_PREFIX = 'storage-capacity/'
 export const RENAMES_KEY = 'item-names'
 export const RENAME_PREFIX = 'item-name/'
 

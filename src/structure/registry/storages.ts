@@ -8,10 +8,22 @@ import {
   MAX_WORLD_ID_LENGTH,
 } from '../../base/model/names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import type { StoragePlace } from '../../base/model/storage-place.js'
 import { keySegment } from '../../base/model/world-position.js'
-import type { StrongOptions } from '../group/strong-store.js'
+import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { Operation } from '../kv/commands.js'
+import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
 import { change, readBarrier, type StrongReadOptions } from './attempts.js'
+import {
+  checkCapacity,
+  decodeCapacity,
+  encodeCapacity,
+  type NewStorageCapacity,
+  type StorageCapacity,
+  sameCapacity,
+} from './capacity.js'
+import type { Authorship } from './entity.js'
 import {
   checkExpectedVersion,
   decodeEntity,
@@ -20,7 +32,7 @@ import {
   requireVersion,
   type StoredEntity,
 } from './entity.js'
-import { STORAGE_PREFIX } from './keys.js'
+import { CAPACITY_PREFIX, STORAGE_PREFIX } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import { put, remove, sameWire } from './values.js'
@@ -31,6 +43,8 @@ export interface StorageDefinition extends Entity {
   readonly world: string | undefined
   /** Application-defined data. Empty by default. */
   readonly metadata: Metadata
+  /** The limits that `insert`, transactions and transfers respect. It is absent when the storage has none. */
+  readonly capacity?: StorageCapacity
 }
 
 /** A storage to define. */
@@ -41,6 +55,16 @@ export interface NewStorageDefinition {
   readonly world?: string
   /** Application-defined data, such as a display name. Default: none. */
   readonly metadata?: Metadata
+  /** The limits that `insert`, transactions and transfers respect. By default there are none. */
+  readonly capacity?: NewStorageCapacity
+}
+
+/** Fields of a definition to change. Each is replaced as a whole, and an absent one stays as it is. */
+export interface StorageChanges {
+  /** The application's own data. */
+  readonly metadata?: Metadata
+  /** The new limits, or null for none. A limit below the present content removes nothing: it only stops insertions. */
+  readonly capacity?: NewStorageCapacity | null
 }
 
 const OPTIONS = { timeoutMs: true, signal: true } as const
@@ -51,6 +75,9 @@ const OPTIONS = { timeoutMs: true, signal: true } as const
  */
 export class StorageDefinitions {
   readonly #parts: RegistryParts
+  /** Decoded definitions by their stored entry. Every change of a capacity also rewrites that entry. */
+  readonly #decoded = new WeakMap<KeyValue, StorageDefinition>()
+  #capacitiesAt = { revision: -1, exist: false }
 
   /** @internal */
   constructor(parts: RegistryParts) {
@@ -62,7 +89,7 @@ export class StorageDefinitions {
    * @throws ConflictError if the storage is already defined differently
    */
   async create(input: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
-    requireKnownOptions('storages.create', input, { id: true, world: true, metadata: true })
+    requireKnownOptions('storages.create', input, { id: true, world: true, metadata: true, capacity: true })
     requireKnownOptions('storages.create', options, OPTIONS)
     const id = checkStorageId(input.id)
     const key = definitionKey(id)
@@ -71,40 +98,53 @@ export class StorageDefinitions {
       world: input.world === undefined ? undefined : checkWorldId(input.world),
       metadata: checkMetadata(input.metadata),
     })
-    const value = encodeEntity(this.#author(), wire)
+    const capacity = checkCapacity(input.capacity)
+    const author = this.#author()
+    const value = encodeEntity(author, wire)
     let existing: StorageDefinition | undefined
     const committed = await change(this.#parts, `definition of storage ${id}`, options, () => {
       existing = this.peek(id)
       if (existing === undefined)
-        return { comparisons: [{ key, target: 'exists', exists: false }], operations: [put(key, value)] }
-      if (sameWire(contentToWire(existing), wire)) return undefined
+        return {
+          comparisons: [{ key, target: 'exists', exists: false }],
+          operations: [put(key, value), writeCapacity(id, capacity, author)],
+        }
+      if (sameWire(contentToWire(existing), wire) && sameCapacity(existing.capacity, capacity))
+        return undefined
       throw new ConflictError(`storage ${id} is defined with other content`)
     })
-    return committed === undefined ? existing! : definitionOf({ key, value, modRevision: committed.revision })
+    if (committed === undefined) return existing!
+    return withCapacity(definitionOf({ key, value, modRevision: committed.revision }), capacity)
   }
 
-  /** Replaces the metadata. @throws NotFoundError, or ConflictError if the version differs */
+  /** Changes the metadata or the capacity. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
   async update(
     id: string,
-    changes: { readonly metadata: Metadata },
+    changes: StorageChanges,
     options: VersionOptions = {},
   ): Promise<StorageDefinition> {
-    requireKnownOptions('storages.update', changes, { metadata: true })
+    requireKnownOptions('storages.update', changes, { metadata: true, capacity: true })
     requireKnownOptions('storages.update', options, { ...OPTIONS, expectedVersion: true })
     checkExpectedVersion(options.expectedVersion)
     const key = definitionKey(checkStorageId(id))
-    const metadata = checkMetadata(changes.metadata)
+    const changesCapacity = changes.capacity !== undefined
+    // Without a capacity the call replaces the metadata, and absent metadata is empty.
+    const metadata =
+      changesCapacity && changes.metadata === undefined ? undefined : checkMetadata(changes.metadata)
+    let capacity = checkCapacity(changes.capacity)
     let value: Uint8Array = new Uint8Array(0)
     const committed = await change(this.#parts, `change of storage ${id}`, options, () => {
       const before = requireVersion(this.peek(id), `definition of storage ${id}`, options.expectedVersion)
       const { createdBy, createdAtMs } = before
       value = encodeEntity(
         { ...this.#author(), createdBy, createdAtMs },
-        contentToWire({ ...before, metadata }),
+        contentToWire({ ...before, metadata: metadata ?? before.metadata }),
       )
-      return { comparisons: [unchanged(key, before)], operations: [put(key, value)] }
+      if (!changesCapacity) capacity = before.capacity
+      const limits = changesCapacity ? [writeCapacity(id, capacity, before)] : []
+      return { comparisons: [unchanged(key, before)], operations: [put(key, value), ...limits] }
     })
-    return definitionOf({ key, value, modRevision: committed!.revision })
+    return withCapacity(definitionOf({ key, value, modRevision: committed!.revision }), capacity)
   }
 
   /** Removes a definition. The storage and its items stay. @throws NotFoundError, or ConflictError for another version */
@@ -114,7 +154,7 @@ export class StorageDefinitions {
     const key = definitionKey(checkStorageId(id))
     await change(this.#parts, `deletion of the definition of storage ${id}`, options, () => {
       const before = requireVersion(this.peek(id), `definition of storage ${id}`, options.expectedVersion)
-      return { comparisons: [unchanged(key, before)], operations: [remove(key)] }
+      return { comparisons: [unchanged(key, before)], operations: [remove(key), remove(capacityKey(id))] }
     })
   }
 
@@ -128,7 +168,28 @@ export class StorageDefinitions {
   /** Reads one definition from this server's copy, synchronously. @throws InvalidArgumentError */
   peek(id: string): StorageDefinition | undefined {
     const found = this.#parts.store.get(definitionKey(checkStorageId(id)))
-    return found && definitionOf(found)
+    if (!found) return undefined
+    const definition = this.#decoded.get(found) ?? readDefinition(this.#parts.store, found)
+    this.#decoded.set(found, definition)
+    return definition
+  }
+
+  /** @internal Whether any storage has a capacity. Every merged write asks, so the answer is kept for each revision. */
+  get hasCapacities(): boolean {
+    const { store } = this.#parts
+    if (this.#capacitiesAt.revision !== store.revision)
+      this.#capacitiesAt = {
+        revision: store.revision,
+        exist: store.list(CAPACITY_PREFIX, { limit: 1 }).length > 0,
+      }
+    return this.#capacitiesAt.exist
+  }
+
+  /** @internal The limits of a storage, if its definition is for that world. */
+  capacityOf({ storage, world }: StoragePlace): StorageCapacity | undefined {
+    if (this.#parts.store.get(capacityKey(storage)) === undefined) return undefined
+    const definition = this.peek(storage)
+    return definition?.world === world ? definition?.capacity : undefined
   }
 
   /** Lists all definitions, page by page. */
@@ -138,7 +199,8 @@ export class StorageDefinitions {
     checkPageOptions(options)
     await readBarrier(this.#parts.store, rest)
     const page = { ...(limit !== undefined && { limit }), ...(after !== undefined && { after }) }
-    return readPage(this.#parts.store, STORAGE_PREFIX, page, definitionOf)
+    const { store } = this.#parts
+    return readPage(store, STORAGE_PREFIX, page, (entry) => readDefinition(store, entry))
   }
 
   #author() {
@@ -150,6 +212,28 @@ export class StorageDefinitions {
 
 function definitionKey(id: string): string {
   return STORAGE_PREFIX + keySegment(id)
+}
+
+function capacityKey(id: string): string {
+  return CAPACITY_PREFIX + keySegment(id)
+}
+
+function writeCapacity(id: string, capacity: StorageCapacity | undefined, definition: Authorship): Operation {
+  return capacity ? put(capacityKey(id), encodeCapacity(capacity, definition)) : remove(capacityKey(id))
+}
+
+function withCapacity(
+  definition: StorageDefinition,
+  capacity: StorageCapacity | undefined,
+): StorageDefinition {
+  return capacity ? Object.freeze({ ...definition, capacity }) : definition
+}
+
+/** A stored definition together with its capacity, which has a key of its own. @throws FrameError */
+export function readDefinition(store: Pick<StrongStore, 'get'>, entry: StoredEntity): StorageDefinition {
+  const definition = definitionOf(entry)
+  const limits = store.get(capacityKey(definition.id))
+  return withCapacity(definition, limits && decodeCapacity(limits.value, definition))
 }
 
 function unchanged(key: string, { version }: StorageDefinition) {
@@ -165,7 +249,7 @@ function contentToWire({
 }
 
 /** @throws FrameError */
-export function definitionOf({ modRevision, value }: StoredEntity): StorageDefinition {
+function definitionOf({ modRevision, value }: StoredEntity): StorageDefinition {
   const { entity, content } = decodeEntity('', modRevision, value)
   const [id, world, metadata] = expectTuple(content, 3, 'storage')
   const worldId = expectString(world, MAX_WORLD_ID_LENGTH, 'storage.world')

@@ -3,7 +3,13 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import { checkEntityId, decodeEntity, decodePayload, type Entity, type StoredEntity } from './entity.js'
-import { checkItemPatterns, type ItemPattern, MAX_ITEM_PATTERNS } from './item-patterns.js'
+import {
+  checkItemPatterns,
+  type ItemPattern,
+  MAX_ITEM_PATTERNS,
+  patternFromWire,
+  patternsToWire,
+} from './item-patterns.js'
 import { lastSegment } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
 
@@ -65,7 +71,7 @@ export function checkTransferContent(
 
 export function transferContentToWire(content: TransferContent): WireValue {
   const { from, to, items, rate, enabled, metadata } = content
-  return [from, to, items, rate, enabled, metadataToWire(metadata)]
+  return [from, to, patternsToWire(items), rate, enabled, metadataToWire(metadata)]
 }
 
 function transferFrom({ entity, content }: { entity: Entity; content: WireValue | undefined }): Transfer {
@@ -76,7 +82,9 @@ function transferFrom({ entity, content }: { entity: Entity; content: WireValue 
     from: expectString(from, MAX_ID_LENGTH, 'transfer.from'),
     to: expectString(to, MAX_ID_LENGTH, 'transfer.to'),
     items: Object.freeze(
-      patterns.map((pattern) => expectString(pattern, MAX_ITEM_KEY_LENGTH, 'transfer.items')),
+      patterns.map((pattern) =>
+        patternFromWire(expectString(pattern, MAX_ITEM_KEY_LENGTH + 1, 'transfer.items')),
+      ),
     ),
     rate: expectUint(rate, 'transfer.rate', MAX_TRANSFER_RATE),
     enabled: expectBoolean(enabled, 'transfer.enabled'),

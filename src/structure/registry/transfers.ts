@@ -33,7 +33,7 @@ export interface NewTransfer {
   readonly from: string
   /** Id of the anchor whose storage it puts them into. */
   readonly to: string
-  /** Canonical item keys, or patterns of item ids with `*`. */
+  /** Item keys, or patterns of item ids with `*`. An entry that begins with `!` excludes. */
   readonly items: readonly ItemPattern[]
   /** The maximum number of items moved per second, a whole number from 1 to 1,000,000,000. Default 64. */
   readonly rate?: number
@@ -138,7 +138,9 @@ export class Transfers {
     let value: Uint8Array = NO_VALUE
     const committed = await change(this.#parts, `update of transfer ${id}`, options, () => {
       const before = this.require(id, options.expectedVersion)
-      const content = checkTransferContent({ ...before, ...changes }, this.#parts.itemNamespace)
+      const checked = checkTransferContent({ ...before, ...changes }, this.#parts.itemNamespace)
+      // Checking stored patterns again would give a namespace to those that were stored without one.
+      const content = changes.items === undefined ? { ...checked, items: before.items } : checked
       const updatedAtMs = Math.floor(environment.clock.wallMs())
       value = encodeEntity({ ...before, updatedBy: serverId, updatedAtMs }, transferContentToWire(content))
       return {

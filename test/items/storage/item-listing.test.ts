@@ -63,7 +63,7 @@ async function pagesOf(items: () => Iterable<ItemPlace>, query: ItemQuery): Prom
   let next: string | undefined
   do {
     const { after, limit, order } = checkItemQuery({ ...query, ...(next !== undefined && { after: next }) })
-    const places = await firstPlaces(items(), { order, after, count: limit + 1 }, undefined, noPause)
+    const { places } = await firstPlaces(items(), { order, after, count: limit + 1 }, undefined, noPause)
     pages.push(places.slice(0, limit))
     next = places.length > limit ? cursorOf(places[limit - 1]!) : undefined
   } while (next !== undefined)

@@ -28,6 +28,8 @@ export interface ArrivalPorts {
   readonly hosts: (world: string) => boolean
   /** Another server that hosts the world and can be reached. */
   readonly receiver: (world: string) => ReplicaId | undefined
+  /** How many of the items their storage has space for. The others stay in transit. */
+  readonly fits: (arrival: Arrival) => number
   /** Atomically withdraws the items from transit and deposits them in their target storage. */
   readonly deliver: (arrival: Arrival) => void
   /** Grants the rights to the items to another receiver. */
@@ -77,7 +79,7 @@ export class Arrivals {
   }
 
   private take(entry: EntryRow): void {
-    const { deliver, hosts, partition, passOn, receiver } = this.ports
+    const { deliver, fits, hosts, partition, passOn, receiver } = this.ports
     const { own, table } = partition
     const target = targetOfTransit(table.namespaceOf(entry).name)
     const total = table.total(entry)
@@ -88,7 +90,9 @@ export class Arrivals {
     if (backed > amount) this.candidates.mark(entry)
     const arrival = { ...target, entry, item: table.keyOf(entry), amount }
     if (amount > 0 && hosts(target.world)) {
-      deliver(arrival)
+      const fitting = fits(arrival)
+      if (fitting > 0) deliver({ ...arrival, amount: fitting })
+      if (fitting < amount) this.candidates.wait(entry)
       return
     }
     const next = amount > 0 ? receiver(target.world) : undefined

@@ -10,7 +10,7 @@ export const LOOKS_PER_SLICE = 256
 
 /** The progress of a transfer that runs on this server. */
 export interface RunProgress {
-  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'circling'
+  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'target-full' | 'circling'
   /** Items moved since this server began to run it. */
   readonly moved: bigint
   /** Kinds of items that wait for rights; counted up to `MAX_REMEMBERED`. */
@@ -66,7 +66,7 @@ export class Mover {
     const run = this.runs.get(transferId)
     if (!run) return undefined
     const { moved, waiting } = run
-    if (waiting > 0) return { state: 'waiting-for-rights', moved, waiting }
+    if (waiting > 0) return { state: run.isTargetFull ? 'target-full' : 'waiting-for-rights', moved, waiting }
     if (run.isCircling) return { state: 'circling', moved, waiting }
     return { state: this.due.atUs(run) === undefined ? 'idle' : 'moving', moved, waiting }
   }

@@ -19,6 +19,8 @@ export interface Route {
   readonly rate: number
   /** Whether an item, by its canonical key, is to be moved. */
   matches(item: string): boolean
+  /** How many of `most` items the target has space for. Absent: all of them. */
+  readonly fits?: (item: string, most: number) => number
   /** Moves items to a storage in another partition. Undefined if source and target share a partition. */
   readonly carry?: (from: EntryRow, item: string, amount: number) => void
   /** If true, `carry` puts the items in transit and another server deposits them in the target. Default false. */
@@ -79,6 +81,8 @@ export class TransferRun {
   readonly source: Namespace
   /** Items that were moved. */
   moved = 0n
+  /** Whether the kind that was looked at last lacked space in the target. */
+  isTargetFull = false
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
   private readonly rest = new CycleBackoff()
@@ -170,7 +174,10 @@ export class TransferRun {
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
     // The conversion is exact, because the result is at most `credit`, which is a number.
-    const most = Number(lesser(total, credit))
+    const due = Number(lesser(total, credit))
+    const most = this.route.fits?.(item, due) ?? due
+    this.isTargetFull = most < due
+    if (this.isTargetFull) this.candidates.wait(entry)
     const backed = available(entry)
     const amount = backed <= 0 ? 0 : Number(lesser(backed, most))
     if (amount > 0) {
@@ -184,7 +191,7 @@ export class TransferRun {
       this.move(entry, item, amount, circles)
       if (circles && total <= amount) this.rest.expect(entry, nowUs)
     }
-    if (amount === most && total > most) this.candidates.mark(entry)
+    if (amount === due && total > due) this.candidates.mark(entry)
     if (amount < most) {
       this.candidates.wait(entry)
       wanted(entry, most - amount)

@@ -13,7 +13,7 @@ export const BORROW_TIMEOUT_MS = 2_000
  * not urgent, and when every server is short, retries would be pure overhead. A donor that granted something gets
  * the short pause, because it gave only half of its surplus and still has more.
  */
-const DONOR_PAUSE_MS = { debt: 500, reserve: 5_000 } as const
+const DONOR_PAUSE_MS = { debt: 500, claim: 200, reserve: 5_000 } as const
 
 interface OpenAsk {
   readonly target: Quantity
@@ -64,7 +64,7 @@ export class Borrowing {
     // A grant can overtake its answer, which then arrives during the next request and must not count as a refusal.
     if (target !== undefined && target < ask.target) return
     this.asked.delete(donor)
-    const purpose = total > ask.before ? 'debt' : this.purpose
+    const purpose = total > ask.before && this.purpose === 'reserve' ? 'debt' : this.purpose
     this.pausedUntilMs.set(donor, nowMs + DONOR_PAUSE_MS[purpose])
   }
 

@@ -33,9 +33,9 @@ export class Demand {
   }
 
   /** Raises the reserve to at least `amount`. Unlike `add`, repeated calls do not accumulate. */
-  keep(amount: Quantity, nowMs: number): void {
+  keep(amount: Quantity, nowMs: number, factor = 1): void {
     this.decay(nowMs)
-    this.perMs = Math.max(this.perMs, Number(amount) / RESERVE_MS)
+    this.perMs = Math.max(this.perMs, (factor * Number(amount)) / RESERVE_MS)
     this.lastMs = this.atMs
   }
 

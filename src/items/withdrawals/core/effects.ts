@@ -14,8 +14,11 @@ export interface ItemPlace {
  */
 export interface BorrowAsk extends ItemPlace {
   readonly target: Quantity
-  /** For a debt the donor gives all it has. For a reserve it gives half of what it does not need itself. */
-  readonly purpose: 'debt' | 'reserve'
+  /**
+   * For a debt the donor gives all it has. For a claim it gives what its own callers do not need first. For a reserve
+   * it gives half of what it does not expect to need.
+   */
+  readonly purpose: 'debt' | 'claim' | 'reserve'
   /**
    * The sequence number up to which the target includes the donor's writes. Versions that never zero cells omit it,
    * which means all writes.
@@ -45,6 +48,8 @@ export type Effect =
   /** A `backed` withdrawal that was waiting for rights has succeeded or been refused. */
   | { readonly type: 'withdrawn'; readonly id: string }
   | { readonly type: 'refused'; readonly id: string; readonly shortage: Shortage }
+  /** The rights to an item that this owner claims may have changed. */
+  | { readonly type: 'claimed'; readonly owner: number }
 
 /** Why a backed withdrawal was refused: what is visible and who holds the rights. */
 export interface Shortage {
@@ -120,4 +125,9 @@ function parts<Element>(all: readonly Element[]): Element[][] {
  * The effects that need not wait for the journal. No other server relies on them, and callers learn of durability
  * from their receipt.
  */
-export const URGENT_EFFECTS: ReadonlySet<Effect['type']> = new Set(['borrow', 'refused', 'withdrawn'])
+export const URGENT_EFFECTS: ReadonlySet<Effect['type']> = new Set([
+  'borrow',
+  'claimed',
+  'refused',
+  'withdrawn',
+])

@@ -20,10 +20,11 @@ export class ItemState {
   /** Since when an explained overdraw has been visible. */
   overdrawnSinceMs: number | undefined
   /**
-   * Debts and reserves borrow separately, so that a refused reserve does not delay a debt. Both are created lazily,
+   * Each purpose borrows separately, so that a refused reserve does not delay a debt. All three are created lazily,
    * because most items never borrow.
    */
   private debt: Borrowing | undefined
+  private claim: Borrowing | undefined
   private reserve: Borrowing | undefined
 
   constructor(
@@ -47,12 +48,13 @@ export class ItemState {
   /** Forgets requests that have been answered or have timed out. */
   expire(nowMs: number): void {
     this.debt?.expire(nowMs)
+    this.claim?.expire(nowMs)
     this.reserve?.expire(nowMs)
   }
 
   /** Whether the state can be dropped, because nothing is in progress and the demand has decayed. */
   isIdle(nowMs: number): boolean {
-    const isBorrowing = this.debt?.isIdle === false || this.reserve?.isIdle === false
+    const isBorrowing = [this.debt, this.claim, this.reserve].some((each) => each?.isIdle === false)
     if (isBorrowing || this.waiting.length > 0 || this.overdrawnSinceMs !== undefined) return false
     return this.demand.isIdle(nowMs)
   }

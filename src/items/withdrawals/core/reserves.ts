@@ -5,16 +5,18 @@ import type { BorrowAsk, EffectQueue } from './effects.js'
 import type { ItemState } from './item-state.js'
 
 /**
- * Returns how much this server can grant. A debt may take all of its rights, while a reserve gets half of what local
- * waiters and the local reserve do not need.
+ * Returns how much this server can grant. A debt may take all of its rights. A claim gets what local waiters and the
+ * local claims that outrank it do not need. A reserve gets half of what is left beyond the local reserve.
  */
 export function spareRights(
   purpose: BorrowAsk['purpose'],
-  held: { readonly rights: Quantity; readonly available: Quantity; readonly reserve: Quantity },
+  held: Readonly<Record<'rights' | 'available' | 'claimed' | 'reserve', Quantity>>,
 ): Quantity {
-  const { rights, available, reserve } = held
+  const { rights, available, claimed, reserve } = held
   if (purpose === 'debt' || rights <= 0) return rights
-  const spare = subtractQuantities(available, reserve)
+  const unclaimed = subtractQuantities(available, claimed)
+  if (purpose === 'claim') return notNegative(unclaimed)
+  const spare = subtractQuantities(unclaimed, reserve)
   // Round up, so that the last item can also move to where it is wanted.
   return spare <= 0 ? 0 : half(spare)
 }

@@ -26,6 +26,7 @@ import {
   type ProvisionalWithdrawal,
 } from '../../../state/partition/provisional.js'
 import { ActiveItems } from './active-items.js'
+import { type Claim, Claims, POLL_CLAIM_MS, POLLERS, rightsWithinReach } from './claims.js'
 import { Debts } from './debts.js'
 import {
   type BorrowAnswer,
@@ -79,6 +80,7 @@ export class Settlement {
   private readonly effects: EffectQueue
   reachable: ReadonlySet<ReplicaId> = new Set()
   readonly waiting: RightsWaitQueue
+  readonly claims = new Claims()
 
   constructor(
     private readonly partition: Partition,
@@ -93,14 +95,15 @@ export class Settlement {
     this.debts = new Debts(partition, entries, this.index, conditions)
     this.waiting = new RightsWaitQueue(partition, this.items, this.effects)
     for (const item of this.index.items()) this.dirty.add(item)
-    partition.swept.isInUse = (entry) => this.items.has(entry) || this.index.hasUndecided(entry)
+    partition.swept.isInUse = (entry) =>
+      this.items.has(entry) || this.claims.has(entry) || this.index.hasUndecided(entry)
   }
 
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
   tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
     if (!this.conditions.isCertain() || !this.hasRights(entry, amount)) return false
     this.takeOut(entry, amount, alsoWrite)
-    this.items.took(entry, amount)
+    this.took(entry, amount)
     return true
   }
 
@@ -191,6 +194,7 @@ export class Settlement {
     if (this.conditions.isCertain()) this.renew(nowMs)
     for (const entry of this.index.items()) this.dirty.add(entry)
     for (const entry of this.waiting.refuseLate(nowMs, (item) => this.shortage(item))) this.dirty.add(entry)
+    for (const entry of this.claims.expire(nowMs)) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
     this.items.tick(nowMs)
     this.sweepItems(nowMs)
@@ -204,7 +208,12 @@ export class Settlement {
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const held = { rights: this.spendable(entry), available: this.available(entry), reserve }
+    const held = {
+      rights: this.spendable(entry),
+      available: this.available(entry),
+      claimed: this.claimedAgainst(from, entry),
+      reserve,
+    }
     const amount = lesser(wanted, spareRights(ask.purpose, held))
     // For a request from before the stable point, the record of what was passed since then may be gone.
     const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.stableUpTo
@@ -212,6 +221,19 @@ export class Settlement {
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask
     this.effects.answer(from, { storage, item, purpose, target, total: total() })
+  }
+
+  /**
+   * The rights that local claims keep from another server. When claims compete, the lower replica id collects first;
+   * without that order two servers could exchange the same rights for ever. A poller whose rights have arrived keeps
+   * them against everybody until it polls again, so the lower id cannot starve the others.
+   */
+  private claimedAgainst(asker: ReplicaId, entry: EntryRow): Quantity {
+    if (this.claims.isEmpty) return 0
+    if (this.partition.ownReplica.replica < asker)
+      return this.claims.target(this.entriesOf(entry), this.withinReach(entry))
+    const polled = this.claims.get(entry, POLLERS)
+    return polled?.keepsWhenMet && this.available(entry) >= polled.amount ? polled.amount : 0
   }
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
@@ -247,6 +269,42 @@ export class Settlement {
   /** Counts a backed withdrawal that was written outside this class, such as a transfer's move, as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.items.took(entry, amount)
+    if (this.claims.isEmpty) return
+    const polled = this.claims.get(entry, POLLERS)
+    if (polled && amount >= polled.amount) this.claims.release(entry, POLLERS)
+  }
+
+  /** How many items this server could take after borrowing from every server that it can reach. */
+  withinReach(entry: EntryRow): Quantity {
+    const { entries, partition, reachable } = this
+    const rights = rightsWithinReach(entries.rightsOf(entry), partition.ownReplica.replica, reachable)
+    return lesser(rights, notNegative(entries.total(entry)))
+  }
+
+  /**
+   * A synchronous caller wants rights that are not here, and is expected to ask again. This claims them for a moment,
+   * and counts `reserveFactor` times as many as demand. Returns whether there is anything to borrow.
+   */
+  poll(entry: EntryRow, wanted: Omit<Claim, 'untilMs'>, reserveFactor: number, nowMs: number): boolean {
+    // Most refused polls meet an empty storage, and must stay cheap.
+    if (this.entries.total(entry) <= 0) return false
+    const amount = lesser(wanted.amount, this.withinReach(entry))
+    if (amount <= 0 || (amount < wanted.amount && !wanted.acceptsFewer)) return false
+    this.items.of(entry, nowMs).demand.keep(amount, nowMs, reserveFactor)
+    const before = this.claims.get(entry, POLLERS)
+    if (before ? amount >= before.amount : this.claims.hasRoom(1))
+      this.claim(entry, POLLERS, { ...wanted, amount, untilMs: nowMs + POLL_CLAIM_MS })
+    return true
+  }
+
+  claim(entry: EntryRow, owner: number, claim: Claim): void {
+    this.claims.set(entry, owner, claim)
+    this.dirty.add(entry)
+  }
+
+  release(entry: EntryRow, owner: number): void {
+    this.claims.release(entry, owner)
+    if (this.claims.has(entry)) this.dirty.add(entry)
   }
 
   /** Whether this server made it, in any incarnation, and so reports how it ends. */
@@ -325,6 +383,7 @@ export class Settlement {
     this.confirmCovered(entry, nowMs)
     this.waiting.make(entry, (amount, alsoWrite) => this.takeOut(entry, amount, alsoWrite))
     this.borrow(entry, nowMs)
+    if (!this.claims.isEmpty) this.borrowForClaims(entry, nowMs)
   }
 
   /** Confirms what the rights that are here now cover. */
@@ -402,6 +461,22 @@ export class Settlement {
     this.items.of(entry, nowMs).borrowing('debt').ask(need, this.reachable, nowMs, this.effects)
   }
 
+  private borrowForClaims(entry: EntryRow, nowMs: number): void {
+    const entries = this.entriesOf(entry)
+    if (!entries.some((each) => this.claims.has(each))) return
+    const state = this.items.of(entry, nowMs)
+    const target = this.claims.target(entries, this.withinReach(entry))
+    const lacking = subtractQuantities(target, notNegative(this.available(entry)))
+    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects)
+    fillReserve(this.partition.own.rights(entry), state, this.reachable, nowMs, this.effects)
+    for (const [owner] of this.claims.of(entries))
+      if (owner !== POLLERS) this.effects.add({ type: 'claimed', owner })
+  }
+
+  private entriesOf(entry: EntryRow): EntryRow[] {
+    return [entry, ...this.entries.former(entry)]
+  }
+
   private renew(nowMs: number): void {
     const renewals = this.index.renewals(nowMs)
     for (const { entry, object } of renewals) this.partition.own.setObject(entry, object!)
@@ -426,7 +501,7 @@ export class Settlement {
   }
 
   private concerns(entry: EntryRow): boolean {
-    if (this.items.has(entry) || this.partition.own.rights(entry) < 0) return true
+    if (this.items.has(entry) || this.claims.has(entry) || this.partition.own.rights(entry) < 0) return true
     return this.index.hasUndecided(entry)
   }
 }

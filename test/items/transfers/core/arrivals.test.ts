@@ -25,6 +25,7 @@ class Server {
       partition: this.shared,
       hosts: () => this.hosts,
       receiver: () => this.others[0]?.replica,
+      fits: ({ amount }) => amount,
       deliver: ({ amount, entry, storage }) => {
         this.shared.own.withdraw(entry, amount)
         this.delivered += amount

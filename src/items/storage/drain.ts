@@ -1,0 +1,89 @@
+import { requireKnownOptions } from '../../base/model/options.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Quantity } from '../../state/model/rights.js'
+import {
+  type BorrowOptions,
+  checkBorrowOptions,
+  type OperationOptions,
+} from '../withdrawals/withdraw-options.js'
+import type { ItemView } from './item-view.js'
+import { Receipt } from './receipt.js'
+import type { ItemQuantity } from './storage-host.js'
+import type { StorageParts } from './storage-parts.js'
+
+/** Options of `Storage.drain()`. A drain is many operations, so it takes no operation id; give it a `scope` instead. */
+export type DrainOptions = Omit<BorrowOptions, 'operationId'>
+
+/** Items that a drain removed. */
+export interface DrainedItem {
+  /** The canonical item key. */
+  readonly item: string
+  /** The item's full text. Keep it, because the mesh forgets the text of a large item that no storage holds. */
+  readonly text: string
+  /** How many were removed. */
+  readonly amount: bigint
+}
+
+/** The outcome of `Storage.drain()`. */
+export interface DrainResult {
+  /** What was removed by backed withdrawals, and now belongs to the caller. */
+  readonly removed: readonly DrainedItem[]
+  /** What is still in the storage: its rights were out of reach, or it arrived during the drain. */
+  readonly remaining: readonly ItemQuantity[]
+  /** The receipt of the last withdrawal. Once that is durable, all of them are. */
+  readonly receipt: Receipt
+  /** Why the drain ended early, or undefined when it went through all items. */
+  readonly interruptedBy: Error | undefined
+}
+
+/** Kinds whose rights are borrowed together, and that are withdrawn in one turn of the event loop. */
+const KINDS_PER_ROUND = 256
+
+export async function drain(
+  { host, id, partition, withdrawals }: StorageParts,
+  view: ItemView,
+  options: DrainOptions,
+  takeHeld: (key: string, most: Quantity, options: OperationOptions) => Receipt,
+): Promise<DrainResult> {
+  requireKnownOptions('drain', options, { by: true, scope: true, timeoutMs: true, signal: true })
+  const { limit, operation } = checkBorrowOptions('drain', options)
+  host.requireWritable()
+  const { clock, scheduler } = host.environment
+  const untilMs = clock.monotonicMs() + limit.timeoutMs
+  const keys = [...view.items({})].map(({ item }) => item)
+  const removed: DrainedItem[] = []
+  let receipt = Receipt.ofNothing(host)
+  let interruptedBy: Error | undefined
+
+  const drainSome = (some: readonly string[]) => {
+    const namespace = partition.table.findNamespace(CellKind.counter, id)!
+    const items = some.flatMap((item) => {
+      const entry = namespace.entries.get(item)
+      const amount = entry === undefined ? 0 : withdrawals.entries.total(entry)
+      return entry !== undefined && amount > 0 ? [{ item, entry, amount }] : []
+    })
+    const timeoutMs = Math.max(0, untilMs - clock.monotonicMs())
+    return withdrawals.acquisitions.acquire({ items, acceptsFewer: true }, { ...limit, timeoutMs }, () => {
+      for (const { item, amount } of items) {
+        const text = view.textOf(item)
+        const taken = takeHeld(item, amount, operation)
+        if (taken.amount === 0n) continue
+        removed.push(jsonSafe({ item, text, amount: taken.amount }))
+        receipt = taken
+      }
+    })
+  }
+
+  try {
+    for (let first = 0; first < keys.length; first += KINDS_PER_ROUND) {
+      if (first > 0) await nextTurn(scheduler)
+      await drainSome(keys.slice(first, first + KINDS_PER_ROUND))
+    }
+  } catch (error) {
+    if (removed.length === 0) throw error
+    interruptedBy = error as Error
+  }
+  return { removed, remaining: [...view.items({})], receipt, interruptedBy }
+}

@@ -1,0 +1,118 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { endOfItemId } from '../../base/model/items/item-id.js'
+import { type DefinitionLookup, parseItemKey } from '../../base/model/items/item-key.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+
+/** The longest search text, and the most of a custom name that is searched. */
+export const MAX_SEARCH_LENGTH = 256
+/** Cached texts that a storage may keep beyond twice its number of kinds. */
+const SPARE_TEXTS = 1_024
+/** The most cached texts of one storage. Further kinds are searched without the cache. */
+export const MAX_SEARCH_TEXTS = 262_144
+
+/** Where games keep the name that a player sees: components since 1.20.5, NBT before, and Luanti's metadata. */
+const NAME_PATHS = [
+  ['custom_name'],
+  ['item_name'],
+  ['written_book_content', 'title'],
+  ['display', 'Name'],
+  ['title'],
+  ['description'],
+] as const
+const MAY_HAVE_NAME = /name|title|description/i
+const FORMATTING_CODE = /§./gu
+
+/**
+ * Searches a storage's items as a player expects it. Reading a custom name means parsing the item, which is far too
+ * slow to repeat on every keystroke, so the searchable text of each key is cached. A key's text never changes.
+ */
+export class SearchIndex {
+  private readonly texts = new Map<string, string>()
+  /** The default namespace and its colon, in the form that is searched. */
+  private readonly defaultPrefix: string
+
+  constructor(
+    namespace: string,
+    private readonly definitionOf: DefinitionLookup,
+  ) {
+    this.defaultPrefix = fold(`${namespace}:`)
+  }
+
+  /** @throws InvalidArgumentError */
+  test(search: string): (key: string) => boolean {
+    if (typeof search !== 'string' || search.length > MAX_SEARCH_LENGTH)
+      throw new InvalidArgumentError(`search: a text of up to ${MAX_SEARCH_LENGTH} characters expected`)
+    const wanted = fold(search).trim()
+    if (wanted === '') return () => true
+    if (wanted.includes(':')) return (key) => this.textOf(key).includes(wanted)
+    // Otherwise "craft" would find every item of Minecraft.
+    const { defaultPrefix } = this
+    return (key) => {
+      const text = this.textOf(key)
+      const at = text.indexOf(wanted)
+      if (at < 0 || at >= defaultPrefix.length || !text.startsWith(defaultPrefix)) return at >= 0
+      return text.includes(wanted, defaultPrefix.length)
+    }
+  }
+
+  /** Empties the cache once most of it describes items that have left the storage. */
+  trim(kinds: number): void {
+    if (this.texts.size > 2 * kinds + SPARE_TEXTS) this.texts.clear()
+  }
+
+  private textOf(key: string): string {
+    let text = this.texts.get(key)
+    if (text !== undefined) return text
+    const id = key.slice(0, endOfItemId(key))
+    const data = definitionHash(key) === undefined ? key.slice(id.length) : this.definitionOf(key)
+    text = [id.replaceAll('"', ''), ...namesIn(data ?? '')].map(fold).join('\n')
+    if (data !== undefined && this.texts.size < MAX_SEARCH_TEXTS) this.texts.set(key, text)
+    return text
+  }
+}
+
+/** Going through upper case makes "ß" equal "ss". The final sigma is the one letter that still depends on its position. */
+function fold(text: string): string {
+  return text
+    .normalize('NFKC')
+    .toUpperCase()
+    .toLowerCase()
+    .replaceAll('ς', 'σ')
+    .replace(/[_\s]+/g, ' ')
+}
+
+function namesIn(data: string): string[] {
+  if (!MAY_HAVE_NAME.test(data)) return []
+  try {
+    const { components } = parseItemKey(`any:item${data}`)
+    const names = NAME_PATHS.map((path) => plainText(path.reduce(field, components as unknown)))
+    return names
+      .filter((name) => name !== '')
+      .map((name) => name.replace(FORMATTING_CODE, '').slice(0, MAX_SEARCH_LENGTH))
+  } catch {
+    // A later version wrote the key in a notation that this one cannot parse, so only its id is searched.
+    return []
+  }
+}
+
+function field(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined
+}
+
+/** The visible text of a chat component, which may be a string, a list, a compound, or any of these as JSON text. */
+function plainText(component: unknown, mayBeJson = true): string {
+  if (Array.isArray(component)) return component.map((part) => plainText(part, false)).join('')
+  if (typeof component === 'string') return mayBeJson ? plainText(parsedJson(component), false) : component
+  if (typeof component !== 'object' || component === null) return ''
+  return ['text', 'raw', '', 'extra'].map((name) => plainText(field(component, name), false)).join('')
+}
+
+function parsedJson(text: string): unknown {
+  if (!/^["[{]/.test(text)) return text
+  try {
+    return JSON.parse(text)
+  } catch {
+    // A plain name such as "[Boss] Sword".
+    return text
+  }
+}
