@@ -13,9 +13,7 @@ async function vaultOf(mesh: TestMesh, capacity: NewStorageCapacity) {
 async function link(mesh: TestMesh, node: MeshNode, items: string[], targetWorld?: string) {
   const position = (x: number) => ({ x, y: 64, z: 0 })
   const source = { storage: 'mine', world: 'w', ownWorld: targetWorld !== undefined }
-  const from = await mesh.passUntil(
-    node.anchors.create({ ...source, position: position(0) }),
-  )
+  const from = await mesh.passUntil(node.anchors.create({ ...source, position: position(0) }))
   const target = { storage: 'vault', world: targetWorld ?? 'w', ownWorld: targetWorld !== undefined }
   const to = await mesh.passUntil(node.anchors.create({ ...target, position: position(1) }))
   return mesh.passUntil(node.transfers.create({ from: from.id, to: to.id, items, rate: 20 }))
