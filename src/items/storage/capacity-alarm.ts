@@ -5,7 +5,11 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import type { Room } from './room.js'
 
 /** A storage holds more than its capacity allows. Nothing is destroyed: it takes no insertions until it has space again. */
-export interface CapacityExcess extends StoragePlace {
+export interface CapacityExcess {
+  /** The id of the storage. */
+  readonly storage: string
+  /** Its world, or undefined when all servers share it. */
+  readonly world: string | undefined
   /** The limit that is exceeded. */
   readonly limit: 'items' | 'kinds' | 'perKind'
   /** By how many items or kinds. */
