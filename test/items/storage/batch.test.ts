@@ -25,7 +25,7 @@ t.test('a batch that is refused leaves nothing behind', async (t) => {
   t.throws(() => prepareBatch(place, [...writes, { item: 'stone', deposit: 1 }], () => 0), {
     code: 'INVALID_ARGUMENT',
     message:
-      'batch: it changes 257 items, at most 256 are possible (one item in two storages counts twice); use several batches',
+      'batch: it changes 257 items or more, at most 256 are possible (one item in two storages counts twice); use several batches',
   })
   const missing = [...writes.slice(1), { item: 'stone', withdraw: 1 }]
   t.throws(() => prepareBatch(place, missing, () => 0), { code: 'INSUFFICIENT_RIGHTS', ownRights: 0n })

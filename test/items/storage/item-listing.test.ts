@@ -42,7 +42,7 @@ t.test('filters', async (t) => {
     [{ components: { damage: 6 } }, []],
   ]
   for (const [filter, expected] of cases) t.same(found(filter), expected, JSON.stringify(filter))
-  t.same(Object.keys(ITEM_FILTER), ['prefix', 'items', 'has', 'components'])
+  t.same(Object.keys(ITEM_FILTER), ['prefix', 'search', 'items', 'has', 'components'])
   const bad: [ItemFilter, RegExp][] = [
     [{ prefix: 5 as never }, /^prefix: a text/],
     [{ items: [] }, /^items: a list/],
