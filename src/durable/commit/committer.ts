@@ -282,7 +282,7 @@ export class Committer {
       if (!flush) continue
       this.joined.gone(flush.generation)
       records.push(...partition.definitions.takeFresh().flatMap(inParts))
-      records.push(...partition.own.notes.take(flush.generation))
+      for (const note of partition.own.notes.take(flush.generation)) records.push(note)
       const encoded = flush.deltas.map((delta) => ({ delta, bytes: encodeDelta(delta) }))
       for (const { bytes } of encoded) records.push(...inParts(bytes))
       numbered.push({ partition, flush, encoded, reached: held?.numbered })
@@ -303,7 +303,7 @@ export class Committer {
       if (!added) continue
       this.joined.gone(added.generation)
       records.push(...partition.definitions.takeFresh().flatMap(inParts))
-      records.push(...partition.own.notes.take(added.generation))
+      for (const note of partition.own.notes.take(added.generation)) records.push(note)
       for (const record of added.records) records.push(...inParts(encodeUnnumbered(record)))
       this.groups.get(added.generation)?.waitFor(added.numbered)
       held.push(added.generation)

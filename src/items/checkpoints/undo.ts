@@ -1,6 +1,7 @@
 import { DefinitionMissingError, InsufficientRightsError } from '../../base/model/errors.js'
 import { amountOf, type ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { addQuantities, narrowQuantity, subtractQuantities } from '../../state/model/quantity.js'
 import { lesser, type Quantity } from '../../state/model/rights.js'
@@ -11,6 +12,9 @@ import { operationsOf } from '../storage/ledger-recorder.js'
 import type { UndoParts } from './checkpoint-parts.js'
 import { inTurns } from './in-turns.js'
 import { canPart } from './reconciliation.js'
+
+/** An undo waits for the journal after so many reversals. */
+const MAX_UNSYNCED_REVERSALS = 4_096
 
 /** An operation to undo, in the partition of its storages. */
 export interface Undoable {
@@ -31,6 +35,11 @@ interface Need {
  * borrowed.
  */
 export class Undo {
+  /** The group commits of the reversals since the last wait for the journal. */
+  private unsynced: WriteGroup[] = []
+  /** The place of the last reversal. Consecutive operations nearly always share it. */
+  private place: BatchPlace | undefined
+
   constructor(private readonly parts: UndoParts) {}
 
   /**
@@ -47,8 +56,10 @@ export class Undo {
     if (left.length === 0) return
     await renamesKnown
     left = await this.borrowAndPass(await this.pass(left), untilMs)
-    for await (const some of inTurns(host.environment.scheduler, left))
+    for await (const some of inTurns(host.environment.scheduler, left)) {
       for (const each of some) if (canPart(each.operation)) this.undo(each, this.spendableOf(each))
+      await this.keepPaceWithJournal()
+    }
   }
 
   /** Borrows and undoes for as long as rights keep arriving, and returns the operations that remain. */
@@ -61,9 +72,19 @@ export class Undo {
   /** Undoes what the local rights allow, and returns the other operations. */
   private async pass(operations: readonly Undoable[]): Promise<Undoable[]> {
     const left: Undoable[] = []
-    for await (const some of inTurns(this.parts.host.environment.scheduler, operations))
+    for await (const some of inTurns(this.parts.host.environment.scheduler, operations)) {
       left.push(...some.filter((each) => !this.undo(each)))
+      await this.keepPaceWithJournal()
+    }
     return left
+  }
+
+  /** Without this backpressure, a slow disk would let the notes of a whole undo pile up in one group commit. */
+  private async keepPaceWithJournal(): Promise<void> {
+    if (this.unsynced.length < MAX_UNSYNCED_REVERSALS) return
+    const groups = new Set(this.unsynced)
+    this.unsynced = []
+    await Promise.all([...groups].map((group) => group.durable.wait()))
   }
 
   /** Undoes the rest of an operation, or at most `most` of a deposit. Returns false if nothing could be changed. */
@@ -74,9 +95,7 @@ export class Undo {
     if (amount <= 0 || partition.takes !== 'everything') return false
     host.requireWritable()
     const place = this.placeOf(partition, operation)
-    const writes = canPart(operation)
-      ? [{ ...placeOfChange(operation), withdraw: amount }]
-      : reversed(operation)
+    const writes = canPart(operation) ? [partOfDeposit(operation, amount)] : reversed(operation)
     const prepared = this.prepare(place, writes)
     if (!prepared) return false
     const undone = addQuantities(operation.undone, amount)
@@ -92,6 +111,7 @@ export class Undo {
     ])
     for (const { entry } of prepared) host.changedHere(partition, entry)
     const group = host.groupOf(partition)
+    this.unsynced.push(group)
     recorder?.madeTogether(operationsOf(place, writes), { by: `undo:${operation.id}` }, group)
     return true
   }
@@ -171,15 +191,17 @@ export class Undo {
   }
 
   private placeOf(partition: Partition, { storage }: ScopedOperation): BatchPlace {
+    if (this.place?.partition === partition && this.place.storage === storage) return this.place
     const { settings, withdrawals } = this.parts
     const { entries } = withdrawals(partition)
-    return { ...settings, partition, entries, world: worldOfPartition(partition.name), storage }
+    this.place = { ...settings, partition, entries, world: worldOfPartition(partition.name), storage }
+    return this.place
   }
 }
 
-function placeOfChange({ changes }: ScopedOperation): Pick<BatchWrite, 'item' | 'storage'> {
+function partOfDeposit({ changes }: ScopedOperation, amount: Quantity): BatchWrite {
   const { item, storage } = changes[0]!
-  return { item, storage }
+  return { item, storage, withdraw: amount }
 }
 
 function reversed({ changes }: ScopedOperation): BatchWrite[] {

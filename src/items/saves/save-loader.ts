@@ -5,6 +5,7 @@ import {
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
 } from '../../base/model/errors.js'
+import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { markOfStored, type SaveMark } from './save-mark.js'
@@ -75,11 +76,18 @@ export class SaveLoader<State> {
   private async read(): Promise<StoredSave<State> | undefined> {
     this.requireWanted()
     let stored: StoredSave<State> | undefined
+    let unlisten: (() => void) | undefined
     try {
-      stored = await this.options.read()
+      // Reading has no side effects, so an abort need not wait for a store that hangs.
+      const aborted = new Promise<undefined>((resolve) => {
+        unlisten = onAbort(this.options.signal, () => resolve(undefined))
+      })
+      stored = await Promise.race([this.options.read(), aborted])
     } catch (cause) {
       this.requireWanted()
       throw new SaveDamagedError(this.scope, `read() failed with ${String(cause)}`, { cause })
+    } finally {
+      unlisten?.()
     }
     this.requireWanted()
     return stored

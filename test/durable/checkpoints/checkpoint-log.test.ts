@@ -1,5 +1,7 @@
 import fc from 'fast-check'
 import t from 'tap'
+import { encodeMessage } from '../../../src/base/codec/encode.js'
+import { MessageType } from '../../../src/base/codec/message-type.js'
 import { decodeTuple, messageTypeOf } from '../../../src/base/codec/safe-cbor.js'
 import {
   CheckpointLog,
@@ -9,7 +11,12 @@ import {
   MAX_SCOPES,
 } from '../../../src/durable/checkpoints/checkpoint-log.js'
 import { type MarkFacts, markText, readMark } from '../../../src/durable/checkpoints/mark.js'
-import { encodeMarks, MAX_MARKS, type ScopeMarks } from '../../../src/durable/checkpoints/scope-marks.js'
+import {
+  encodeMarks,
+  MAX_MARKS,
+  type MarkKind,
+  type ScopeMarks,
+} from '../../../src/durable/checkpoints/scope-marks.js'
 import { amountOf, type ScopedOperation } from '../../../src/durable/checkpoints/scoped-operation.js'
 import type { JournalNote } from '../../../src/state/partition/journal-notes.js'
 
@@ -24,11 +31,11 @@ class Journalled {
   private readonly queues = new Map<string, JournalNote[]>()
   private made = 0
 
-  begin(scope: string): MarkFacts {
+  begin(scope: string, kind: MarkKind = 'manual'): MarkFacts {
     const madeMs = this.log.madeMs(scope, this.nowMs)
     const text = markText('a', { scope, madeMs }, Uint8Array.from([0, 0, 0, 0, 0, ++this.made % 256]))
     const facts = readMark(text, 'a')
-    this.change(this.log.beginning(facts))
+    this.change(this.log.beginning(facts, kind))
     return facts
   }
 
@@ -341,4 +348,46 @@ t.test('an operation with all its fields is read as it was written', async (t) =
   const [read] = log.since('world:a', log.requireKept(mark, 0))
   t.same(read, operation)
   t.equal(amountOf(read!), 2n ** 200n)
+})
+
+t.test('marks that were journalled before they had a kind are manual ones', async (t) => {
+  const facts = readMark('mark1:a:5:000000000001:world:a', 'a')
+  const record = encodeMessage([MessageType.checkpoints, 'world:a', [[facts.text, 1, 5, true]]])
+  const log = new CheckpointLog()
+  log.replay(messageTypeOf(record), decodeTuple(record))
+  t.equal(log.requireKept(facts, 5).kind, 'manual')
+  t.same(log.admit({ world: 'a' }), ['world:a'])
+})
+
+t.test('a managed scope refuses operations instead of giving up its mark, which never ages', async (t) => {
+  const real = new Journalled()
+  const mark = real.begin('world:a', 'managed')
+  real.log.fence.lift('world:a')
+  for (let changes = 0; changes < MAX_CHANGES_OF_SCOPE; changes += MAX_BATCH) {
+    real.log.admit({ world: 'a' })
+    real.write(['world:a'], '', MAX_BATCH)
+  }
+  t.throws(() => real.log.admit({ world: 'a' }), { code: 'OVERLOADED', message: /session\.save/ })
+  real.nowMs += 2 * MARK_KEPT_MS
+  t.equal(real.list(mark).length, MAX_CHANGES_OF_SCOPE / MAX_BATCH)
+})
+
+t.test('a seal keeps only what was not undone, also in a snapshot, until it is released', async (t) => {
+  const real = new Journalled()
+  const mark = real.begin('world:a', 'managed')
+  real.write(['world:a'])
+  const partly = real.write(['world:a'])
+  for (const operation of real.list(mark)) real.undo(operation, operation.id === partly ? 2 : 5)
+  real.flush('')
+  real.change([real.log.sealing(mark)])
+  for (const restart of [() => undefined, () => real.crash(), () => real.snapshot(), () => real.crash()]) {
+    restart()
+    t.same(
+      real.list(mark).map(({ id, undone }) => [id, undone]),
+      [[partly, 2]],
+    )
+  }
+  real.change([real.log.releasing(mark)])
+  t.equal([...real.log.records()].length, 1)
+  t.throws(() => real.log.admit({ world: 'a' }), { code: 'SCOPE_CLOSED' })
 })

@@ -159,6 +159,15 @@ t.test('an abort ends the wait for the former server', async (t) => {
   t.equal(file.writes, 1)
 })
 
+t.test('an abort ends a read that hangs, and the scope can be opened again', async (t) => {
+  await using world = await twoServers()
+  const abort = new AbortController()
+  const opening = new Login(world.game, world.file).open({ read: () => new Promise(() => {}), signal: abort.signal })
+  abort.abort()
+  await t.rejects(opening, { code: 'ABORTED' })
+  t.equal((await world.login(world.game)).diamonds, 64)
+})
+
 t.test('a second login on the same server replaces the first', async (t) => {
   await using world = await twoServers()
   const first = await world.login(world.game)
