@@ -32,6 +32,7 @@ import { registryWhole } from './registry-whole.js'
 import { restoredMembers } from './restored-members.js'
 import { rightsHandedOver } from './rights-handed-over.js'
 import { rowsRepaired } from './rows-repaired.js'
+import { savesConserved } from './saves-conserved.js'
 import { settledWithdrawals } from './settled-withdrawals.js'
 import { soundCompensations } from './sound-compensations.js'
 import { soundMembers } from './sound-members.js'
@@ -90,6 +91,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   transferRates,
   noGrowth,
   checkpointsReconciled,
+  savesConserved,
   worldsApart,
   anchorsFound,
   crossedOnce,

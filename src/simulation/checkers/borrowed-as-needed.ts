@@ -6,6 +6,7 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
 import { gamesOf } from '../run/saved-game.js'
+import { travellersOf } from '../run/travellers.js'
 import { naiveGrant, naiveRights } from '../withdrawals/naive-rights.js'
 import { namesOf } from '../withdrawals/names-of.js'
 import type { Checker } from './checker.js'
@@ -40,7 +41,7 @@ export function borrowedAsNeeded(run: Run): Checker {
     const { node } = run.cluster.servers[server]!
     if (node === undefined || request.purpose !== 'debt') return
     // What a game undoes waits for rights as well, and is not in the harness's ledger.
-    if (gamesOf(run).length > 0) return
+    if (gamesOf(run).length > 0 || travellersOf(run).length > 0) return
     const key = keyOf(server, request)
     const requests = open.get(key) ?? new Map<string, Request>()
     open.set(key, requests)

@@ -53,8 +53,8 @@ export const EXPECTED = {
     definitionRequest: 'must occur',
     secrets: 'must occur',
     signedSum: 'must occur',
-    saveRequest: 'not yet: no workload opens saves',
-    saveAnswer: 'not yet: no workload opens saves',
+    saveRequest: 'must occur',
+    saveAnswer: 'must occur',
   } satisfies Record<LinkMessage, Expectation>,
 
   /** Sent by members of the Raft group. */
@@ -214,6 +214,7 @@ export const EXPECTED = {
     T1: 'must occur',
     T2: 'must occur',
     U1: 'must occur',
+    U2: 'must occur',
     V1: 'must occur',
     W3: 'must occur',
     W4: 'must occur',

@@ -16,6 +16,7 @@ import { olderCopyMutants } from './older-copies.js'
 import { renameMutants } from './renames.js'
 import { replicationMutants } from './replication.js'
 import { retirementMutants } from './retirements.js'
+import { saveMutants } from './saves.js'
 import { snapshotMutants } from './snapshots.js'
 import { strongMutants } from './strong.js'
 import { surfaceMutants } from './surface.js'
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...longLivesMutants,
   ...definitionMutants,
   ...checkpointMutants,
+  ...saveMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

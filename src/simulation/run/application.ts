@@ -61,7 +61,7 @@ function heardCompensated(
   run: Run,
   server: Server<MeshNode>,
   node: MeshNode,
-  { id, serverId }: WithdrawalCase,
+  { id, scope, serverId }: WithdrawalCase,
 ): void {
   if (serverId !== run.serverId(server.number))
     run.fail('W5', `${server.name} reports the compensation of ${id} by ${serverId}`, server.number)
@@ -77,6 +77,8 @@ function heardCompensated(
   ) {
     run.fail('W11', `${server.name} reports ${id} again, which was acknowledged`, server.number)
   }
+  // A workload that names scopes takes the items out of its own saved state.
+  if (scope !== undefined) return
   const draw = run.cluster.kernel.random.fork(`take-back-${id}`)
   if (before !== undefined || draw.chance(UNFOUND_SHARE)) return
   run.cluster.after(draw.integer(TAKE_BACK_MS.least, TAKE_BACK_MS.most), () => {

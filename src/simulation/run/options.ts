@@ -190,6 +190,7 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
   if (workload === 'chests') return forStrong(withoutForgetting(options), random.fork('strong'))
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
+  if (workload === 'saves') return forSaves(options)
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
   const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []
@@ -199,6 +200,8 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
 
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
+  if (workload === 'saves')
+    return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
   return workload === 'withdrawals' ? { ...rates, partition: Math.max(rates.partition, 4) } : rates
 }
 
@@ -255,6 +258,12 @@ function forCopyHunt(options: RunOptions, random: SeededRandom): RunOptions {
     depositShare: random.pick([1, 1, 0.7]),
     batchShare: 0,
   }
+}
+
+/** Items are conserved exactly only if no disk loses writes and no operator writes off a conflict. */
+function forSaves(options: RunOptions): RunOptions {
+  const resolvers = options.resolvers.map((choice) => (choice === 'manual' ? 'lower-id' : choice))
+  return { ...withoutForgetting(options), resolvers }
 }
 
 /** Workloads that need a strong group. */

@@ -26,6 +26,7 @@ import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
 import { reads } from './reads.js'
 import { renames } from './renames.js'
+import { saves } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { strong } from './strong.js'
 import { termHunt } from './term-hunt.js'
@@ -85,6 +86,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     reads,
     freeing,
     checkpoints,
+    saves,
     worlds,
     crossings,
     backends,

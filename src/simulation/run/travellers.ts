@@ -1,0 +1,35 @@
+import type { StoredSave } from '../../items/saves/save-options.js'
+import type { Run } from './run.js'
+
+/** The one item that travellers carry and exchange through the storages. */
+export const TRAVELLERS_ITEM = 'sim:carried'
+/** What a traveller owns at the first login. */
+export const STARTING_ITEMS = 100n
+export const TRAVELLERS_STORAGES = ['vault', 'bank'] as const
+
+/** A player who moves between servers. The save lies in a store that all servers share and that never loses it. */
+export interface Traveller {
+  readonly scope: { readonly player: string }
+  /** The state is the number of items in the inventory. It is negative while the player owes a correction. */
+  stored: StoredSave<bigint> | undefined
+  /** The last logout of the run has been saved. */
+  hasLeft: boolean
+}
+
+const travellers = new WeakMap<Run, Traveller[]>()
+
+/** The travellers of a run. Only the workload `saves` has any. */
+export function travellersOf(run: Run): Traveller[] {
+  const all = travellers.get(run) ?? []
+  travellers.set(run, all)
+  return all
+}
+
+/** How many of the travellers' items each running server sees in the storages. */
+export function storedOnEachServer(run: Run): bigint[] {
+  return run.cluster.servers.flatMap(({ node }) =>
+    node
+      ? [TRAVELLERS_STORAGES.reduce((sum, id) => sum + node.storage(id).quantity(TRAVELLERS_ITEM), 0n)]
+      : [],
+  )
+}

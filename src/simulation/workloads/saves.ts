@@ -1,0 +1,91 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { Run } from '../run/run.js'
+import { storedOnEachServer, type Traveller, travellersOf } from '../run/travellers.js'
+import { comeAbout } from './come-about.js'
+import { type SaveStore, Visit } from './visit.js'
+import type { Workload } from './workload.js'
+
+const STAY_MS = { least: 200, most: 4_000 } as const
+/** The interval at which a traveller who is not playing tries to move on. */
+const RETRY_MS = 300
+/** The share of moves in which the traveller logs out first. In the others a proxy connects to the next server at once. */
+const LOGOUT_SHARE = 0.5
+/** In a healed mesh, every save can be opened and closed within this time. */
+const LEFT_WITHIN_MS = 20_000
+
+/** Players move between servers with `node.saves`, and exchange items through the storages wherever they are. */
+export const saves: Workload = {
+  name: 'saves',
+  begin(run) {
+    const random = run.cluster.kernel.random.fork('workload-saves')
+    const untilUs = run.nowUs + run.options.safetyMs * 1_000
+    const store = { isConditional: random.chance(0.5), failureShare: random.pick([0, 0.05, 0.3]) }
+    const count = random.integer(2, 5)
+    for (let number = 0; number < count; number++) {
+      const traveller = { scope: { player: `traveller-${number}` }, stored: undefined, hasLeft: false }
+      travellersOf(run).push(traveller)
+      travel(run, traveller, store, random.fork(number), untilUs)
+    }
+  },
+  finish(run) {
+    const travellers = travellersOf(run)
+    const random = run.cluster.kernel.random.fork('last-visits')
+    for (const [number, traveller] of travellers.entries()) logOutForGood(run, traveller, random.fork(number))
+    comeAbout(run, 'U2', 'saves that are reconciled', LEFT_WITHIN_MS, () => {
+      const staying = travellers.find(({ hasLeft }) => !hasLeft)
+      if (staying) return `that of ${staying.scope.player} is not`
+      return new Set(storedOnEachServer(run)).size > 1 ? 'the servers disagree about the storages' : undefined
+    })
+  },
+}
+
+function travel(
+  run: Run,
+  traveller: Traveller,
+  store: SaveStore,
+  random: SeededRandom,
+  untilUs: number,
+): void {
+  let visit: Visit | undefined
+  let leavesAtUs = 0
+  const step = (number: number) => {
+    if (run.nowUs > untilUs || run.over) return
+    run.cluster.after(RETRY_MS, () => step(number + 1))
+    if ((visit?.isPlaying || visit?.isOpening) && run.nowUs < leavesAtUs) return
+    const draw = random.fork(number)
+    if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
+    // Without compare-and-swap the game has to ensure that one server at a time opens a save.
+    if (visit?.isOpening && !store.isConditional) return
+    visit = new Visit(run, traveller, draw.pick(run.cluster.servers), store, draw.fork('visit'))
+    visit.begin(untilUs)
+    leavesAtUs = run.nowUs + draw.integer(STAY_MS.least, STAY_MS.most) * 1_000
+  }
+  step(0)
+}
+
+/** One more login and logout reconciles whatever save is stored, and ends a session that is still open somewhere. */
+function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): void {
+  let visit: Visit | undefined
+  let isClosing = false
+  const step = (number: number) => {
+    if (traveller.hasLeft || run.over) return
+    run.cluster.after(RETRY_MS, () => step(number + 1))
+    if (visit?.isOpening || isClosing) return
+    const draw = random.fork(number)
+    const last = new Visit(
+      run,
+      traveller,
+      draw.pick(run.cluster.servers),
+      { isConditional: true, failureShare: 0 },
+      draw,
+    )
+    visit = last
+    last.begin(0, () => {
+      isClosing = true
+      last.leave(() => {
+        traveller.hasLeft = true
+      })
+    })
+  }
+  step(0)
+}

@@ -1,0 +1,210 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { NewSave, SaveWriteContext } from '../../items/saves/save-options.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
+import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { EventKind } from '../../virtual/kernel/event.js'
+import type { Server } from '../cluster/server.js'
+import { type Run, textOf } from '../run/run.js'
+import { STARTING_ITEMS, TRAVELLERS_ITEM, TRAVELLERS_STORAGES, type Traveller } from '../run/travellers.js'
+import { hasCode } from './counters.js'
+
+const STORE_FAILED = 'STORE_FAILED'
+/** The errors that a game has to expect from sessions and operations while faults are injected. */
+const REFUSALS = new Set([
+  STORE_FAILED,
+  'SAVE_OWNER_UNAVAILABLE',
+  'SCOPE_CLOSED',
+  'ABORTED',
+  'NOT_RUNNING',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+  'INSUFFICIENT_RIGHTS',
+  'INSUFFICIENT_QUANTITY',
+])
+const STEP_MS = { least: 5, most: 200 } as const
+const MOST_STORE_MS = 60
+/** The longest time between a withdrawal and the arrival of its items in the inventory. */
+const MOST_DELIVERY_MS = 150
+const OPEN_TIMEOUT_MS = 3_000
+const WITHDRAW_TIMEOUT_MS = 1_000
+const TAKE_BACK_SHARE = 0.6
+
+/** How the store of the saves behaves. */
+export interface SaveStore {
+  /** It compares and swaps, so that logins of one player may overlap. */
+  readonly isConditional: boolean
+  /** The share of writes that report a failure. Half of them have been stored nevertheless. */
+  readonly failureShare: number
+}
+
+/** The stay of a traveller in one server process, from the attempt to log in to the end of the session. */
+export class Visit {
+  private readonly abort = new AbortController()
+  private readonly generation: number
+  private session: SaveSession | undefined
+  private inventory = 0n
+  private isSettled = false
+
+  constructor(
+    private readonly run: Run,
+    private readonly traveller: Traveller,
+    private readonly server: Server<MeshNode>,
+    private readonly store: SaveStore,
+    private readonly random: SeededRandom,
+  ) {
+    this.generation = server.generation
+  }
+
+  /** Whether `open` may still write the save. */
+  get isOpening(): boolean {
+    return !this.isSettled && this.isAlive
+  }
+
+  get isPlaying(): boolean {
+    return this.isAlive && this.session?.signal.aborted === false
+  }
+
+  private get isAlive(): boolean {
+    return this.server.generation === this.generation && this.server.state !== 'down'
+  }
+
+  /** Logs in, and plays until `untilUs`. `opened` is called in the server's process if the login succeeds. */
+  begin(untilUs: number, opened: () => void = () => undefined): void {
+    const { node } = this.server
+    if (!node) {
+      this.isSettled = true
+      return
+    }
+    this.later(0, () =>
+      this.watch('open a save', async () => {
+        this.session = await this.open(node).finally(() => {
+          this.isSettled = true
+        })
+        const takeBack = (lost: WithdrawalCase) => this.takeBack(node, lost)
+        node.on('compensated', takeBack)
+        this.session.signal.addEventListener('abort', () => node.off('compensated', takeBack))
+        this.play(node, this.session, untilUs)
+        opened()
+      }),
+    )
+  }
+
+  /** The player disconnects. `closed` is called if a last save was written. */
+  leave(closed: () => void = () => undefined): void {
+    this.later(0, () => {
+      this.abort.abort()
+      const { session } = this
+      if (session) this.watch('close a save', () => session.close().then(closed))
+    })
+  }
+
+  private open(node: MeshNode): Promise<SaveSession> {
+    return node.saves.open<bigint>(this.traveller.scope, {
+      read: async () => {
+        await this.delay(MOST_STORE_MS)
+        const { stored } = this.traveller
+        await this.delay(MOST_STORE_MS)
+        return stored
+      },
+      apply: (state) => {
+        this.inventory = state ?? STARTING_ITEMS
+      },
+      correct: (corrections) => {
+        for (const { amount } of corrections) this.inventory += amount
+      },
+      snapshot: () => this.inventory,
+      write: (save, context) => this.write(save, context),
+      timeoutMs: OPEN_TIMEOUT_MS,
+      signal: this.abort.signal,
+    })
+  }
+
+  /** The process may die before the write takes effect, or after that and before it learns so. */
+  private async write(save: NewSave<bigint>, { replaces }: SaveWriteContext): Promise<void> {
+    const { random, store, traveller } = this
+    await this.delay(MOST_STORE_MS)
+    const isOutdated = store.isConditional && (traveller.stored?.mark ?? null) !== replaces
+    const fails = isOutdated || random.chance(store.failureShare)
+    if (!fails || (!isOutdated && random.chance(0.5))) traveller.stored = save
+    await this.delay(MOST_STORE_MS)
+    if (fails) throw Object.assign(new Error('the store refused the save'), { code: STORE_FAILED })
+  }
+
+  private play(node: MeshNode, session: SaveSession, untilUs: number): void {
+    if (this.run.nowUs > untilUs) return
+    this.later(this.random.integer(STEP_MS.least, STEP_MS.most), () => {
+      if (session.signal.aborted) return
+      this.watch('act in a session', () => this.act(node, session))
+      this.play(node, session, untilUs)
+    })
+  }
+
+  private async act(node: MeshNode, session: SaveSession): Promise<void> {
+    const { random } = this
+    const [one, other] = random.shuffle([...TRAVELLERS_STORAGES])
+    const storage = node.storage(one!)
+    const item = TRAVELLERS_ITEM
+    const amount = BigInt(random.integer(1, 30))
+    const options = { scope: session.scope, by: this.traveller.scope.player }
+    const kind = random.uniform()
+    if (kind < 0.1) await session.save()
+    else if (kind < 0.4) {
+      if (this.inventory < amount) return
+      storage.deposit(item, amount, options)
+      this.inventory -= amount
+    } else if (kind < 0.5) {
+      if (storage.tryWithdraw(item, amount, options)) this.inventory += amount
+    } else if (kind < 0.6) {
+      storage.batch(
+        [
+          { item, withdraw: amount + 1n },
+          { item, deposit: 1, storage: other! },
+        ],
+        options,
+      )
+      this.inventory += amount
+    } else if (kind < 0.8 && !this.run.options.backedOnly) {
+      storage.withdrawNow(item, amount, options)
+      this.inventory += amount
+    } else {
+      await session.run(async () => {
+        await storage
+          .withdraw(item, amount, { ...options, mode: 'backed', timeoutMs: WITHDRAW_TIMEOUT_MS })
+          .catch((error: unknown) => {
+            // With durability 'sync' this means that the items were taken and the disk has yet to accept the write.
+            if (!hasCode(error, new Set(['OUTCOME_UNKNOWN']))) throw error
+          })
+        await this.delay(MOST_DELIVERY_MS)
+        this.inventory += amount
+      })
+    }
+  }
+
+  /** Some compensations are left to the session of the next server, as they are when the player is offline. */
+  private takeBack(node: MeshNode, { amount, by, id }: WithdrawalCase): void {
+    if (by !== this.traveller.scope.player || !this.isPlaying || !this.random.chance(TAKE_BACK_SHARE)) return
+    this.watch('acknowledge a compensation', async () => {
+      if (node.withdrawals.acknowledge(id)) this.inventory -= amount
+    })
+  }
+
+  private watch(what: string, action: () => Promise<unknown>): void {
+    const { run, server, traveller } = this
+    run.ask(server, what, action(), (error) => {
+      if (error !== undefined && !hasCode(error, REFUSALS))
+        run.fail('U2', `${traveller.scope.player} cannot ${what}: ${textOf(error)}`, server.number)
+    })
+  }
+
+  private delay(mostMs: number): Promise<void> {
+    return new Promise((resolve) => this.later(this.random.uniform() * mostMs, resolve))
+  }
+
+  /** Runs a task in the process of this visit, unless that dies first. */
+  private later(delayMs: number, task: () => void): void {
+    if (this.isAlive)
+      this.server.machine.process?.schedule(Math.floor(delayMs * 1_000), EventKind.harness, task)
+  }
+}
