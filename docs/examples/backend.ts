@@ -2,7 +2,7 @@ import { log } from 'node:console'
 import { randomBytes } from 'node:crypto'
 import { MemoryBackend, MeshNode } from 'silo-mesh'
 
-// The servers share this instead of links. A backend in memory connects the servers of one process.
+// A MemoryBackend connects the servers of one process, which then need no links.
 const backend = new MemoryBackend()
 const secret = randomBytes(32)
 await using lobby = await MeshNode.start({ clusterId: 'skyblock', serverId: 'lobby-1', secret, backend })

@@ -13,7 +13,7 @@ const chest = node.storage('chest')
 chest.deposit('minecraft:iron_ingot', 8)
 chest.deposit('minecraft:stick', 2)
 
-// A recipe: all or nothing, here, on disk and on every other server, also across two storages.
+// A recipe is applied atomically, on disk and on every server, even across two storages.
 const recipe = [
   { item: 'minecraft:iron_ingot', withdraw: 3 },
   { item: 'minecraft:stick', withdraw: 2 },

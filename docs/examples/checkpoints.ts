@@ -16,7 +16,7 @@ const options = {
 const start = () => MeshNode.start({ ...options, dataDir: join(directory, 'data') })
 
 async function save(node: MeshNode, world: { chest: number }): Promise<void> {
-  // In the same turn: the mark, and the state that is saved with it.
+  // Take the mark and the state to save in the same turn of the event loop.
   const { durable, mark } = node.checkpoints.begin(scope)
   const text = JSON.stringify({ ...world, mark })
   // The storages must not be older than the save, even after a power cut.
@@ -53,7 +53,7 @@ log('doubled:', world.chest, 'and', node.storage('vault').quantity('minecraft:di
 
 const { operations, remaining } = await node.checkpoints.reconcile({ scope, mark }, 'undo')
 for (const { by, changes, outcome } of operations) log(by, changes[0]?.deposited, outcome)
-// What somebody else has taken out already cannot be undone: the game takes it from the chest instead.
+// A deposit that others have already withdrawn cannot be undone, so the game takes it from the chest.
 for (const { deposited } of remaining) world.chest -= Number(deposited)
 log('after:', world.chest, 'and', node.storage('vault').quantity('minecraft:diamond'))
 

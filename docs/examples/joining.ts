@@ -18,7 +18,7 @@ await using lobby = await MeshNode.start({
 await lobby.storage('vault').deposit('minecraft:diamond', 100).durable
 const { token } = await lobby.invites.create({ role: 'member' })
 
-// On the other machine. The options hold no secret: keep them for the next starts.
+// This part runs on the new machine. The options contain no secret, so store them for later starts.
 const dataDir = join(root, 'mine-1')
 const options = await redeemInvite({ token, serverId: 'mine-1', directory: dataDir })
 await using mine = await MeshNode.start({ ...options, dataDir })

@@ -32,7 +32,7 @@ const codec: StateCodec<Titles> = {
     ),
 }
 
-/** Two servers have named something at the same time: keep both, in one order. */
+/** Merges concurrent changes by keeping the titles of both servers, in a canonical order. */
 const resolver: StateResolver<Titles> = {
   resolve: (local, remote) => Object.fromEntries(Object.entries({ ...local, ...remote }).sort()),
 }
@@ -75,7 +75,7 @@ log('mine-1 has', copied.state, 'from the', copied.source)
 await mine.titles.save({ ...copied.state, ores: 'Ores' })
 await mine.node.flush('QUORUM')
 
-// The disk of the first one is lost.
+// The first server loses its file, and recovers the state from the cluster.
 rmSync(join(directory, 'lobby-1'), { recursive: true })
 const healed = await lobby.titles.load()
 log('lobby-1 has', healed.state, 'from the', healed.source)

@@ -7,7 +7,7 @@ await using first = await MeshNode.start({ ...common, serverId: 'first', found: 
 await using second = await MeshNode.start({ ...common, serverId: 'second', peers: [first.address] })
 await second.ready
 
-// Published events reach every server that is there within the retention time, each once per run of a node.
+// A published event reaches every server that connects within the retention time.
 const events = second.events.subscribe()
 first.events.publish({ type: 'STORAGE_SYNC_FULL', entityType: 'storage', entityId: 'vault' })
 for await (const event of events) {
@@ -16,6 +16,6 @@ for await (const event of events) {
   break
 }
 
-// Small shared values: the last writer wins. For hints and settings, never for quantities.
+// Shared values are last-writer-wins registers. Use them for settings, never for quantities.
 await first.state.set('motd', Buffer.from('welcome'), { timeToLiveMs: 60_000 }).reached('STRONG')
 log('motd:', Buffer.from(second.state.get('motd') ?? []).toString())

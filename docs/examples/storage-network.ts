@@ -17,11 +17,11 @@ vault.batch([
   { item: 'minecraft:iron_sword[damage=5]', deposit: 2 },
 ])
 
-// A search box: by pattern of the id, and by component.
+// A search box filters by a pattern of the id and by component.
 for (const { item, quantity } of vault.items({ items: ['*_sword'], has: ['damage'] }))
   log('found:', item, quantity)
 
-// A screen shows one page at a time, the most first.
+// A screen shows one page at a time, starting with the largest quantity.
 let after: string | undefined
 do {
   const page = await vault.list({ sort: 'quantity', limit: 3, ...(after !== undefined && { after }) })
@@ -42,7 +42,7 @@ function craft(storage: Storage, most: number): number {
     }
     tx.insert('iron_pickaxe', 1)
   }
-  // All of it is written as one. Without this call, nothing is.
+  // The commit writes all steps as one batch. Without it, nothing is written.
   tx.commit()
   return made
 }

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { ConflictError, MeshNode } from 'silo-mesh'
 
 const common = { clusterId: 'skyblock', secret: randomBytes(32), listen: { host: '127.0.0.1', port: 0 } }
-// Exactly one server founds the strong group, at its first start; all others are taken in by it.
+// Exactly one server founds the Raft group, and the others are added to it automatically.
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
 await using mine = await MeshNode.start({ ...common, serverId: 'mine-1', peers: [lobby.address] })
 await mine.ready
@@ -32,14 +32,14 @@ log('lobby-1 sees', (await lobby.anchors.get(hopper.id, { linearizable: true }))
 const transfer = await mine.transfers.create({ from: chest.id, to: hopper.id, items: ['minecraft:*_ore'] })
 log('transfer', transfer.items, transfer.rate)
 
-// One server at a time runs it: moves items at its rate, each move a batch that is never half done.
+// One server at a time runs the transfer, and each move is an atomic batch.
 const arrivals = mine.storage('bank').changes()
 lobby.storage('vault').deposit('minecraft:iron_ore', 40)
 for await (const { quantity } of arrivals) if (quantity >= 40n) break
 const { owner } = mine.transfers.status(transfer.id)
 log('run by', owner, [...lobby.transfers.progress(), ...mine.transfers.progress()][0]?.moved)
 
-// A lock of the whole mesh, with a fencing token that only grows and a signal that fires when the lock is lost.
+// A mesh-wide lock provides a fencing token, and a signal that fires when the lock is lost.
 const sold = await mine.locks.executeAtomic(
   'auction:17',
   (lock) => lock.fencingToken > 0n && !lock.signal.aborted,

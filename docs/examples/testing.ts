@@ -14,7 +14,7 @@ test('a sale takes diamonds that another server has put in', async () => {
   const lobby = await mesh.start('lobby-1')
   const mine = await mesh.start('mine-1')
   lobby.storage('shop').deposit('minecraft:diamond', 10)
-  await mesh.pass(5_000) // five seconds for the nodes, a moment for you
+  await mesh.pass(5_000) // five seconds of virtual time
   assert.equal(await mesh.passUntil(sell(mine, 4)), 'confirmed')
   assert.equal(mine.storage('shop').quantity('minecraft:diamond'), 6n)
 })

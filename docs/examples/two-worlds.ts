@@ -45,7 +45,7 @@ chest -= 10
 south.storageOf(mine).deposit('minecraft:cobblestone', 10, { scope, by: 'hopper' })
 log('chest:', chest, 'mine:', south.storageOf(mine).quantity('minecraft:cobblestone'))
 
-// The game crashes, and loads its save: the cobblestone is in the chest again. So it leaves the storage.
+// After a crash the loaded save has the cobblestone in the chest again, so the deposit must be undone.
 const loaded = JSON.parse(save)
 const { operations } = await south.checkpoints.reconcile({ scope, mark: loaded.mark }, 'undo')
 log('undone:', operations.length, 'by', operations[0]?.by)

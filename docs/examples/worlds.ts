@@ -16,13 +16,13 @@ await north.ready
 // A storage of a world is only on the servers that host the world.
 south.storage('chest', { world: 'nether' }).deposit('minecraft:gold_ore', 8)
 
-// Another server takes the world in while it runs. Its data has arrived when the promise resolves.
+// A running server starts to host the world. The promise resolves when the data has arrived.
 await north.worlds.add('nether')
 const chest = north.storage('chest', { world: 'nether' })
 log('north sees', chest.quantity('minecraft:gold_ore'))
 chest.deposit('minecraft:gold_ore', 2)
 
-// The first server gives the world up: another host must have everything first.
+// The first server drops the world, which waits until another host has all of its data.
 await south.worlds.drop('nether')
 log('south hosts', south.worlds.list(), 'north hosts', north.worlds.list())
 log('north sees', chest.quantity('minecraft:gold_ore'))
@@ -30,7 +30,7 @@ try {
   await north.worlds.drop('nether')
 } catch (error) {
   if (!(error instanceof ConflictError)) throw error
-  log('refused:', error.code) // the last copy: only with `force`
+  log('refused:', error.code) // dropping the last copy needs `force`
 }
 
 // Anchors of all worlds open the shared storages. Each world has its own positions.
