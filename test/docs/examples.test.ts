@@ -27,6 +27,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/provider.js'),
   typeof import('../../docs/examples/quickstart.js'),
   typeof import('../../docs/examples/registries.js'),
+  typeof import('../../docs/examples/saves.js'),
   typeof import('../../docs/examples/scenario.js'),
   typeof import('../../docs/examples/shared-state.js'),
   typeof import('../../docs/examples/storage-network.js'),
@@ -82,6 +83,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^mine-1 removes a block$/m,
   ],
   // A scenario prints nothing when it is loaded. test/package plays it with the installed command.
+  'saves.ts': [/^please wait for mine$/m, /^steve has 44 and the vault 20n$/m],
   'scenario.ts': [],
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
   'storage-network.ts': [

@@ -41,6 +41,8 @@ const changed = {
   level: v.picklist(CONSISTENCY_LEVELS),
 }
 
+const scope = v.union([v.object({ world: v.string() }), v.object({ player: v.string() })])
+
 const withdrawalCase = v.object({
   id: v.string(),
   server_id: v.string(),
@@ -49,6 +51,9 @@ const withdrawalCase = v.object({
   amount: quantity,
   made_at_ms: v.number(),
   state: v.string(),
+  by: v.nullish(v.string()),
+  operation_id: v.nullish(v.string()),
+  scope: v.nullish(v.union([scope, v.array(scope)])),
 })
 
 /** Storages and what is in them. Whatever a response says has changed, is as durable as the level says. */
