@@ -96,7 +96,8 @@ async function startNode(
     .then(() => consumeFounding(disk, dataDir))
     .then(
       () => options.logger?.info({ groupId: node.raft.view()?.groupId }, 'founded the strong group'),
-      (error: unknown) => options.logger?.warn({ error }, 'the mark of the founding could not be removed'),
+      (error: unknown) =>
+        options.logger?.warn({ error }, 'the marker file for founding the strong group could not be removed'),
     )
   return node
 }

@@ -57,7 +57,7 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
       getOutHasColors: () => false,
       getErrHasColors: () => false,
     })
-    .showHelpAfterError('(add --help for what can be said)')
+    .showHelpAfterError('(add --help for usage)')
     .addHelpText('after', EXIT_CODE_HELP)
   addInit(program, context)
   addJoin(program, context)

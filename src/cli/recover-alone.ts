@@ -47,7 +47,7 @@ async function waitUntilFounded({ environment }: CommandContext, node: MeshNode)
     timeoutMs: RECOVERY_TIMEOUT_MS,
     expired: () =>
       new NoQuorumError(
-        `this server does not lead after ${RECOVERY_TIMEOUT_MS} ms: look at its log, and repeat`,
+        `this server has not become leader after ${RECOVERY_TIMEOUT_MS} ms: check its log, and try again`,
       ),
   })
   try {

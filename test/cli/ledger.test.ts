@@ -95,7 +95,7 @@ t.test('ledger: of a running server, followed, and of one that has stopped', asy
   t.equal(await sticks.interrupt(), 0)
   await stop()
   const stopped = await silo(['ledger', '--limit', '4', '--json', ...here])
-  t.match(stopped, { exitCode: 0, stderr: /no node runs here/ })
+  t.match(stopped, { exitCode: 0, stderr: /no node is running here/ })
   t.match(
     stopped.stdout
       .trim()

@@ -116,7 +116,7 @@ t.test('a wrong DHT address is found before anything is written', async (t) => {
   const init = ['init', '--cluster', 'sky', '--server', 'one', '--data-dir', `${root}/one`]
   t.match(await silo([...init, '--swarm', '--dht', wrong]), {
     exitCode: 78,
-    stderr: /what answers there is no DHT node.*silo-mesh dht/s,
+    stderr: /the service there is not a DHT node.*silo-mesh dht/s,
   })
   t.match(await silo(['dht', '--host', '127.0.0.1', '--port', String(PORT + 20), '--dht', wrong]), {
     exitCode: 78,

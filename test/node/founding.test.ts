@@ -58,7 +58,7 @@ t.test('a founder waits for peers that have not said whether there is a group', 
   const port = await freePort()
   const a = await mesh.start('a', { found: true, raft, peers: [`ws://127.0.0.1:${port}`] })
   await t.rejects(a.anchors.create(at(1), { timeoutMs: 500 }), { code: 'NO_QUORUM' })
-  t.match(a.status().strongProblem, new RegExp(`ws://127.0.0.1:${port} must say first`))
+  t.match(a.status().strongProblem, new RegExp(`ws://127.0.0.1:${port} must first confirm`))
   const b = await mesh.start('b', {
     found: true,
     raft,

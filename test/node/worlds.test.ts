@@ -91,7 +91,7 @@ t.test('a world with writes that wait for a number is not dropped, not even when
   chest(again).deposit(DIRT, 5)
   await mesh.pass(1_000)
   t.equal(again.status().numberingHeld, true)
-  await t.rejects(mesh.passUntil(again.worlds.drop('nether', { force: true })), /wait for a number/)
+  await t.rejects(mesh.passUntil(again.worlds.drop('nether', { force: true })), /have not been replicated/)
   t.same(again.worlds.list(), ['nether'])
   t.equal(chest(again).quantity(DIRT), 5n)
 })

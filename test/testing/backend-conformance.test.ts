@@ -138,5 +138,5 @@ t.test('servers without links notice a backend that does nothing', async (t) => 
     { timeoutMs: 1_000 },
   )
   const rule = 'servers without links deposit, borrow, settle and audit'
-  await t.rejects(bodies.get(rule)!(), /does not keep what servers store there/)
+  await t.rejects(bodies.get(rule)!(), /did not retain the data written to it/)
 })

@@ -112,7 +112,7 @@ function requireVoter(node: MeshNode, server: string): void {
   if (view === undefined) throw new NoQuorumError('this server takes no part in the strong group yet')
   const voters = view.peers.flatMap(({ serverId, voter }) => (voter ? [serverId] : []))
   if (!voters.includes(server))
-    throw new NotFoundError(`${server} is no voter of the strong group; voters: ${voters.join(', ')}`)
+    throw new NotFoundError(`${server} is not a voter in the strong group; voters: ${voters.join(', ')}`)
 }
 
 /** Resolves when that server leads. @throws OutcomeUnknownError */
@@ -122,7 +122,8 @@ async function leads(
   environment: Environment,
   timeoutMs: number,
 ): Promise<void> {
-  const expired = () => new OutcomeUnknownError(`${server} does not lead after ${timeoutMs} ms; it may yet`)
+  const expired = () =>
+    new OutcomeUnknownError(`${server} has not become leader after ${timeoutMs} ms, but still may`)
   const deadline = new Deadline({ environment, timeoutMs, expired })
   try {
     while (node.raft.view()?.leader !== server) await deadline.wait(pause(environment.scheduler, LOOK_MS))

@@ -230,7 +230,7 @@ export const reportRoutes = {
   ),
   members_take_over: call(
     'POST /v1/members/take-over',
-    'Say that no other process has the name of this server any more',
+    'Declare that no other process uses the name of this server',
     {},
     v.object({ server_id: v.string(), taken_over: v.array(v.string()) }),
   ),
@@ -251,7 +251,7 @@ export const reportRoutes = {
   ),
   ledger: stream(
     'GET /v1/ledger',
-    'List what was done on this server; follow: go on with what comes',
+    'List the operations on this server; with follow, keep streaming new ones',
     {
       item: optionalText,
       storage: optionalText,

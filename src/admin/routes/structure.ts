@@ -161,7 +161,7 @@ export const structureRoutes = {
   ),
   rename_delete: call(
     'DELETE /v1/renames/{from}',
-    'End a rename: the former id is a name of its own again',
+    'End a rename, which makes the former id a separate item again',
     { from: v.string(), timeout_ms: timeoutMs },
     v.object({ from: v.string(), deleted: v.boolean() }),
   ),
@@ -186,7 +186,7 @@ export const structureRoutes = {
   ),
   raft_confirm: call(
     'POST /v1/raft/confirmation',
-    'Say that the data directory of this server is no older copy',
+    'Declare that the data directory of this server was not restored from an older copy',
     {},
     raft,
   ),

@@ -77,7 +77,7 @@ export class MessageNetwork implements Network {
   dial({ address, handshakeTimeoutMs, keyPair, signal }: DialOptions): Promise<Channel> {
     const { environment } = this.options
     const server = serverAtBackend(address)
-    if (!server) return Promise.reject(new DialError(`${address} is no address at a backend`))
+    if (!server) return Promise.reject(new DialError(`${address} is not a backend address`))
     if (signal?.aborted) return Promise.reject(new DialError(`${address}: given up`))
     const conversation = environment.random.bytes(CONVERSATION_ID_BYTES)
     const nonce = environment.random.bytes(NONCE_BYTES)

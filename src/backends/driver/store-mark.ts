@@ -16,7 +16,7 @@ export async function requireOwnStore({ cells }: BackendSession, mark: string): 
     await cells.offer([{ partition: MARKS, replica: mark, from: 0, to: 1, bytes: Buffer.from(mark) }])
     first = (await marks())[0]
   }
-  if (first === undefined) throw new BackendRefusedError('the backend does not keep what servers store there')
+  if (first === undefined) throw new BackendRefusedError('the backend did not retain the data written to it')
   if (first !== mark)
     throw new ForeignStoreError(
       'the backend holds the data of another mesh, whose servers have another secret',

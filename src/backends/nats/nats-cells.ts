@@ -137,7 +137,7 @@ export class NatsCells implements CellStore {
         await this.removeReplaced(pieces[0]!, new PieceTable([...before.table.pieces, ...added]), table)
       return isGapless
     }
-    throw new Error(`the pieces of ${replica} change all the time`)
+    throw new Error(`the pieces of ${replica} keep changing`)
   }
 
   /** One cut removes all that is older than the oldest piece. A piece that never changes would keep the rest for ever. */

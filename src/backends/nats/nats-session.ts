@@ -47,7 +47,7 @@ export class NatsSession implements BackendSession {
     const messageBytes = (connection.info?.max_payload ?? 0) - OVERHEAD_BYTES
     if (messageBytes < MAX_COMMAND_BYTES + OVERHEAD_BYTES)
       throw new BackendRefusedError(
-        'NATS takes too short messages: set max_payload to 1MB, which is its default',
+        'the message size limit of NATS is too low: set max_payload to 1MB, which is its default',
       )
     const subjects = new NatsSubjects(prefix, clusterId)
     this.subjects = subjects

@@ -41,7 +41,7 @@ export class RedisBackend implements Backend {
       throw new ConfigError('RedisBackend: a URL that begins with redis:// or rediss:// expected')
     // Braces would move all keys into one slot.
     if (!/^[\w.-]+$/.test(prefix))
-      throw new ConfigError('RedisBackend: the prefix has other signs than a-z A-Z 0-9 _ . -')
+      throw new ConfigError('RedisBackend: the prefix may contain only a-z A-Z 0-9 _ . -')
     this.#place = { urls, options: { ...(password !== undefined && { password }), ...options } }
     this.#prefix = prefix
   }

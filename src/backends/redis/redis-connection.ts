@@ -69,7 +69,9 @@ async function firstThatAnswers(driver: Driver, { urls, options }: RedisPlace): 
       client.disconnect()
       // A Redis without TLS waits for the rest of what it takes for a command.
       const isSilent = url.startsWith('rediss:') && (error as NodeJS.ErrnoException).code === 'ETIMEDOUT'
-      failure = isSilent ? new Error('no answer: Redis is away, or has no TLS at this port') : error
+      failure = isSilent
+        ? new Error('no answer: Redis is unreachable, or does not use TLS on this port')
+        : error
     }
   }
   throw failure

@@ -26,7 +26,12 @@ const MEANINGS: readonly Meaning[] = [
     'the Redis user lacks a permission that docs/guide/backends.md lists',
     true,
   ],
-  [/READONLY|MISCONF|NOREPLICAS|OOM command/, BackendReadOnlyError, 'Redis takes no writes at present', true],
+  [
+    /READONLY|MISCONF|NOREPLICAS|OOM command/,
+    BackendReadOnlyError,
+    'Redis is refusing writes at present',
+    true,
+  ],
 ]
 
 const TLS_CODES = /^(ERR_TLS|ERR_SSL|CERT_|EPROTO|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/

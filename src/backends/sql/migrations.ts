@@ -71,7 +71,7 @@ async function versionOf(
     for (const name of TABLE_NAMES) {
       if (await engine.hasTable(db, name))
         throw new BackendSchemaError(
-          `the database has a table ${name} of another program under our prefix: give a \`prefix\` of its own`,
+          `the database has a table ${name} of another program under our prefix: choose a different \`prefix\``,
         )
     }
     return undefined

@@ -74,7 +74,7 @@ export class InsufficientQuantityError extends SiloMeshError {
     const { item, requested, visible, attainable = visible } = facts
     const found =
       attainable < visible
-        ? `${visible} are visible on this server, and only ${attainable} of them can be had at present`
+        ? `${visible} are visible on this server, and only ${attainable} of them can be withdrawn at present`
         : `only ${visible} are visible on this server`
     super(`withdraw of ${requested} ${item} refused: ${found}`)
     this.requested = requested
@@ -430,7 +430,7 @@ export class DhtAddressError extends SiloMeshError {
   readonly retryable = false
   constructor(address: string) {
     super(
-      `${address}: what answers there is no DHT node. Give the address that \`silo-mesh dht\` prints; the protocol is UDP`,
+      `${address}: the service there is not a DHT node. Give the address that \`silo-mesh dht\` prints; the protocol is UDP`,
     )
   }
 }
@@ -552,7 +552,7 @@ export class DepartureRefusedError extends SiloMeshError {
     readonly reason: 'no-peer' | 'no-quorum' | 'last-voter' | 'last-host' | 'retiring',
     advice: string,
   ) {
-    super(`this server does not leave: ${advice}`)
+    super(`this server cannot leave: ${advice}`)
   }
 }
 

@@ -43,7 +43,7 @@ function checkName(value: unknown, maxBytes: number, what: string): string {
   if (LONE_SURROGATE.test(value)) refuse('has half a character (a lone surrogate)')
   if (BREAKING.test(value)) refuse('has a control character or a line break: leave it out')
   if (!VISIBLE.test(value)) refuse('has no visible character')
-  if (value === '.' || value === '..') refuse('means a folder in an address: add another character')
+  if (value === '.' || value === '..') refuse('would be a directory in a URL path: add another character')
   const name = value.normalize('NFC')
   const bytes = utf8Length(name)
   return bytes > maxBytes ? refuse(`has ${bytes} bytes as UTF-8, at most ${maxBytes}`) : name

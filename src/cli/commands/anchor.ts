@@ -42,7 +42,7 @@ export function addAnchor(program: Command, context: CommandContext): void {
     .command('show')
     .description('Show one anchor')
     .argument('<id>')
-    .option('--linearizable', 'ask the strong group: as new as can be, and an error without a majority')
+    .option('--linearizable', 'read linearizably; fails without a majority of the strong group')
   addTimeout(addClientOptions(show)).action(
     (id: string, options: TimedOptions & { linearizable?: boolean }) => showAnchor(context, id, options),
   )
@@ -52,9 +52,9 @@ export function addAnchor(program: Command, context: CommandContext): void {
     .argument('<storage>')
     .requiredOption('--world <id>', 'world in which it is')
     .requiredOption('--at <x,y,z>', 'where, like --at=-12,64,3')
-    .option('--own-world', 'the storage is one of that world, instead of one that all servers share')
+    .option('--own-world', 'the storage belongs to that world instead of being shared by all servers')
     .option('--id <uuid>', 'for a retry after an unknown outcome: the same id makes one anchor')
-    .option('--metadata <name=value>', 'a small fact to keep with it (repeatable)', appended)
+    .option('--metadata <name=value>', 'metadata to store with it (repeatable)', appended)
   addTimeout(addClientOptions(create)).action((storage: string, options: CreateOptions) =>
     createAnchor(context, storage, options),
   )

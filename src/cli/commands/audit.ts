@@ -32,7 +32,7 @@ export function addAudit(
     .description('Compare all servers and check their sums')
     .option(
       '--timeout-ms <ms>',
-      'how long to try; what is not compared by then is named',
+      'how long to try; the report names whatever was not compared by then',
       wholeNumber(1, MAX_AUDIT_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
     )
@@ -87,12 +87,12 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   if (outcome === 'mismatch')
     stderr.write(
       servers.some(isDefect) || other_groups.length > 0
-        ? 'a defect: keep the data directories and the logs of these servers\n'
+        ? 'this is a bug in silo-mesh: keep the data directories and logs of these servers\n'
         : 'more was withdrawn than there was: two processes have run on copies of one data directory, or it is a defect\n',
     )
   else if (outcome === 'incomplete')
     stderr.write(
-      'nothing is wrong as far as could be seen; repeat when all servers are linked, or give it more time\n',
+      'no fault was found, but the audit is incomplete; repeat it when all servers are linked, or with a longer timeout\n',
     )
   return outcome
 }
@@ -122,9 +122,10 @@ function explain({ server_id, differences, undecided, books }: Server): string[]
     const what = items.length > 0 ? `: ${items.join(', ')}` : ''
     lines.push(`${server_id} differs in what ${placeOf(difference)} wrote${what}`)
   }
-  for (const place of undecided) lines.push(`${server_id} was not compared in what ${placeOf(place)} wrote`)
+  for (const place of undecided)
+    lines.push(`${server_id} could not be compared for the writes of ${placeOf(place)}`)
   for (const place of books?.altered ?? [])
-    lines.push(`${server_id}: cells of ${placeOf(place)} are not what its checksum says`)
+    lines.push(`${server_id}: cells of ${placeOf(place)} do not match their checksum`)
   for (const { carriers, state, ...place } of books?.forgeries ?? [])
     lines.push(
       `${server_id}: ${placeOf(place)}: ${FORGERY_TEXTS[state]}; they came by ${carriers.join(', ')}`,

@@ -44,7 +44,7 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
     .option('--all', 'every scenario that comes with the package')
     .option('--servers <n>', 'how many', wholeNumber(MIN_SERVERS, MAX_SERVERS), 5)
     .option('--seconds <n>', 'how long the clients work', wholeNumber(MIN_SECONDS, MAX_SECONDS), 60)
-    .option('--seed <n>', 'who does what, and what goes wrong where', wholeNumber(0, 2 ** 31), 1)
+    .option('--seed <n>', 'seed for the workload and the faults', wholeNumber(0, 2 ** 31), 1)
     .option('--out <directory>', 'for histories and reports', DEFAULT_OUT)
     .addOption(
       new Option('--backend <type>', 'start a private one, and use it instead of links').choices([

@@ -31,7 +31,7 @@ export function addDemo(
       wholeNumber(MIN_SECONDS, MAX_SECONDS),
       DEFAULT_SECONDS,
     )
-    .option('--seed <n>', 'who does what, and who is cut and killed', wholeNumber(0, 2 ** 31), 1)
+    .option('--seed <n>', 'seed for the workload, the partitions and the crashes', wholeNumber(0, 2 ** 31), 1)
     .addOption(
       new Option('--backend <type>', 'no links: the servers share a private server of that type').choices(
         Object.keys(PRIVATE_BACKENDS),

@@ -18,7 +18,10 @@ export function addHome(program: Command, context: CommandContext): void {
     .command('move')
     .description('Move them to the mesh, or to a backend')
     .argument('<place>', 'mesh, or the name of a backend')
-    .option('--accept-data-loss', 'do not ask the present home: what this server lacks is lost')
+    .option(
+      '--accept-data-loss',
+      'do not consult the current home; strong writes that this server lacks are lost',
+    )
   addClientOptions(move)
     .addHelpText('after', `\n${MOVING}`)
     .action(async (place: string, options: CommonOptions & { readonly acceptDataLoss?: boolean }) => {

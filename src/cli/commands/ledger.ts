@@ -39,13 +39,18 @@ export function addLedger(program: Command, context: CommandContext): void {
     .description('Show who did what on one server, and how it ended')
     .option('--item <item>', 'only that item')
     .option('--storage <id>', 'only that storage')
-    .option('--by <who>', 'only what was done by that one, as the game server names it')
+    .option('--by <who>', 'only the operations of this actor, as named by the game server')
     .option(
       '--since <time>',
       'only what was done since: a span like 90s, 15m, 2h, 7d, or a date like 2026-11-27',
       since,
     )
-    .option('--limit <n>', 'the newest so many of these', wholeNumber(1, MAX_LIMIT), DEFAULT_LIMIT)
+    .option(
+      '--limit <n>',
+      'show only this many of the newest lines',
+      wholeNumber(1, MAX_LIMIT),
+      DEFAULT_LIMIT,
+    )
     .option('--follow', 'continue with new lines, until Ctrl-C')
   addClientOptions(command).addHelpText(
     'after',
@@ -91,7 +96,7 @@ async function showLedger(context: CommandContext, options: LedgerCommandOptions
       const advice = 'give --data-dir the directory of a server, like data/lobby-1'
       throw new UsageError(`there is no directory ${dataDir}: ${advice}`)
     }
-    stderr.write('no node runs here: this is what its files hold\n')
+    stderr.write('no node is running here; reading the ledger from its files\n')
     const kept = await readLedger(environment.disk, dataDir, limit, checkQuery(asked))
     for await (const entry of kept) print(toWire(entry))
   } finally {

@@ -87,7 +87,8 @@ async function showPeers(context: CommandContext, options: CommonOptions): Promi
     match_index === null ? '' : String(match_index),
   ])
   printTable(stdout, ['server', 'part', 'answers', 'holds up to'], rows)
-  if (view.role !== 'leader') stderr.write('only the leader knows who answers and what they hold: ask it\n')
+  if (view.role !== 'leader')
+    stderr.write('only the leader knows the state of each member: run this command there\n')
 }
 
 async function showEnded(context: CommandContext, options: CommonOptions): Promise<void> {

@@ -49,7 +49,7 @@ async function renameItem(
   )
   if (!done.found)
     context.stderr.write(
-      `this server sees no such item: is ${done.from} spelled rightly? \`silo-mesh storage end-rename\` takes it back\n`,
+      `this server sees no such item: is ${done.from} spelled correctly? \`silo-mesh storage end-rename\` undoes the rename\n`,
     )
 }
 
@@ -71,5 +71,5 @@ async function endRename(
 ): Promise<void> {
   const done = await ask(context, options, 'rename_delete', { from, timeout_ms: timeoutMs }, timeoutMs)
   if (options.json) printJson(context.stdout, done)
-  else context.stdout.write(`${from} is a name of its own again\n`)
+  else context.stdout.write(`${from} is a separate item again\n`)
 }

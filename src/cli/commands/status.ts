@@ -38,7 +38,7 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     const waiting = status.partitions.reduce((sum, { unnumbered }) => sum + unnumbered, 0)
     lines.push([
       'waiting',
-      `restarted, and has not yet heard from its peers: own writes (to ${waiting} entries) stay here until then`,
+      `restarted and has not heard from its peers yet; local writes to ${waiting} entries are not replicated until then`,
     ])
   }
   if (status.strong_stopped !== null)
@@ -49,23 +49,23 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     lines.push(['limits', paint(`${used} of at most ${most} ${what}`, 'doubtful')])
   if (status.formers_wait_for.length > 0) {
     const missing = status.formers_wait_for.join(', ')
-    lines.push(['rights', `of former runs of this server wait for ${missing}`])
+    lines.push(['rights', `held by earlier incarnations of this server are waiting for ${missing}`])
   }
   if (status.freeing_waits_for.length > 0)
     lines.push([
       'memory',
-      `of items that are gone is freed after contact with ${status.freeing_waits_for.join(', ')}`,
+      `for used-up items cannot be reclaimed until these servers respond: ${status.freeing_waits_for.join(', ')}`,
     ])
   for (const { phase, server_id, waits_for } of status.retiring)
     lines.push([
       'retired',
-      `${server_id} ${phase === 'taken' ? 'is taken over by' : 'is taken over after reports of'} ${waits_for.join(', ') || 'all'}`,
+      `${server_id} ${phase === 'taken' ? 'is being taken over by' : 'will be taken over after reports from'} ${waits_for.join(', ') || 'all'}`,
     ])
   if (status.written_elsewhere.length > 0) {
     const others = status.written_elsewhere.join(', ')
     lines.push([
       'rights',
-      `of ${others} stay locked, since another process may write there: see \`take-over\``,
+      `held by ${others} stay locked, because another process may still use them: see \`silo-mesh take-over\``,
     ])
   }
   for (const [name, value] of lines) stdout.write(`${name.padEnd(11)}${value}\n`)
@@ -87,8 +87,8 @@ interface StoreReport {
 }
 
 const CRASH_LOSSES: Readonly<Record<string, string>> = {
-  latest: 'its last writes',
-  everything: 'all that it has',
+  latest: 'its most recent writes',
+  everything: 'all of its data',
 }
 
 function storeLines(
@@ -97,7 +97,7 @@ function storeLines(
 ): [string, string][] {
   const lines: [string, string][] = [['', `for ${span(for_ms)}${identity ? `, as ${identity}` : ''}`]]
   const loss = CRASH_LOSSES[loses_on_crash ?? '']
-  if (loss) lines.push(['', paint(`a crash of it takes back ${loss}`, 'doubtful')])
+  if (loss) lines.push(['', paint(`if the backend crashes, it loses ${loss}`, 'doubtful')])
   if (keys) {
     const state = keys.open ? 'in the backend' : paint('wait for the backend', 'bad')
     lines.push(['strong', `${state}, epoch ${keys.epoch}, revision ${keys.revision}`])

@@ -55,7 +55,7 @@ export function addStorage(program: Command, context: CommandContext): void {
     )
     .option(
       '--timeout-ms <ms>',
-      'how long to wait for it',
+      'how long to wait for the level',
       wholeNumber(1, MAX_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
     )
@@ -65,8 +65,12 @@ export function addStorage(program: Command, context: CommandContext): void {
         .default('key'),
     )
     .option('--reverse', 'the other way round', false)
-    .option('--limit <n>', 'only so many, and where the next page begins', wholeNumber(1, MAX_ITEMS_A_PAGE))
-    .option('--after <cursor>', 'the page that begins there')
+    .option(
+      '--limit <n>',
+      'show one page of this many items, and the cursor of the next',
+      wholeNumber(1, MAX_ITEMS_A_PAGE),
+    )
+    .option('--after <cursor>', 'show the page that begins at this cursor')
   addWorld(addClientOptions(addItemFilter(show))).action((id: string, options: ShowOptions) =>
     showStorage(context, id, options),
   )
@@ -75,7 +79,7 @@ export function addStorage(program: Command, context: CommandContext): void {
 }
 
 function addChange(storage: Command, kind: 'deposit' | 'withdraw', context: CommandContext): void {
-  const description = kind === 'deposit' ? 'Deposit items' : 'Withdraw items, if this server sees so many'
+  const description = kind === 'deposit' ? 'Deposit items' : 'Withdraw items from a storage'
   const command = storage
     .command(kind)
     .description(description)
@@ -83,7 +87,9 @@ function addChange(storage: Command, kind: 'deposit' | 'withdraw', context: Comm
     .argument('<item>', "an item as the game writes it, like diamond or 'diamond_sword[damage=5]'")
     .argument('<amount>', 'a whole number of any size')
     .addOption(
-      new Option('--level <level>', 'wait until it is so safe').choices(CONSISTENCY_LEVELS).default('LOCAL'),
+      new Option('--level <level>', 'the consistency level to wait for')
+        .choices(CONSISTENCY_LEVELS)
+        .default('LOCAL'),
     )
     .option(
       '--timeout-ms <ms>',
@@ -91,13 +97,16 @@ function addChange(storage: Command, kind: 'deposit' | 'withdraw', context: Comm
       wholeNumber(1, MAX_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
     )
-    .option('--by <who>', 'who does it, for the ledger', 'operator')
-    .option('--operation-id <id>', 'a name for it of your choice: done once, however often it is repeated')
+    .option('--by <who>', 'the actor to record in the ledger', 'operator')
+    .option(
+      '--operation-id <id>',
+      'an idempotency key: repeating the command with the same id changes nothing',
+    )
   if (kind === 'withdraw') {
     command.addOption(
       new Option(
         '--mode <mode>',
-        'beyond the rights of this server: at once and provisional, or only when backed',
+        'when this server lacks the rights: take the items provisionally, or borrow the rights first',
       )
         .choices(['optimistic', 'backed'])
         .default(undefined, 'optimistic; backed at level STRONG'),

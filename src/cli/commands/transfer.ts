@@ -53,7 +53,7 @@ export function addTransfer(program: Command, context: CommandContext): void {
     )
     .option('--rate <n>', 'items per second, at most', wholeNumber(1, MAX_RATE))
     .option('--id <uuid>', 'for a retry after an unknown outcome: the same id makes one transfer')
-    .option('--metadata <name=value>', 'a small fact to keep with it (repeatable)', appended)
+    .option('--metadata <name=value>', 'metadata to store with it (repeatable)', appended)
   addTimeout(addClientOptions(create)).action((from: string, to: string, options: CreateOptions) =>
     createTransfer(context, from, to, options),
   )

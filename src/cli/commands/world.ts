@@ -29,7 +29,7 @@ export function addWorld(program: Command, context: CommandContext): void {
     .command('drop')
     .description('Take a world off this server')
     .argument('<world>')
-    .option('--force', 'ask no other server: what only this one has is lost')
+    .option('--force', 'do not wait for another host; data that only this server has is lost')
   addWait(addClientOptions(drop))
     .addHelpText('after', `\n${DROPPING}`)
     .action((name: string, options: TimedOptions & { force?: boolean }) => dropOne(context, name, options))

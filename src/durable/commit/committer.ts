@@ -140,7 +140,7 @@ export class Committer {
   requireRoom(): void {
     if (this.held.isFull)
       throw new OverloadedError(
-        'too many writes of earlier starts wait for a number: link this server with its peers',
+        'too many writes from earlier starts are waiting to be replicated: link this server with its peers',
       )
     if (this.overloaded.size > 0)
       throw new OverloadedError('writes are too far ahead of the journal; give it a moment')

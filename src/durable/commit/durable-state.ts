@@ -377,10 +377,10 @@ export class DurableState {
     this.journalError = error ?? (status === 'full' ? new DiskFullError('the disk is full') : undefined)
     if (status === 'ok') this.journalError = undefined
     if (this.journalError) {
-      this.config.logger.error({ status, error }, 'the journal takes no writes')
+      this.config.logger.error({ status, error }, 'the journal is refusing writes')
       this.committer.failed(this.journalError, status === 'failed')
     } else {
-      this.config.logger.info({}, 'the journal takes writes again')
+      this.config.logger.info({}, 'the journal is accepting writes again')
       this.committer.schedule()
     }
     this.owner?.journalStatus(status, error)

@@ -132,7 +132,7 @@ export class Delivery {
   private lose(): void {
     if (this.hasLost) return
     this.hasLost = this.options.kept !== undefined
-    this.failed(new OverloadedError('a subscriber let too many events wait: some are dropped'))
+    this.failed(new OverloadedError('a subscriber fell too far behind, and some events were dropped'))
   }
 
   private clear(): void {

@@ -121,7 +121,7 @@ export class NamedSubscribers {
     away.sort((left, right) => left.usedMs - right.usedMs)
     const tooMany = Math.max(0, this.byName.size + 1 - MAX_SUBSCRIBER_NAMES)
     if (tooMany > away.length)
-      throw new OverloadedError(`${MAX_SUBSCRIBER_NAMES} subscribers with a name listen already`)
+      throw new OverloadedError(`${MAX_SUBSCRIBER_NAMES} named subscribers are already listening`)
     return away.filter((subscriber, position) => position < tooMany || this.isExpired(subscriber))
   }
 

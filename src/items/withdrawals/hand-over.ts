@@ -93,7 +93,11 @@ export class HandOver {
         given.every(([server, position]) => isHeld(server, position) || this.isGone(server))
       const isInTime = await this.until(isDone, untilMs - environment.clock.monotonicMs())
       const servers = given.filter((one) => !isHeld(...one)).map(([server]) => server)
-      if (servers.length > 0) logger.warn({ servers }, 'not known to hold the rights that they were given')
+      if (servers.length > 0)
+        logger.warn(
+          { servers },
+          'these servers have not acknowledged the rights that were handed over to them',
+        )
       if (isInTime) continue
       // Rights that arrived during the wait go out with the final writes, unacknowledged.
       await this.give(untilMs)

@@ -104,7 +104,7 @@ export class Admission {
       const decision = this.decide(old, newcomer)
       if (decision === 'replace') return undefined
       if (decision === 'keep' || (await old.probe(PROBE_TIMEOUT_MS))) return duplicate(old, hello)
-      old.close('no answer while a newcomer claims its place')
+      old.close('no answer to a probe after another connection claimed the same name')
     }
     return this.refusalByFacts(hello, channel)
   }

@@ -241,7 +241,7 @@ export class OpenLink implements Link {
     this.quietTicks = this.inbound.paused ? 0 : this.quietTicks + 1
     if (this.quietTicks >= TICKS_UNTIL_CLOSED) {
       const silentMs = SILENCE_TICK_MS * TICKS_UNTIL_CLOSED
-      this.end({ reason: `not a word from the peer in ${silentMs} ms`, by: 'local' }, true)
+      this.end({ reason: `nothing received from the peer in ${silentMs} ms`, by: 'local' }, true)
     } else if (this.quietTicks >= TICKS_UNTIL_PING) {
       this.sendControl(encodeMessage([PING, 0]))
     }

@@ -151,7 +151,7 @@ export class SwarmRelay implements Relay {
     const { atMs, message } = this.lastFailure
     const isNews = message !== error.message || nowMs - atMs >= LOG_AGAIN_MS
     if (isNews) this.lastFailure = { message: error.message, atMs: nowMs }
-    if (isNews) logger.warn({ error }, 'the swarm finds no servers; links by address go on')
+    if (isNews) logger.warn({ error }, 'the swarm cannot discover servers; links by address are unaffected')
   }
 }
 

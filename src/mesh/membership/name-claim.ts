@@ -64,7 +64,7 @@ export class NameClaim {
     if (hasRival) {
       logger.error(
         {},
-        'another process has the name of this server: this one leaves the mesh to it. Stop one of them',
+        'another process has the name of this server, so this one is disconnecting from the mesh. Stop one of them',
       )
       rivals.giveWay(GIVE_WAY_MS)
       scheduler.after(GIVE_WAY_MS, () => this.listen())

@@ -246,13 +246,16 @@ export class Retirements implements Succession {
       }
       case 'take-over': {
         const reports = this.options.store.list(`${HOLDING_PREFIX}${server}/`)
-        this.options.logger.info({ server, shares: step.shares }, 'a retired server is taken over')
+        this.options.logger.info(
+          { server, shares: step.shares },
+          'the takeover of a retired server has begun',
+        )
         return this.transaction(server, [putEntry(server, next(entry, step.shares))], reports)
       }
       case 'report-again': {
         this.options.logger.warn(
           { server },
-          'nobody has the last writes of a retired server: all report again',
+          'no member holds the last reported writes of a retired server; collecting reports again',
         )
         const fenced = { ...entry, phase: 'fenced' } as const
         return this.transaction(server, [putEntry(server, fenced), removeHoldings(server)])

@@ -107,7 +107,7 @@ export class WorldHosts {
       if (entry?.state === 'left') return entry.to
       if (this.stopped) throw new NotRunningError('the node stopped')
       if (clock.monotonicMs() >= untilMs)
-        throw new ConflictError(`no other host of ${world} has all that this server has of it`)
+        throw new ConflictError(`no other host of ${world} holds all of the data that this server has`)
       await new Promise<void>((resolve) => scheduler.after(LOOK_EVERY_MS, resolve))
     }
   }

@@ -81,7 +81,10 @@ export class WriterIdentity {
       this.lost = undefined
       this.begin()
     })
-    logger.error({ replica, number }, 'peers know writes that this server has lost: new incarnation')
+    logger.error(
+      { replica, number },
+      'peers know writes that this server has lost; continuing as a new incarnation',
+    )
     this.change(replica)
   }
 
@@ -101,7 +104,7 @@ export class WriterIdentity {
     const { durableState, logger } = this.options
     if (this.isChanging || this.timers.isStopped) return
     const { replica } = durableState.incarnation
-    logger.warn({ replica }, 'peers know a later incarnation of this server: new incarnation')
+    logger.warn({ replica }, 'peers know a later incarnation of this server; continuing as a new incarnation')
     this.change(replica, rival === undefined ? [] : [rival])
   }
 
@@ -201,7 +204,7 @@ export class WriterIdentity {
     const { replica } = durableState.incarnation
     logger.error(
       { replica },
-      'this data directory is a copy: new incarnation. If its original is gone for good, run `silo-mesh take-over`',
+      'this data directory is a copy, so the server continues as a new incarnation. If its original is gone for good, run `silo-mesh take-over`',
     )
     this.change(replica)
   }

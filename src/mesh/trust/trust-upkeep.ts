@@ -71,7 +71,7 @@ export class TrustUpkeep {
       if (canWrite() && canRotate && this.looksWithoutSecret >= LOOKS_WITHOUT_SECRET) await this.rotateAgain()
     } catch (error) {
       const level = error instanceof SiloMeshError ? 'debug' : 'error'
-      logger[level]({ error }, 'the strong store did not take a key; this server tries again')
+      logger[level]({ error }, 'the strong store did not accept a key update; retrying')
     }
     this.lookLater()
   }

@@ -78,7 +78,7 @@ export class Invites {
     const { clusterId, swarm } = config
     if (role === 'observer' && !trust.parts.entries.rotation())
       throw new TrustChangeRefusedError(
-        'an observer learns the first secret of the mesh, and that one still lets a server write: run `silo-mesh key rotate` once',
+        'an observer would learn the original mesh secret, which still allows writing: run `silo-mesh key rotate` first',
       )
     const cards = view.liveServers().flatMap((server) => directory.get(server) ?? [])
     const named = cards.filter(({ address }) => swarm || address !== '').slice(0, MAX_TOKEN_ADDRESSES)

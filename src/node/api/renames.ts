@@ -68,12 +68,16 @@ export class Renames {
     )
     if (away.length > 0) {
       const servers = away.map(({ serverId }) => serverId).join(', ')
-      throw new ConflictError(`the rename of ${former} goes on: ${servers} may hold such items, and is away`)
+      throw new ConflictError(
+        `the rename of ${former} cannot end while these servers, which may hold such items, are away: ${servers}`,
+      )
     }
     // Below zero, a withdrawal that was made under the former id is still to be settled there.
     const storage = await this.#storageWith(former, (total) => total !== 0)
     if (storage !== undefined)
-      throw new ConflictError(`the rename of ${former} goes on: not all of it in ${storage} is moved yet`)
+      throw new ConflictError(
+        `the rename of ${former} cannot end: some items in ${storage} have not been moved yet`,
+      )
     await renames.remove(former, options)
   }
 

@@ -84,7 +84,7 @@ export class StrongHome {
     this.#core.requireWritable()
     if (place === home.place && !acceptDataLoss && !home.problem) return this.view()
     this.#requireReachable(place, acceptDataLoss)
-    const expired = () => new OutcomeUnknownError(`the move to ${place} has begun, and has not ended in time`)
+    const expired = () => new OutcomeUnknownError(`the move to ${place} has begun but did not finish in time`)
     const deadline = new Deadline({ environment, timeoutMs, signal, expired })
     try {
       const limits = () => ({ timeoutMs: deadline.restMs(), ...(signal && { signal }) })

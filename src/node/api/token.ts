@@ -55,7 +55,7 @@ export function decodeToken(text: string): TokenContent {
   const [prefix, body = '', sum, ...rest] = text.trim().split('.')
   if (text.length > MAX_TOKEN_LENGTH || prefix !== PREFIX) {
     throw new InvalidArgumentError(
-      `that is no invite token: one begins with ${PREFIX}. and comes from \`silo-mesh invite\``,
+      `that is not an invite token: a token begins with ${PREFIX}. and comes from \`silo-mesh invite\``,
     )
   }
   // The checksum only detects a truncated copy. Forgeries are detected by the mesh.

@@ -62,12 +62,12 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
         probe?.checksumMismatch?.({ peer: serverId, partition, replica })
         const isHere = serverId === config.serverId
         const what = isHere ? 'cells were altered in memory' : 'equal vectors, unequal state'
-        config.logger.error({ serverId, partition, replica }, `${what}: the right copy is requested`)
+        config.logger.error({ serverId, partition, replica }, `${what}: requesting the correct copy`)
         serverEvents.fullSync({ server: serverId, partition, replica })
       },
       undecidedMismatch: (serverId, partition, replica) => {
         const advice = 'neither copy is changed until the server that wrote the cells is linked'
-        config.logger.error({ serverId, partition, replica }, `no copy is known to be right: ${advice}`)
+        config.logger.error({ serverId, partition, replica }, `cannot tell which copy is correct: ${advice}`)
       },
       soon: (task) => environment.scheduler.soon(task),
       uniform: () => environment.random.uniform(),
@@ -106,7 +106,7 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     environment.probe?.timeCorrected?.({ byMs })
     config.logger.warn(
       { byMs },
-      'shared state uses the time of the linked servers: the wall clock here was wrong',
+      'the wall clock of this server disagrees with its peers; shared state now uses their time',
     )
   })
   return gossip

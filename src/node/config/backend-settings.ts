@@ -64,12 +64,12 @@ export const BACKEND_OPTIONS = {
   name: {
     schema: v.pipe(v.string(), v.regex(PLACE_NAME, '1 to 16 of a-z 0-9 - expected')),
     inFile: true,
-    meaning: 'what status and moves call it, the same on all servers; without it, its type',
+    meaning: 'its name in status and moves, the same on all servers; by default its type',
   },
   url: {
     schema: v.union([source, v.pipe(v.array(source), v.minLength(1))], 'a URL or a list of URLs expected'),
     inFile: true,
-    meaning: 'where it is, with the user name if it needs one; several for a cluster',
+    meaning: 'its URL, with the user name if it needs one; several URLs for a cluster',
   },
   password: {
     schema: source,
@@ -79,7 +79,7 @@ export const BACKEND_OPTIONS = {
   prefix: {
     schema: v.pipe(v.string(), v.regex(isPrefix, '1 to 64 of a-z A-Z 0-9 _ . - expected')),
     inFile: true,
-    meaning: 'first part of the names of everything there; without it, silo',
+    meaning: 'prefix of every name created in the backend; by default silo',
   },
   options: {
     schema: v.custom<Readonly<Record<string, unknown>>>(
@@ -87,7 +87,7 @@ export const BACKEND_OPTIONS = {
       'an object expected',
     ),
     inFile: true,
-    meaning: 'options of the driver, as it has them, such as tls',
+    meaning: 'options passed to the client library, such as tls',
   },
 } as const satisfies OptionTable<BackendSettings>
 

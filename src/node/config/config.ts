@@ -284,7 +284,7 @@ function checkTogether(config: CheckedOptions): void {
     )
   }
   if (config.secondBackend && !config.backend)
-    throw new ConfigError('secondBackend: there is no first one: give it as backend')
+    throw new ConfigError('secondBackend: there is no first backend; give this one as backend')
   if (found && recoverRaft) throw new ConfigError('found and recoverRaft exclude each other')
   if (found && dataDir === undefined && !ephemeral) {
     throw new ConfigError(

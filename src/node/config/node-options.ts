@@ -86,7 +86,7 @@ const SWARM_OPTIONS = {
     required: true,
     inFile: true,
     meaning:
-      'what the servers meet under, the same on all of them: at least 16 characters that nobody can guess; it stays when the mesh secret changes',
+      'rendezvous topic, the same on all servers: at least 16 unguessable characters; it does not change with the mesh secret',
   },
   dht: {
     schema: v.pipe(v.array(dhtAddress), v.maxLength(MAX_DHT_ADDRESSES)),
@@ -123,14 +123,14 @@ const RAFT_OPTIONS = {
   maxVoters: {
     schema: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(15)),
     default: 5,
-    meaning: 'most voters, an odd number; all other servers are learners',
+    meaning: 'maximum number of voters, which must be odd; all other servers are learners',
     tooHigh: 'slow strong writes',
   },
   voterGraceMs: {
     schema: milliseconds(0),
     default: 30_000,
     unit: 'ms',
-    meaning: 'a voter that has been away for so long is replaced by a learner',
+    meaning: 'a voter that has been unreachable for this long is replaced by a learner',
     tooLow: 'voters change at every restart',
   },
 } as const satisfies OptionTable<RaftConfigOptions>
@@ -148,7 +148,7 @@ export const LEDGER_OPTIONS = {
     default: 64 * 1024 * 1024,
     unit: 'bytes',
     inFile: true,
-    meaning: 'about the most bytes of its files; the oldest lines go first',
+    meaning: 'approximate size limit of the ledger files; the oldest lines are deleted first',
   },
 } as const satisfies OptionTable<LedgerConfigOptions>
 
@@ -240,7 +240,7 @@ export const NODE_OPTIONS = {
     fields: BACKEND_OPTIONS,
     instance: v.custom<Backend>(isBackend),
     inFile: true,
-    meaning: 'a further backend, for the time of a move from one to the other; without it, none',
+    meaning: 'a second backend, used while migrating from one to another',
   },
   strongKeys: {
     schema: v.picklist(['backend', 'mesh']),
@@ -278,7 +278,7 @@ export const NODE_OPTIONS = {
     default: 1_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'comparison and repair with a random peer this often',
+    meaning: 'interval between anti-entropy rounds with a random peer',
     tooLow: 'much traffic',
     tooHigh: 'slow repair',
   },
@@ -287,7 +287,7 @@ export const NODE_OPTIONS = {
     default: 1_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'heartbeats this often; failure detection takes a handful of them',
+    meaning: 'interval between heartbeats; detecting a failure takes several',
     tooLow: 'much traffic',
     tooHigh: 'slow failure detection',
   },
@@ -296,14 +296,14 @@ export const NODE_OPTIONS = {
     default: 60_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'comparison of checksums with a random peer this often',
+    meaning: 'interval between checksum comparisons with a random peer',
   },
   acceptablePauseMs: {
     schema: milliseconds(0),
     default: 2_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'a silence that is normal for these servers',
+    meaning: 'silence that the failure detector treats as normal',
     tooLow: 'servers are suspected during a pause for garbage collection',
     tooHigh: 'slow failure detection',
   },
@@ -312,8 +312,9 @@ export const NODE_OPTIONS = {
     default: 2_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'after a restart, writes get no number until so long after the first peer was heard',
-    tooLow: 'a restored backup may use a number twice',
+    meaning:
+      'how long after hearing its first peer a restarted server waits before it numbers and replicates new writes',
+    tooLow: 'a restored backup may reuse a sequence number',
     tooHigh: 'writes stay on this server for longer after a restart',
   },
   formerGraceMs: {
@@ -321,8 +322,8 @@ export const NODE_OPTIONS = {
     default: 3_600_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'so long after a replica of a server has ended, the server folds its cells into its present one',
-    tooLow: 'writes are lost that only a server holds which nobody present knows',
+    meaning: 'how long after a replica has ended its server folds it into the current one',
+    tooLow: 'writes held only by a server that no current member knows are lost',
     tooHigh: 'memory: former replicas keep their cells for longer',
   },
   retentionMs: {
@@ -345,7 +346,8 @@ export const NODE_OPTIONS = {
   },
   recoverRaft: {
     schema: v.literal('accept-data-loss'),
-    meaning: 'gives up the other voters of the strong group, which are lost for good, and what only they had',
+    meaning:
+      'forces the strong group to continue without its other voters, which are lost for good; writes that only they had are lost',
   },
   raft: { fields: RAFT_OPTIONS, always: true, meaning: 'the strong group: timings and size' },
   resolver: {
@@ -361,7 +363,7 @@ export const NODE_OPTIONS = {
     default: DAY_MS,
     unit: 'ms',
     inFile: true,
-    meaning: 'how long operation ids are remembered, in running time of the server: a minimum',
+    meaning: 'minimum time for which operation ids are remembered, in running time of the server',
     tooLow: 'a late retry takes effect twice',
     tooHigh: 'memory: each id takes a cell on every server meanwhile',
   },
@@ -389,7 +391,7 @@ export const NODE_OPTIONS = {
       `must have the methods ${LOG_LEVELS.join(', ')}`,
     ),
     default: silentLogger,
-    meaning: 'gets what the node logs; without it, nobody does. A pino logger fits',
+    meaning: 'receives the log messages, and may be a pino logger; without it, nothing is logged',
   },
   environment: {
     schema: v.custom<Environment>((value) => typeof value === 'object' && value !== null),

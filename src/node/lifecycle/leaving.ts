@@ -43,7 +43,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   if ([...links.links.keys()].every((server) => view.isObserver(server)))
     throw new DepartureRefusedError(
       'no-peer',
-      'no other server is linked that could take over what it has. Stop it instead, or leave when one is linked',
+      'no other server is linked to take over its rights and writes. Stop it instead, or leave when one is linked',
     )
   // Without a strong group, the departure is recorded only in the server's member cell.
   if (durableState.raftDisk.belongsTo === '') return
@@ -55,7 +55,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   if (isBeingRetired(core))
     throw new DepartureRefusedError(
       'retiring',
-      'the mesh still takes over its former incarnation. `silo-mesh status` names the servers that this waits for',
+      'the mesh is still taking over its former incarnation. `silo-mesh status` names the servers that this waits for',
     )
   for (const world of durableState.partitions.worlds()) {
     const hosts = view
@@ -85,7 +85,7 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
   if (others.length === 0 && !learners.some(mayVote))
     throw new DepartureRefusedError(
       'last-voter',
-      'it is the only member of the strong group, and takes anchors, transfers and locks with it. Wait until another one has joined',
+      'it is the only member of the strong group, so anchors, transfers and locks would be lost. Wait until another one has joined',
     )
   // Only the leader knows who answers.
   const answers = new Set(raft.members.flatMap(({ active, node }) => (active ? [node] : [])))
@@ -123,7 +123,7 @@ export async function leaveMesh(core: LeavingParts): Promise<void> {
   const { replica } = durableState.incarnation
   await durableState.committer.whenIdle()
   if (!(await until(() => isHeld(core), HELD_MS)))
-    config.logger.warn({}, 'this server leaves, and no other one is known to hold all that it wrote')
+    config.logger.warn({}, 'this server is leaving, but no other server is known to hold all of its writes')
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
   if (!(await until(() => givesUpVote(core), UNCOUNTED_MS))) {
@@ -134,7 +134,7 @@ export async function leaveMesh(core: LeavingParts): Promise<void> {
     return
   }
   if (isBeingRetired(core)) {
-    config.logger.warn({}, 'this server leaves while an operator retires it')
+    config.logger.warn({}, 'this server is leaving while an operator is retiring it')
     return
   }
   const { serverId } = config
@@ -162,7 +162,7 @@ export async function leaveMesh(core: LeavingParts): Promise<void> {
     if (!(error instanceof SiloMeshError)) throw error
     config.logger.warn(
       { error },
-      'this server leaves, but the strong group did not take it: retire it on another one',
+      'this server is leaving, but the strong group did not record its departure: run `silo-mesh retire` for it on another server',
     )
     // The request certainly failed, so remove the marker. Otherwise the next start would need a majority before it
     // accepted writes.

@@ -70,7 +70,8 @@ export class ReturnedServer {
     if (directory === undefined) return
     writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
       // A warning is enough, because peers will refuse the next start too.
-      (error: unknown) => logger.warn({ error }, 'the retirement could not be noted'),
+      (error: unknown) =>
+        logger.warn({ error }, 'the retirement could not be recorded in the data directory'),
     )
   }
 
@@ -83,7 +84,10 @@ export class ReturnedServer {
         this.isListing = false
       },
       (error: unknown) => {
-        this.options.config.logger.warn({ error }, 'what this server had not sent could not be listed')
+        this.options.config.logger.warn(
+          { error },
+          'the unreplicated writes of this retired server could not be listed',
+        )
       },
     )
   }
@@ -106,7 +110,7 @@ export class ReturnedServer {
       if (unsent.length > 0)
         config.logger.warn(
           { file: listPath(directory, replica), writes: unsent.length },
-          'before it was retired, this server had done things that no other server knew: look at the file',
+          'this server had unreplicated writes when it was retired; they are listed in the file',
         )
     }
   }

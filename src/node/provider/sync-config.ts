@@ -81,7 +81,7 @@ export const SYNC_OPTIONS = {
     unit: 'ms',
     meaning: 'how long published events are kept',
     tooLow: 'a server that was away misses events',
-    tooHigh: 'memory: every server keeps them for so long',
+    tooHigh: 'memory: every server keeps the events for that long',
   },
   maxBatchSize: {
     schema: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(100_000)),
@@ -94,7 +94,7 @@ export const SYNC_OPTIONS = {
     schema: NODE_OPTIONS.syncIntervalMs.schema,
     default: NODE_OPTIONS.syncIntervalMs.default,
     unit: 'ms',
-    meaning: 'comparison and repair with another server this often',
+    meaning: 'interval between anti-entropy rounds with another server',
     tooLow: 'much traffic',
     tooHigh: 'slow repair after lost messages',
   },

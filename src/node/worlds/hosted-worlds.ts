@@ -134,7 +134,7 @@ export class HostedWorlds {
     // The local copy of the hosts may be stale.
     await this.core.registry.parts.store.barrier({ timeoutMs })
     if (this.hosts.others(world).length === 0)
-      throw new ConflictError(`no other server hosts ${world}: its last copy goes only when forced`)
+      throw new ConflictError(`no other server hosts ${world}: dropping the last copy requires force`)
   }
 
   /** Makes the final local writes, which hand over the rights, and then closes the partition to further changes. */
@@ -157,7 +157,9 @@ export class HostedWorlds {
     const { durableState, environment, events, settlements, view } = this.core
     // After a restart, unnumbered writes wait for peers. They would be lost with the partition.
     if (durableState.committer.held.count(partition) > 0)
-      throw new ConflictError(`writes of this server in ${world} wait for a number: try again later`)
+      throw new ConflictError(
+        `writes of this server in ${world} have not been replicated since it restarted: try again later`,
+      )
     await durableState.groupOf(partition).numbered.wait()
     const withdrawals = settlements.of(partition)
     if (!force && (withdrawals.open().length > 0 || withdrawals.unacknowledged().length > 0))

@@ -72,7 +72,10 @@ export class WorldVisits {
     const { logger } = this.options
     const visit = this.visit(name)
       .catch((error: unknown) =>
-        logger.error({ partition: name, error }, 'rights in a dropped world stay here'),
+        logger.error(
+          { partition: name, error },
+          'rights in a dropped world could not be handed over, and remain stranded on this server',
+        ),
       )
       .finally(() => this.underWay.delete(name))
     this.underWay.set(name, visit)

@@ -49,7 +49,7 @@ export class GroupEnd {
     const { groupId } = disk.group
     logger.error(
       { groupId, otherGroupId, by },
-      'this strong group has ended: another one of the mesh goes on',
+      'this strong group has ended because another group in the mesh prevailed',
     )
     onEnded()
     const group = { groupId, otherGroupId, endedAtMs: Math.floor(environment.clock.wallMs()) }

@@ -186,11 +186,12 @@ export class GroupGuard {
   get problem(): string | undefined {
     const groupId = this.options.disk.belongsTo
     if (this.founding && groupId === '') return `no strong group is founded yet: ${this.whyNotFounded()}`
-    if (this.end.isLeaving) return `its strong group ${groupId} has ended: another one of the mesh goes on`
+    if (this.end.isLeaving)
+      return `its strong group ${groupId} has ended because another group in the mesh prevailed`
     const own = this.sign()
     const elsewhere = [...this.signs].flatMap(([server, sign]) => (isElsewhere(own, sign) ? [server] : []))
     if (elsewhere.length > 0)
-      return `this mesh has two strong homes: that of ${elsewhere.join(', ')} is another one. Unless a move is under way, ${SAME_HOME}`
+      return `this mesh has two strong homes: the strong keys of ${elsewhere.join(', ')} are in a different store. Unless a move is under way, ${SAME_HOME}`
     const { others } = this
     if (others.length === 0) return undefined
     const servers = others.map((other) => `${other.serverId} (${other.groupId})`).join(', ')
@@ -353,11 +354,11 @@ export class GroupGuard {
 
   private whyNotFounded(): string {
     const member = [...this.signs].find(([, { groupId }]) => groupId !== '')
-    if (member) return `${member[0]} belongs to one, whose leader must take this server in`
+    if (member) return `${member[0]} already belongs to one, whose leader has yet to add this server`
     const unheard = this.unheard()
-    if (unheard.length > 0) return `${unheard.join(', ')} must say first that there is none`
+    if (unheard.length > 0) return `${unheard.join(', ')} must first confirm that none exists`
     return this.signs.size > 0
-      ? 'all linked servers say that there is none; it follows in a moment'
+      ? 'all linked servers confirm that none exists, so it will be founded shortly'
       : 'this server has run before, and no other server has reported yet whether there is one'
   }
 }

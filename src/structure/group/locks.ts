@@ -135,7 +135,8 @@ export class Locks {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<{ waiter: Waiter; fencingToken: bigint }> {
-    const expired = () => new LockTimeoutError(`lock ${JSON.stringify(key)} not got within ${timeoutMs} ms`)
+    const expired = () =>
+      new LockTimeoutError(`lock ${JSON.stringify(key)} was not acquired within ${timeoutMs} ms`)
     const deadline = new Deadline({ environment: this.options.environment, timeoutMs, signal, expired })
     this.deadlines.add(deadline)
     try {

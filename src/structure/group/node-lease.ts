@@ -104,7 +104,7 @@ export class NodeLease {
       },
       verify: () => this.renew(held),
     }
-    if (!held.isValid()) throw lost('it took longer to be granted than it lasts')
+    if (!held.isValid()) throw lost('granting it took longer than its time to live')
     this.held = held
     this.idleRenewals = 0
     this.schedule(held)
@@ -176,12 +176,12 @@ export class NodeLease {
   private async giveBack(): Promise<void> {
     const { held } = this
     if (held === undefined) return
-    this.lose(held, 'this server gives it back')
+    this.lose(held, 'this server released it')
     try {
       await this.options.store.revokeLease(held.id, { timeoutMs: this.options.ttlMs / 3 })
     } catch (error) {
       // It ends by itself.
-      this.options.logger.debug({ lease: held.id, error }, 'a lease could not be given back')
+      this.options.logger.debug({ lease: held.id, error }, 'a lease could not be released')
     }
   }
 }

@@ -30,7 +30,7 @@ export class RejectedMessages {
     const loggedMs = this.#loggedMs.get(reason)
     if (closes || loggedMs === undefined || nowMs - loggedMs >= LOG_INTERVAL_MS) {
       this.#loggedMs.set(reason, nowMs)
-      this.logger.warn({ from, type, term, reason, serverId: server }, 'a raft message was not taken')
+      this.logger.warn({ from, type, term, reason, serverId: server }, 'a raft message was rejected')
     }
     if (closes) throw new FrameError(`raft message of type ${type} from ${from}: ${reason}`)
   }

@@ -77,6 +77,6 @@ export function isNewest({ disk, environment, logger }: Witness, node: NodeId): 
   const stamp = new RollbackGuard(environment.machineMemory, node).read()
   if (stamp === undefined) return false
   const keeps = disk.keeps(stamp)
-  if (!keeps) logger.warn({ stamp }, 'the raft log was put back from an older copy')
+  if (!keeps) logger.warn({ stamp }, 'the raft log was restored from an older copy')
   return keeps
 }

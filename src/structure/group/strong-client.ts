@@ -319,7 +319,7 @@ export class StrongClient {
 
 function groupHasEnded(): Error {
   return new NoQuorumError(
-    'the strong group of this server has ended: it joins the one that goes on; nothing was done',
+    'the strong group of this server has ended, and it is joining the one that prevailed; nothing was done',
   )
 }
 

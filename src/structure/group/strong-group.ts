@@ -223,7 +223,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     if (groupId !== disk.group.groupId || epoch !== disk.group.epoch) {
       if (homeOfGroup(groupId) !== this.home) return
       if (!disk.mayEnter(received) || message.to !== this.node || !FROM_LEADER.has(message.type)) return
-      this.options.logger.info({ groupId, epoch }, 'taken into the raft group')
+      this.options.logger.info({ groupId, epoch }, 'added to the raft group')
       this.orFail(() => {
         this.enter({ groupId, epoch, node: this.node, start: joining().snapshot })
         this.run()

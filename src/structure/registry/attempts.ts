@@ -59,7 +59,7 @@ async function attempt(
     await store.barrier(rest())
     fresh = true
   }
-  throw new ConflictError(`others changed the same thing ${MAX_ATTEMPTS} times meanwhile`)
+  throw new ConflictError(`gave up after ${MAX_ATTEMPTS} attempts because of concurrent changes`)
 }
 
 /** Calls `attempt` and adds `what` to an OutcomeUnknownError, so that the caller learns a new entity's id. */

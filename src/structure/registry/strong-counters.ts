@@ -61,7 +61,7 @@ export class StrongCounters {
       expired: () => {
         const what = `counter ${JSON.stringify(key)}`
         if (call.isSent) return new OutcomeUnknownError(`${what}: no answer in time`)
-        return new NoQuorumError(`${what}: earlier calls took all of the time`)
+        return new NoQuorumError(`${what}: timed out while queued behind earlier calls`)
       },
     })
     let call!: Call

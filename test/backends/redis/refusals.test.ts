@@ -111,7 +111,7 @@ t.test('TLS: an authority that is not trusted, and a port without it', { skip },
   const url = `rediss://127.0.0.1:${port}`
   await connects({ url, options: { tls: { ca: await readFile(cert) } } })
   await refuses(t, { url }, BackendTlsError, /tls\.ca has the authority/)
-  await refuses(t, { url: plain.url.replace('redis:', 'rediss:') }, Error, /has no TLS at this port/)
+  await refuses(t, { url: plain.url.replace('redis:', 'rediss:') }, Error, /does not use TLS on this port/)
   await t.rejects(connects({ url: `redis://127.0.0.1:${port}` }))
 })
 

@@ -377,7 +377,7 @@ t.test('signs of life', async (t) => {
   await world.pass(SILENCE_TICK_MS * (TICKS_UNTIL_CLOSED - 1) - 2000)
   t.notOk(near.link.closed)
   await world.pass(SILENCE_TICK_MS * 2)
-  t.match(near.downs, [{ by: 'local', reason: /not a word/ }])
+  t.match(near.downs, [{ by: 'local', reason: /nothing received/ }])
   t.equal(await near.link.probe(1000), false)
 })
 

@@ -40,7 +40,11 @@ function inflate(delta: Delta): Delta {
 t.test("a member that alters another's cells is named, and the cells are fetched again", async (t) => {
   const { a, c, findings, mesh } = await withForger(t, inflate)
   t.equal(c.storage('vault').quantity(ITEM), 500n)
-  t.ok(mesh.hasLogged(/^c: cells are not what their writer signed.*"carriers":\["b"\]/))
+  t.ok(
+    mesh.hasLogged(
+      /^c: relayed cells do not match the checksum that their writer signed.*"carriers":\["b"\]/,
+    ),
+  )
   t.match(await findings(), [{ replica: a.status().replica, state: 'differs', carriers: ['b'] }])
   cutLinks(c, [])
   await mesh.pass(3_000)

@@ -177,7 +177,7 @@ t.test('a move that cannot work changes nothing', async (t) => {
   await t.rejects(a.home.move('new'), { code: 'CONFLICT', message: /not connected to new: b/ })
   t.match(await a.home.move('old'), { place: 'old', epoch: 0 })
   await t.rejects(mesh.start('c', { backend, secondBackend: new Store('old') }), /both backends are called/)
-  await t.rejects(mesh.start('d', { secondBackend: backend }), /there is no first one/)
+  await t.rejects(mesh.start('d', { secondBackend: backend }), /there is no first backend/)
 })
 
 t.test('two servers with different homes both report it', async (t) => {

@@ -175,7 +175,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   refusal(): Error | undefined {
     if (this.upSinceMs === undefined || this.isOpen) return undefined
     return new StoreWentBackError(
-      'the backend was restarted or replaced: strong operations wait until the servers have put back what they know; nothing was done',
+      'the backend was restarted or replaced: strong operations wait until the servers have restored the keys that they know; nothing was done',
     )
   }
 
@@ -218,7 +218,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       if (found !== 'another' && (await this.giveBack(call, found))) continue
       if (!(await this.compareHistories(call))) return false
     }
-    throw new BackendCallError('the backend does not keep its log')
+    throw new BackendCallError('the backend did not retain the log entries written to it')
   }
 
   /** Appends commands after those that this server has applied, and applies them. Returns how many were stored. */
@@ -263,7 +263,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       // Keys that have just moved here were never in this backend.
       if (!this.machine.get(STORE_KEY)) return
       const lost = { last: page.last, known: copy.end.index }
-      options.logger.warn(lost, 'the backend has lost strong keys: it gets them back')
+      options.logger.warn(lost, 'the backend has lost strong keys; restoring them')
       options.environment.probe?.storeWentBack?.(lost)
     }
     return giveBack(call, page, { codec, copy, onFit })
@@ -297,7 +297,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private async replaced({ end, machine }: ReadState): Promise<void> {
     this.options.logger.warn(
       { known: this.appliedIndex },
-      'the backend has later strong keys than this server: what only this server has is lost',
+      'the backend has newer strong keys than this server; changes that only this server has are lost',
     )
     const { bytes } = await this.copy.image(machine, end)
     if (this.copy.isClosed) return
@@ -319,7 +319,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       if (!this.machine.get(STORE_KEY) || (!isPutBack && haveSameEpoch(this.machine, next))) return
       this.options.logger.warn(
         { known: this.appliedIndex },
-        'the strong keys in the backend may have another history: this server gives up its locks',
+        'the strong keys in the backend may have diverged; this server is giving up its locks',
       )
       this.leaveHistory()
     })

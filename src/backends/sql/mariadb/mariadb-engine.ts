@@ -62,7 +62,7 @@ export class MariaEngine implements SqlEngine {
       throw new BackendReadOnlyError('MariaDB takes no writes (read_only). Connect to the primary server')
     if (packet < LEAST_PACKET)
       throw new BackendRefusedError(
-        `MariaDB takes statements of ${packet} bytes. Raise max_allowed_packet to 16M`,
+        `MariaDB limits statements to ${packet} bytes. Raise max_allowed_packet to 16M`,
       )
     this.poller.start()
   }

@@ -25,7 +25,11 @@ const MEANINGS: readonly (readonly [
     'Grant the user all privileges on the database, or let another one create the tables',
   ],
   [[1290, 1792, 1836], BackendReadOnlyError, 'Connect to the primary server'],
-  [[1054, 1146], BackendSchemaError, 'The tables are not ours, or were altered: give a `prefix` of its own'],
+  [
+    [1054, 1146],
+    BackendSchemaError,
+    'The tables belong to another program or were altered: choose a different `prefix`',
+  ],
   [[1153], BackendRefusedError, 'Raise max_allowed_packet to 16M'],
 ]
 const TLS = /certificate|does not support secure|\bSSL\b|\bTLS\b|altnames/i

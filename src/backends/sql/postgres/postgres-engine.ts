@@ -77,7 +77,7 @@ export class PostgresEngine implements SqlEngine {
     if (copies || refuses)
       throw new BackendReadOnlyError(
         copies
-          ? 'PostgreSQL: this server is a copy of another one. Connect to the primary server'
+          ? 'PostgreSQL: this server is a standby. Connect to the primary server'
           : 'PostgreSQL: the database takes no writes. Set default_transaction_read_only to off',
       )
     listener.on('notification', ({ payload = '' }) => {

@@ -37,7 +37,7 @@ export function explainPostgres(error: unknown): Error {
     )
   if (code === '42703' || code === '42P01')
     return new BackendSchemaError(
-      `${text}. The tables are not ours, or were altered: give a \`prefix\` of its own`,
+      `${text}. The tables belong to another program or were altered: choose a different \`prefix\``,
     )
   if (code === READ_ONLY) return new BackendReadOnlyError(`${text}. Connect to the primary server`)
   if (TLS.test(String(message)) || String(code).startsWith('ERR_TLS'))

@@ -14,7 +14,7 @@ const MEANINGS: readonly (readonly [number, string, new (message: string) => Err
     11,
     'SQLITE_CORRUPT',
     BackendRefusedError,
-    'The file is damaged. Move it away: servers write what they have again',
+    'The file is damaged. Move it away: the servers will rewrite their data',
   ],
   [14, 'SQLITE_CANTOPEN', BackendPermissionError, 'Its folder must exist, and must be writable'],
   [26, 'SQLITE_NOTADB', BackendSchemaError, 'The file belongs to another program. Name another one'],
@@ -35,7 +35,7 @@ export function explainSqlite(error: unknown): Error {
   }
   if (FOREIGN.test(message))
     return new BackendSchemaError(
-      `${text}. The tables are not ours, or were altered: give a \`prefix\` of its own`,
+      `${text}. The tables belong to another program or were altered: choose a different \`prefix\``,
     )
   return new Error(text)
 }

@@ -47,7 +47,7 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
   alive: 'its heartbeats arrive',
   suspect: 'its heartbeats are late',
   dead: 'its heartbeats have stopped',
-  left: 'it stopped in good order',
+  left: 'it shut down cleanly',
   unknown: 'no heartbeat since this server started',
 }
 

@@ -28,9 +28,9 @@ export type ForgeryState = 'differs' | 'refetched' | 'unsigned'
 export const FORGERY_STATES = ['differs', 'refetched', 'unsigned'] as const satisfies readonly ForgeryState[]
 
 export const FORGERY_TEXTS: Readonly<Record<ForgeryState, string>> = {
-  differs: 'cells are not what their writer signed',
-  refetched: 'cells were not what their writer signed, and were fetched again',
-  unsigned: 'the writer of cells has not signed them',
+  differs: 'relayed cells do not match the checksum that their writer signed',
+  refetched: 'relayed cells did not match the checksum that their writer signed, and were fetched again',
+  unsigned: 'relayed cells have not been signed by their writer',
 }
 
 /** Cells that came by way of others, and that their writer does not vouch for. */
