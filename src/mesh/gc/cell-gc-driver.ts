@@ -1,4 +1,5 @@
-import type { Scheduler, Timer } from '../../base/ports/environment.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import { CellGc } from '../../state/gc/cell-gc.js'
 import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -29,23 +30,22 @@ const CELLS_PER_TURN = 2_000
 /** Garbage-collects the cells of used-up items, a few at a time (docs/internals/garbage-collection.md). */
 export class CellGcDriver {
   private readonly work = new WeakMap<Partition, CellGc>()
-  private timer: Timer | undefined
-  private stopped = false
+  private readonly timers: TimerScope
   private ticks = 0
 
-  constructor(private readonly options: CellGcDriverOptions) {}
+  constructor(private readonly options: CellGcDriverOptions) {
+    this.timers = new TimerScope(options.scheduler)
+  }
 
   start(): void {
-    this.timer = this.options.scheduler.after(TICK_MS, () => {
-      if (this.stopped) return
+    this.timers.after(TICK_MS, () => {
       this.start()
       this.tick()
     })
   }
 
   stop(): void {
-    this.stopped = true
-    this.timer?.cancel()
+    this.timers.stop()
   }
 
   /** Lists the servers whose acknowledgements are needed before collection can continue. */

@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { Scheduler, Timer } from '../../base/ports/environment.js'
+import type { Scheduler } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { ExpirySweep } from '../../state/gc/expiry.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -52,24 +53,21 @@ export class ExpiryDriver {
   /** Running time at which this server began to write as a replica. */
   private readonly began = new WeakMap<ReplicaState, number>()
   private readonly passMs: number
-  private timer: Timer | undefined
-  private stopped = false
+  private readonly timers: TimerScope
 
   constructor(private readonly options: ExpiryDriverOptions) {
+    this.timers = new TimerScope(options.scheduler)
     const passMs = options.shortestRetentionMs / PASSES_PER_RETENTION
     this.passMs = Math.min(MAX_PASS_MS, Math.max(MIN_PASS_MS, passMs))
   }
 
   start(): void {
     for (const partition of this.options.partitions.values()) this.noteBeginning(partition)
-    this.timer = this.options.scheduler.after(this.passMs, () => {
-      if (!this.stopped) this.sweep([...this.options.partitions.values()])
-    })
+    this.timers.after(this.passMs, () => this.sweep([...this.options.partitions.values()]))
   }
 
   stop(): void {
-    this.stopped = true
-    this.timer?.cancel()
+    this.timers.stop()
   }
 
   private noteBeginning({ clocks, ownReplica }: Partition): void {
@@ -87,7 +85,7 @@ export class ExpiryDriver {
     const sweep = new ExpirySweep(partition, meshTime.nowMs() - stateRetentionMs)
     const unnumbered = this.options.forgetUnnumbered(partition, this.options.runningTime.nowMs())
     const work = () => {
-      if (this.stopped) return
+      if (this.timers.isStopped) return
       if (sweep.work(CELLS_PER_TURN) || hasMore(unnumbered, CELLS_PER_TURN)) {
         scheduler.soon(work)
         return

@@ -15,8 +15,9 @@
  */
 
 import { incarnationOfReplica, type ReplicaId } from '../../base/model/identity.js'
-import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
+import type { Clock, Scheduler } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import { uuidV7Ms } from '../../base/util/uuid.js'
 import { FoldWriter, latest } from '../../state/gc/fold-writer.js'
 import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
@@ -81,12 +82,12 @@ export class FoldDriver {
   private readonly work = new WeakMap<Partition, Work>()
   /** The replica that this server writes as, and since when. */
   private present: { readonly replica: ReplicaId; readonly sinceMs: number } | undefined
-  private timer: Timer | undefined
-  private stopped = false
+  private readonly timers: TimerScope
 
   private readonly takeOvers: RetirementFolds
 
   constructor(private readonly options: FoldDriverOptions) {
+    this.timers = new TimerScope(options.scheduler)
     const isHeldByAll = (partition: Partition, number: number) => {
       const { name, ownReplica } = partition
       const row = { replica: ownReplica.replica, number }
@@ -96,16 +97,14 @@ export class FoldDriver {
   }
 
   start(): void {
-    this.timer = this.options.scheduler.after(TICK_MS, () => {
-      if (this.stopped) return
+    this.timers.after(TICK_MS, () => {
       this.start()
       this.tick()
     })
   }
 
   stop(): void {
-    this.stopped = true
-    this.timer?.cancel()
+    this.timers.stop()
   }
 
   /**
