@@ -1,3 +1,13 @@
+/**
+ * The journal is a redo-only write-ahead log with group commit. Records are appended to numbered segment files in
+ * checksummed frames, and one durable write covers every record that arrived while the previous write was in
+ * progress.
+ *
+ * A fuzzy snapshot, written while appends continue, replaces the older segments. Recovery loads the newest snapshot
+ * and replays the segments after it. It drops a torn last group, which a crash can explain, and refuses to start on
+ * any other damage (see frame.ts). See docs/internals/durability.md.
+ */
+
 import type { JournalPosition } from '../../base/model/brand.js'
 import type { SiloMeshError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'

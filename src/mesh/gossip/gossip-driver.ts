@@ -1,3 +1,17 @@
+/**
+ * Gossip keeps the replicas converging and tells each server which others are alive.
+ *
+ * Replication combines eager push with anti-entropy (Demers et al., "Epidemic Algorithms for Replicated Database
+ * Maintenance"). A server sends its new deltas to its linked peers as soon as they are durable. It also periodically
+ * exchanges digests, which are version vectors, with a random peer, and each side sends the deltas that the other
+ * lacks. Checksums detect servers whose vectors agree but whose cells do not.
+ *
+ * Failure detection uses heartbeat counters that servers forward to each other, judged by a phi accrual detector
+ * (Hayashibara et al., "The φ Accrual Failure Detector").
+ *
+ * The logic in core/ is pure; this driver supplies timers and links. See docs/internals/replication.md.
+ */
+
 import { encodeMessage } from '../../base/codec/encode.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'

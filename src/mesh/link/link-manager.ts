@@ -1,3 +1,14 @@
+/**
+ * A link is an authenticated, encrypted connection between two servers of one mesh, built in two layers.
+ *
+ * The transport supplies a `Channel`. Over WebSockets that is a Noise XX handshake (Perrin, "The Noise Protocol
+ * Framework"), which proves each side's public key and yields a handshake hash. The hello exchange then negotiates
+ * the protocol version and proves knowledge of the mesh secret with an HMAC bound to that hash, so a proof cannot be
+ * replayed on another connection (hello-exchange.ts, proof.ts).
+ *
+ * docs/reference/protocol.md specifies the bytes, and docs/operations/security.md the threat model.
+ */
+
 import { CertificateError, ConfigError, type RefusalReason } from '../../base/model/errors.js'
 import { type ReplicaId, replicaId } from '../../base/model/identity.js'
 import { SWARM_SCHEME } from '../../base/model/swarm-address.js'

@@ -1,3 +1,15 @@
+/**
+ * Membership answers two questions: which servers belong to the mesh, and as which replica this server may write.
+ *
+ * Each server describes itself in a replicated member cell (presence.ts, members.ts), so membership is eventually
+ * consistent, and `MeshView` combines it with the failure detector's verdicts. A server that is merely unreachable
+ * stays a member. Only departure or retirement removes it, and the takeover of its state is agreed in the strong
+ * store (retirements.ts).
+ *
+ * A restarted server may have lost writes that its peers hold. It assigns no sequence numbers until it has heard
+ * from them (startup-check.ts), and takes a new incarnation if they know more than it does (writer-identity.ts).
+ */
+
 import { ConflictError, NotFoundError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { sameBytes } from '../../base/util/same-bytes.js'

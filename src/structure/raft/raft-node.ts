@@ -1,3 +1,13 @@
+/**
+ * This folder implements Raft (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm").
+ * Comments that say "thesis" cite sections of Ongaro's "Consensus: Bridging Theory and Practice", from which it
+ * takes pre-vote, leadership transfer, ReadIndex reads, learners and single-server membership changes.
+ *
+ * Raft assumes that a disk never forgets, but game servers are restored from backups. A member whose disk may be an
+ * older copy is therefore *unconfirmed*, and a quorum that counts it needs one more member (confirmation.ts). See
+ * docs/internals/consensus.md.
+ */
+
 import { assertInvariant, InvalidArgumentError } from '../../base/model/errors.js'
 import type { RejectionReason } from './admission.js'
 import { type Configuration, EMPTY_CONFIGURATION, type MembershipChange } from './configuration.js'
