@@ -162,7 +162,10 @@ t.test('an abort ends the wait for the former server', async (t) => {
 t.test('an abort ends a read that hangs, and the scope can be opened again', async (t) => {
   await using world = await twoServers()
   const abort = new AbortController()
-  const opening = new Login(world.game, world.file).open({ read: () => new Promise(() => {}), signal: abort.signal })
+  const opening = new Login(world.game, world.file).open({
+    read: () => new Promise(() => {}),
+    signal: abort.signal,
+  })
   abort.abort()
   await t.rejects(opening, { code: 'ABORTED' })
   t.equal((await world.login(world.game)).diamonds, 64)
