@@ -198,6 +198,11 @@ export type { Events } from './node/api/events.js'
 export type { StateGroup, StateOptions } from './node/api/state.js'
 
 // Worlds, anchors, transfers and locks
+export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
+export type { Container, ContainerStack } from './items/containers/container.js'
+export type { AttachOptions, Containers } from './items/containers/containers.js'
+export type { ContainerTransfer, ContainerTransferContent } from './structure/registry/container-transfer.js'
+export type { ContainerPlace, ContainerTransferChanges, ContainerTransferFilter, ContainerTransfers, NewContainerTransfer } from './structure/registry/container-transfers.js'
 
 export type { Lock, LockOptions } from './base/model/lock.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'

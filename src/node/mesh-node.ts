@@ -1,3 +1,5 @@
+import { Containers } from '../items/containers/containers.js'
+import type { ContainerTransfers } from '../structure/registry/container-transfers.js'
 import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { CONSISTENCY_LEVELS } from '../base/model/consistency.js'
 import { InvalidArgumentError, WorldNotHostedError } from '../base/model/errors.js'
@@ -64,6 +66,10 @@ export class MeshNode implements AsyncDisposable {
   readonly anchors: Anchors
   /** Transfers: links that move items from one anchor's storage to another's. Strongly consistent. */
   readonly transfers: TransferGroup
+  /** Links between containers in worlds and the storages of anchors. They are strongly consistent. */
+  readonly containerTransfers: ContainerTransfers
+  /** The containers whose chunks are loaded on this server, where their container transfers run. */
+  readonly containers: Containers
   /** Storage definitions, which hold the application's metadata about storages. Strongly consistent. */
   readonly storages: StorageDefinitions
   /** Renames of item ids. Strongly consistent. */
@@ -113,6 +119,15 @@ export class MeshNode implements AsyncDisposable {
     registerCore(this, core)
     this.anchors = core.registry.anchors
     this.transfers = new TransferGroup(core)
+    this.containerTransfers = core.registry.containerTransfers
+    this.containers = new Containers({
+      environment: core.environment,
+      logger: config.logger,
+      registry: core.registry,
+      storageOf: (anchor) => this.storageOf(anchor),
+      prepare: (item) => this.item(item),
+    })
+    core.on('stopped', () => this.containers.stopped())
     this.storages = core.registry.storages
     this.renames = new Renames(core)
     this.locks = new LockGroup(core)

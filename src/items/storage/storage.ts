@@ -511,6 +511,12 @@ export class Storage {
     return this.#view.changes(options)
   }
 
+  /** @internal Throws what a write with these options would throw now, whatever its item. */
+  requireWritable({ scope }: OperationOptions): void {
+    this.#host.requireWritable()
+    if (scope !== undefined) this.#parts.checkpoints.admit(scope)
+  }
+
   /** @internal The node saw an entry of this storage change. */
   changed(entry: EntryRow): void {
     this.#view.changed(entry)

@@ -1,3 +1,4 @@
+import { containerTransferOf, removeContainerTransfer } from './container-transfer.js'
 import { encodeMessage } from '../../base/codec/encode.js'
 import { ConflictError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
@@ -7,6 +8,8 @@ import type { Anchor } from './anchor.js'
 import type { Plan } from './attempts.js'
 import {
   anchorKey,
+  containerOfAnchorKey,
+  containerTransferKey,
   DELETION_KEY,
   lastSegment,
   linksKey,
@@ -45,7 +48,9 @@ export interface Deletion extends Plan {
 export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean): Deletion {
   const { store } = parts
   const { id, world, position, storage } = anchor
-  const transfers = store.list(transfersAtPrefix(id)).map(({ key }) => lastSegment(key))
+  const idsUnder = (prefix: string) => store.list(prefix).map(({ key }) => lastSegment(key))
+  const betweenAnchors = idsUnder(transfersAtPrefix(id))
+  const transfers = [...betweenAnchors, ...idsUnder(containerOfAnchorKey(id, ''))]
   if (transfers.length > 0 && !cascade) {
     const named = transfers.slice(0, MAX_NAMED).join(', ')
     const more = transfers.length > MAX_NAMED ? ` and ${transfers.length - MAX_NAMED} more` : ''
@@ -53,8 +58,9 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   }
   const last = transfers.length <= CASCADE_BATCH
   const operations = [putDeletion(parts)]
-  for (const transfer of transfers.slice(0, CASCADE_BATCH)) {
-    operations.push(...removeTransfer(transferOf(store.get(transferKey(transfer))!)))
+  for (const [index, transfer] of transfers.slice(0, CASCADE_BATCH).entries()) {
+    if (index < betweenAnchors.length) operations.push(...removeTransfer(transferOf(store.get(transferKey(transfer))!)))
+    else operations.push(...removeContainerTransfer(containerTransferOf(store.get(containerTransferKey(transfer))!)))
   }
   if (last) {
     operations.push(remove(anchorKey(id)), remove(positionKey(world, position)))

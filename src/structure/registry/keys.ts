@@ -12,6 +12,9 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     anchor-links/<anchor>                      put when a transfer at this anchor comes or goes; has no value
  *     transfer-at/<anchor>/<id>                  transfers from or to the anchor
  *     transfer-owner/<id>                        server that runs it; under that server's lease
+ *     container/transfer/<id>                    a container transfer
+ *     container/at/<world>/<x>,<y>,<z>/<id>      the container transfers of a block
+ *     container/of/<anchor>/<id>                 the container transfers of an anchor
  *     storage/<storage>                          a storage that somebody has defined
  *     storage-capacity/<storage>                 the limits of a defined storage
  *     item-names                                 put with each change of a renamed item; has no value
@@ -28,6 +31,7 @@ export const OWNER_PREFIX = 'transfer-owner/'
 export const PLACE_PREFIX = 'anchor-at/'
 export const STORAGE_PREFIX = 'storage/'
 export const CAPACITY_PREFIX = 'storage-capacity/'
+export const CONTAINER_TRANSFER_PREFIX = 'container/transfer/'
 export const RENAMES_KEY = 'item-names'
 export const RENAME_PREFIX = 'item-name/'
 
@@ -73,6 +77,20 @@ export function transfersAtPrefix(anchor: string): string {
 
 export function transferAtKey(anchor: string, id: string): string {
   return transfersAtPrefix(anchor) + id
+}
+
+export function containerTransferKey(id: string): string {
+  return CONTAINER_TRANSFER_PREFIX + id
+}
+
+/** With an empty id, this is the prefix of all container transfers at the block. */
+export function containerAtKey(world: string, position: Position, id: string): string {
+  return `container/at/${placeKey(world, position)}/${id}`
+}
+
+/** With an empty id, this is the prefix of all container transfers of the anchor. */
+export function containerOfAnchorKey(anchor: string, id: string): string {
+  return `container/of/${anchor}/${id}`
 }
 
 /** What follows the last `/`. */

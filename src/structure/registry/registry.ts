@@ -1,3 +1,4 @@
+import { ContainerTransfers } from './container-transfers.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import { type ItemNames, RenamedIds } from '../../base/model/items/item-names.js'
@@ -43,6 +44,7 @@ export interface RegistryOptions {
 export interface Registry {
   readonly anchors: Anchors
   readonly transfers: Transfers
+  readonly containerTransfers: ContainerTransfers
   readonly renames: RenameStore
   readonly storages: StorageDefinitions
   /** Maps renamed items to their current names. */
@@ -103,6 +105,7 @@ export function createRegistry(options: RegistryOptions): Registry {
   return {
     anchors: new Anchors(parts),
     transfers: new Transfers(parts),
+    containerTransfers: new ContainerTransfers(parts),
     renames: new RenameStore(parts),
     storages: new StorageDefinitions(parts),
     locks,

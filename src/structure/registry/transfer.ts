@@ -51,22 +51,27 @@ export function checkTransferContent(
   },
   itemNamespace?: string,
 ): TransferContent {
-  const { items, rate = DEFAULT_TRANSFER_RATE, enabled = true, metadata } = given
+  const { items, metadata } = given
   const from = checkEntityId(given.from, 'from')
   const to = checkEntityId(given.to, 'to')
   if (from === to) throw new InvalidArgumentError('a transfer from an anchor to itself would move nothing')
-  if (!Number.isInteger(rate) || (rate as number) < 1 || (rate as number) > MAX_TRANSFER_RATE) {
-    throw new InvalidArgumentError(`rate: a whole number of items per second, 1 to ${MAX_TRANSFER_RATE}`)
-  }
-  if (typeof enabled !== 'boolean') throw new InvalidArgumentError('enabled: true or false expected')
   return {
     from,
     to,
     items: checkItemPatterns(items, itemNamespace),
-    rate: rate as number,
-    enabled,
+    ...checkPace(given),
     metadata: checkMetadata(metadata),
   }
+}
+
+/** Checks the fields that both kinds of transfers have, and fills in their defaults. @throws InvalidArgumentError */
+export function checkPace(given: { readonly rate?: unknown; readonly enabled?: unknown }): Pick<TransferContent, 'rate' | 'enabled'> {
+  const { rate = DEFAULT_TRANSFER_RATE, enabled = true } = given
+  if (!Number.isInteger(rate) || (rate as number) < 1 || (rate as number) > MAX_TRANSFER_RATE) {
+    throw new InvalidArgumentError(`rate: a whole number of items per second, 1 to ${MAX_TRANSFER_RATE}`)
+  }
+  if (typeof enabled !== 'boolean') throw new InvalidArgumentError('enabled: true or false expected')
+  return { rate: rate as number, enabled }
 }
 
 export function transferContentToWire(content: TransferContent): WireValue {

@@ -6,11 +6,11 @@ export const MAX_REMEMBERED = 1_024
  * Chooses which items a transfer examines next. It scans the whole source once with a cursor, and afterwards visits
  * only the items that change. A large storage is therefore scanned once, in slices, and an idle one costs nothing.
  */
-export class Candidates {
-  private readonly marked = new Set<EntryRow>()
+export class Candidates<Item = EntryRow> {
+  private readonly marked = new Set<Item>()
   /** The items that were present at the last visit but whose rights were held elsewhere. */
-  private readonly waiting = new Set<EntryRow>()
-  private cursor: IterableIterator<EntryRow> | undefined
+  private readonly waiting = new Set<Item>()
+  private cursor: IterableIterator<Item> | undefined
   /** Set when `marked` overflowed, so that the cursor starts over once it reaches the end. */
   private walkAgain = false
   /** Set when `waiting` overflowed, so that the next `retry` triggers a full scan. */
@@ -18,7 +18,7 @@ export class Candidates {
   private cursorsTurn = false
 
   /** `entries` walks over all kinds of the source, those added meanwhile included. */
-  constructor(private readonly entries: () => IterableIterator<EntryRow>) {
+  constructor(private readonly entries: () => IterableIterator<Item>) {
     this.cursor = entries()
   }
 
@@ -28,13 +28,13 @@ export class Candidates {
   }
 
   /** Marks an item that may have something to move. */
-  mark(entry: EntryRow): void {
+  mark(entry: Item): void {
     if (this.marked.size < MAX_REMEMBERED) this.marked.add(entry)
     else this.walkAgain = true
   }
 
   /** Marks an item that is present but lacks local rights. */
-  wait(entry: EntryRow): void {
+  wait(entry: Item): void {
     if (this.waiting.size < MAX_REMEMBERED) this.waiting.add(entry)
     else this.walkToRetry = true
   }
@@ -52,7 +52,7 @@ export class Candidates {
    * Returns the next item, or undefined when none is left. It alternates between the scan and the changed items, so
    * that neither starves the other.
    */
-  next(): EntryRow | undefined {
+  next(): Item | undefined {
     this.cursorsTurn = !this.cursorsTurn
     const entry = this.cursorsTurn
       ? (this.fromCursor() ?? this.fromMarked())
@@ -68,7 +68,7 @@ export class Candidates {
     this.walkToRetry = false
   }
 
-  private fromMarked(): EntryRow | undefined {
+  private fromMarked(): Item | undefined {
     for (const entry of this.marked) {
       this.marked.delete(entry)
       return entry
@@ -76,7 +76,7 @@ export class Candidates {
     return undefined
   }
 
-  private fromCursor(): EntryRow | undefined {
+  private fromCursor(): Item | undefined {
     for (;;) {
       const step = this.cursor?.next()
       if (step && !step.done) return step.value

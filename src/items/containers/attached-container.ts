@@ -1,0 +1,166 @@
+import { WorldNotHostedError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import type { Anchor } from '../../structure/registry/anchor.js'
+import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
+import type { ContainerPlace } from '../../structure/registry/container-transfers.js'
+import type { Registry } from '../../structure/registry/registry.js'
+import type { Storage } from '../storage/storage.js'
+import { VISIT_US } from '../transfers/core/transfer-run.js'
+import type { OperationOptions } from '../withdrawals/withdraw-options.js'
+import { type Container, GuardedContainer } from './container.js'
+import { ContainerRun } from './container-run.js'
+
+/** What one transfer of an attached container is doing. */
+export interface ContainerProgress {
+  /** The id of the container transfer. */
+  readonly transferId: string
+  /**
+   * - 'moving': it moves items, as fast as its rate allows
+   * - 'idle': the source has nothing that its filter admits
+   * - 'waiting-for-rights': the storage has the items, but other servers hold the rights
+   * - 'target-full': the container or the storage has no space
+   * - 'disabled': it has `enabled: false`
+   * - 'no-anchor': a server that predates container transfers has deleted its anchor
+   * - 'no-host': the anchor's storage belongs to a world that this server does not host
+   * - 'failed': the container threw, or the node refused the write; it is tried again a second later
+   */
+  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'target-full' | 'disabled' | 'no-anchor' | 'no-host' | 'failed'
+  /** Items moved since the container was attached. */
+  readonly moved: bigint
+  /** In the state 'failed', what was thrown. */
+  readonly error: unknown
+}
+
+/** What an attached container needs of its node. */
+export interface AttachmentHost {
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly logger: Logger
+  readonly registry: Pick<Registry, 'anchors' | 'containerTransfers' | 'names'>
+  /** @throws WorldNotHostedError */
+  readonly storageOf: (anchor: Anchor) => Storage
+  readonly prepare: (item: string | ItemKey) => PreparedItem
+}
+
+interface Running {
+  run?: ContainerRun
+  state: ContainerProgress['state']
+  error?: unknown
+  retryAtUs?: number
+}
+
+const RETRY_US = 1_000_000
+
+/** A container that the game has handed to the node. */
+export class AttachedContainer implements Disposable {
+  /** The name of this container in the ledger, and in the `by` of a save's corrections. */
+  readonly by: string
+  readonly #host: AttachmentHost
+  readonly #container: GuardedContainer
+  readonly #place: ContainerPlace
+  readonly #options: OperationOptions
+  readonly #running = new Map<string, Running>()
+  readonly #onDetached: (() => void)[]
+  #timer: Timer | undefined
+
+  /** @internal */
+  constructor(
+    host: AttachmentHost,
+    container: Container,
+    place: ContainerPlace,
+    options: OperationOptions & { readonly by: string },
+    onDetached: () => void,
+  ) {
+    this.by = options.by
+    this.#host = host
+    this.#container = new GuardedContainer(container, host.prepare)
+    this.#place = place
+    this.#options = options
+    this.#onDetached = [onDetached]
+  }
+
+  /** @internal */
+  start(signal: AbortSignal | undefined): void {
+    this.#schedule()
+    this.#onDetached.push(onAbort(signal, () => this.detach()))
+  }
+
+  /** What each transfer at this position did at its last visit, a quarter of a second ago at most. */
+  progress(): ContainerProgress[] {
+    return [...this.#running].map(([transferId, { error, run, state }]) =>
+      jsonSafe({ transferId, state, moved: run?.moved ?? 0n, error }),
+    )
+  }
+
+  /** Pauses the container's transfers. No further move begins after this call. Idempotent. */
+  detach(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    for (const { run } of this.#running.values()) run?.stop()
+    this.#running.clear()
+    for (const release of this.#onDetached.splice(0)) release()
+  }
+
+  /** Detaches the container; for `using`. */
+  [Symbol.dispose](): void {
+    this.detach()
+  }
+
+  #schedule(): void {
+    this.#timer = this.#host.environment.scheduler.after(VISIT_US / 1_000, () => {
+      this.#schedule()
+      this.#visitAll()
+    })
+  }
+
+  /** Reading the definitions on each visit costs one indexed lookup, and spares a watch that must survive resets. */
+  #visitAll(): void {
+    const transfers = this.#host.registry.containerTransfers.at(this.#place)
+    for (const [id, { run }] of this.#running) {
+      if (transfers.some((transfer) => transfer.id === id)) continue
+      run?.stop()
+      this.#running.delete(id)
+    }
+    // A callback may detach its own container.
+    for (const transfer of transfers) if (this.#timer) this.#visit(transfer)
+  }
+
+  #visit(transfer: ContainerTransfer): void {
+    const { environment, logger } = this.#host
+    const nowUs = Math.floor(environment.clock.monotonicMs() * 1_000)
+    const running = this.#running.get(transfer.id) ?? { state: 'idle' }
+    this.#running.set(transfer.id, running)
+    if (nowUs < (running.retryAtUs ?? 0)) return
+    try {
+      running.state = this.#runOnce(transfer, running, nowUs)
+      running.error = undefined
+    } catch (error) {
+      const isUnhosted = error instanceof WorldNotHostedError
+      if (!isUnhosted && running.state !== 'failed')
+        logger.warn({ transferId: transfer.id, ...this.#place, error }, 'a container transfer failed, and will be tried again')
+      running.state = isUnhosted ? 'no-host' : 'failed'
+      running.error = isUnhosted ? undefined : error
+      running.retryAtUs = nowUs + RETRY_US
+    }
+  }
+
+  #runOnce(transfer: ContainerTransfer, running: Running, nowUs: number): ContainerProgress['state'] {
+    const { prepare, registry, storageOf } = this.#host
+    if (!transfer.enabled) return 'disabled'
+    const anchor = registry.anchors.peek(transfer.anchor)
+    if (!anchor) return 'no-anchor'
+    const storage = storageOf(anchor)
+    let { run } = running
+    if (run?.parts.transfer !== transfer || run.parts.storage !== storage) {
+      run?.stop()
+      const options = this.#options
+      const parts = { transfer, storage, container: this.#container, options, names: registry.names, prepare }
+      run = new ContainerRun(parts, nowUs, run)
+      running.run = run
+    }
+    return run.visit(nowUs)
+  }
+}

@@ -1,0 +1,78 @@
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+
+/** Items of one kind in a container, such as the content of one slot. */
+export interface ContainerStack {
+  /** The item, in any form that `deposit` accepts. Keep a `PreparedItem` for items with long data, to save parsing. */
+  readonly item: string | ItemKey
+  /** How many there are. */
+  readonly amount: number
+}
+
+/**
+ * A chest, hopper or machine of the game. The node calls these methods synchronously, between the game's ticks, and
+ * writes the storage's side of a move in the same turn, so a save never contains half a move.
+ */
+export interface Container {
+  /** Lists what the container holds. A kind may appear in several stacks. */
+  contents(): Iterable<ContainerStack>
+  /** Removes up to `most` of an item, and returns how many it removed. */
+  extract(item: PreparedItem, most: number): number
+  /** Adds up to `most` of an item, and returns how many fitted. */
+  insert(item: PreparedItem, most: number): number
+}
+
+/** The outcome of a call into the game. */
+export interface Moved {
+  readonly amount: number
+  /** What the game threw, or why its answer was refused. */
+  readonly error?: unknown
+}
+
+/** Calls a container and establishes how many items it really moved, even when the game's code is wrong. */
+export class GuardedContainer {
+  constructor(
+    private readonly container: Container,
+    private readonly prepare: (item: string | ItemKey) => PreparedItem,
+  ) {}
+
+  /** The sum of each kind by its key, and the first stack that could not be read, which stays in the container. */
+  kinds(): { kinds: Map<string, { item: PreparedItem; amount: number }>; error: unknown } {
+    const kinds = new Map<string, { item: PreparedItem; amount: number }>()
+    let error: unknown
+    for (const stack of this.container.contents()) {
+      try {
+        if (!Number.isSafeInteger(stack.amount) || stack.amount < 0)
+          throw new TypeError(`contents() must give whole amounts of 0 or more, not ${String(stack.amount)}`)
+        const item = this.prepare(stack.item)
+        kinds.set(item.key, { item, amount: (kinds.get(item.key)?.amount ?? 0) + stack.amount })
+      } catch (unreadable) {
+        error ??= unreadable
+      }
+    }
+    return { kinds, error }
+  }
+
+  /**
+   * `held` is how many of the item the container has now. A callback that throws, or returns no possible amount, may
+   * still have changed some slots, so the container is then counted again and the difference is what was moved.
+   */
+  move(method: 'extract' | 'insert', item: PreparedItem, most: number, held: number): Moved {
+    try {
+      const amount = this.container[method](item, most)
+      if (Number.isInteger(amount) && amount >= 0 && amount <= most) return { amount }
+      throw new TypeError(`${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`)
+    } catch (error) {
+      const gain = this.count(item, held) - held
+      return { amount: Math.max(0, method === 'insert' ? gain : -gain), error }
+    }
+  }
+
+  private count({ key }: PreparedItem, otherwise: number): number {
+    try {
+      return this.kinds().kinds.get(key)?.amount ?? 0
+    } catch {
+      // A container that cannot even be listed is assumed to be unchanged. The caller reports the first error.
+      return otherwise
+    }
+  }
+}

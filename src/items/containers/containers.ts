@@ -1,0 +1,75 @@
+import { ConflictError, InvalidArgumentError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { checkWorldId } from '../../base/model/names.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { checkPosition, placeKey } from '../../base/model/world-position.js'
+import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { ContainerPlace } from '../../structure/registry/container-transfers.js'
+import { checkOperationOptions } from '../withdrawals/withdraw-options.js'
+import { AttachedContainer, type AttachmentHost } from './attached-container.js'
+import type { Container } from './container.js'
+
+/** The most containers that can be attached to one node. */
+export const MAX_ATTACHED_CONTAINERS = 65_536
+
+/** Where a container stands, and which save contains it. */
+export interface AttachOptions extends ContainerPlace {
+  /**
+   * The save that contains the container, normally `session.scope` of its world. It lets the node undo moves that a
+   * crash of the game has forgotten. With null, such a crash doubles or loses what was moved since the last save.
+   */
+  readonly scope: CheckpointScope | null
+  /** Names the container in the ledger and in the corrections of a save. The default is `container:x,y,z`. */
+  readonly by?: string
+  /** Detaches the container. Pass `session.signal`, so that it stops with the session. */
+  readonly signal?: AbortSignal
+}
+
+const METHODS = ['contents', 'extract', 'insert'] as const
+
+/** `node.containers`: the containers whose chunks are loaded on this server. Their container transfers run here. */
+export class Containers {
+  readonly #host: AttachmentHost
+  readonly #attached = new Map<string, AttachedContainer>()
+  #isStopped = false
+
+  /** @internal */
+  constructor(host: AttachmentHost) {
+    this.#host = host
+  }
+
+  /**
+   * Hands a container to the node when its chunk is loaded. The transfers at its position run until it is detached,
+   * including those that are created later. Detach it when the chunk is unloaded or the block is broken.
+   * @throws InvalidArgumentError, NotRunningError, OverloadedError, or ConflictError if the position has a container
+   */
+  attach(container: Container, options: AttachOptions): AttachedContainer {
+    requireKnownOptions('containers.attach', options, { world: true, position: true, scope: true, by: true, signal: true })
+    if (!METHODS.every((name) => typeof container?.[name] === 'function'))
+      throw new InvalidArgumentError(`containers.attach: a container has the methods ${METHODS.join(', ')}`)
+    const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }
+    const { x, y, z } = place.position
+    const { by = `container:${x},${y},${z}`, scope, signal } = options
+    if (scope === undefined)
+      throw new InvalidArgumentError(
+        'containers.attach: scope must name the save that contains the container, or be null if it is never saved',
+      )
+    const operation = { by, ...(scope !== null && { scope }) }
+    checkOperationOptions('containers.attach', operation)
+    const key = placeKey(place.world, place.position)
+    if (this.#isStopped) throw new NotRunningError('the node has stopped')
+    if (this.#attached.has(key)) throw new ConflictError(`a container is attached at ${key} already; detach it first`)
+    if (this.#attached.size >= MAX_ATTACHED_CONTAINERS)
+      throw new OverloadedError(`${MAX_ATTACHED_CONTAINERS} containers are attached; detach those of unloaded chunks`)
+
+    const attached = new AttachedContainer(this.#host, container, place, operation, () => this.#attached.delete(key))
+    this.#attached.set(key, attached)
+    attached.start(signal)
+    return attached
+  }
+
+  /** @internal */
+  stopped(): void {
+    this.#isStopped = true
+    for (const attached of [...this.#attached.values()]) attached.detach()
+  }
+}

@@ -1,0 +1,101 @@
+import { expectArray, expectBoolean, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import type { WireValue } from '../../base/codec/wire-value.js'
+import { FrameError, InvalidArgumentError } from '../../base/model/errors.js'
+import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
+import { checkWorldId, MAX_WORLD_ID_LENGTH } from '../../base/model/names.js'
+import { checkPosition, type Position } from '../../base/model/world-position.js'
+import type { Operation } from '../kv/commands.js'
+import { checkEntityId, decodeEntity, type Entity, type StoredEntity } from './entity.js'
+import { checkItemPatterns, type ItemPattern, MAX_ITEM_PATTERNS } from './item-patterns.js'
+import { containerAtKey, containerOfAnchorKey, containerTransferKey, lastSegment, linksKey } from './keys.js'
+import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
+import { checkPace } from './transfer.js'
+import { NO_VALUE, put, remove } from './values.js'
+
+/** What a container transfer says. */
+export interface ContainerTransferContent {
+  /** The id of the anchor whose storage it fills or empties. */
+  readonly anchor: string
+  /** The world of the container. */
+  readonly world: string
+  /** The block of the container. */
+  readonly position: Position
+  /** 'input' moves items from the container into the storage, and 'output' from the storage into the container. */
+  readonly direction: 'input' | 'output'
+  /** Whether `items` lists what is moved, or what is not. */
+  readonly filter: 'whitelist' | 'blacklist'
+  /** Item keys and patterns. An empty whitelist moves nothing, and an empty blacklist everything. */
+  readonly items: readonly ItemPattern[]
+  /** The most items per second. */
+  readonly rate: number
+  /** While this is false, the transfer moves nothing. */
+  readonly enabled: boolean
+  /** The application's own data. */
+  readonly metadata: Metadata
+}
+
+/** A link between a container in a world and the storage of an anchor. It runs where the game attaches the container. */
+export interface ContainerTransfer extends Entity, ContainerTransferContent {}
+
+const UUID_LENGTH = 36
+
+/** @throws InvalidArgumentError */
+export function checkContainerContent(
+  given: Partial<ContainerTransferContent>,
+  itemNamespace: string | undefined,
+): ContainerTransferContent {
+  const { direction, items = [] } = given
+  const { filter = given.items === undefined ? 'blacklist' : 'whitelist' } = given
+  if (direction !== 'input' && direction !== 'output')
+    throw new InvalidArgumentError("direction must be 'input' (into the storage) or 'output' (into the container)")
+  if (filter !== 'whitelist' && filter !== 'blacklist')
+    throw new InvalidArgumentError("filter must be 'whitelist' or 'blacklist'")
+  return {
+    anchor: checkEntityId(given.anchor, 'anchor'),
+    world: checkWorldId(given.world as string),
+    position: checkPosition(given.position as Position),
+    direction,
+    filter,
+    items: Array.isArray(items) && items.length === 0 ? [] : checkItemPatterns(items, itemNamespace),
+    ...checkPace(given),
+    metadata: checkMetadata(given.metadata),
+  }
+}
+
+export function containerContentToWire(content: ContainerTransferContent): WireValue {
+  const { anchor, world, position, direction, filter, items, rate, enabled, metadata } = content
+  const place = [position.x, position.y, position.z]
+  const flags = [direction === 'input', filter === 'whitelist', enabled]
+  return [anchor, world, place, ...flags, items, rate, metadataToWire(metadata)]
+}
+
+/** Decodes a container transfer from its entry in the strong store. @throws FrameError */
+export function containerTransferOf({ key, modRevision, value }: StoredEntity): ContainerTransfer {
+  const { entity, content } = decodeEntity(lastSegment(key), modRevision, value)
+  const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata] = expectTuple(content, 9, 'transfer')
+  const [x, y, z] = expectTuple(place, 3, 'transfer.position')
+  if (![x, y, z].every(Number.isInteger)) throw new FrameError('transfer.position: whole numbers expected')
+  const patterns = expectArray(items, MAX_ITEM_PATTERNS, 'transfer.items')
+  return Object.freeze({
+    ...entity,
+    anchor: expectString(anchor, UUID_LENGTH, 'transfer.anchor'),
+    world: expectString(world, MAX_WORLD_ID_LENGTH, 'transfer.world'),
+    position: Object.freeze({ x, y, z } as Position),
+    direction: expectBoolean(isInput, 'transfer.is_input') ? 'input' : 'output',
+    filter: expectBoolean(isWhitelist, 'transfer.is_whitelist') ? 'whitelist' : 'blacklist',
+    items: Object.freeze(patterns.map((each) => expectString(each, MAX_ITEM_KEY_LENGTH + 1, 'transfer.items'))),
+    rate: expectUint(rate, 'transfer.rate'),
+    enabled: expectBoolean(enabled, 'transfer.enabled'),
+    metadata: metadataFromWire(metadata),
+  })
+}
+
+/** Returns the operations that delete all keys of a container transfer and touch the links key of its anchor. */
+export function removeContainerTransfer({ id, anchor, world, position }: ContainerTransfer): Operation[] {
+  return [
+    remove(containerTransferKey(id)),
+    remove(containerAtKey(world, position, id)),
+    remove(containerOfAnchorKey(anchor, id)),
+    put(linksKey(anchor), NO_VALUE),
+  ]
+}
