@@ -190,24 +190,20 @@ export {
   type SyncEventType,
   type VectorClock,
 } from './base/model/event.js'
+export type { Lock, LockOptions } from './base/model/lock.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
-export { SeenEvents } from './items/events/seen-events.js'
-export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
-export type { Publication } from './items/shared/publications.js'
-export type { Events } from './node/api/events.js'
-export type { StateGroup, StateOptions } from './node/api/state.js'
-
+export { type Position, WorldPosition } from './base/model/world-position.js'
 // Worlds, anchors, transfers and locks
 export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
 export type { Container, ContainerStack } from './items/containers/container.js'
 export type { AttachOptions, Containers } from './items/containers/containers.js'
-export type { ContainerTransfer, ContainerTransferContent } from './structure/registry/container-transfer.js'
-export type { ContainerPlace, ContainerTransferChanges, ContainerTransferFilter, ContainerTransfers, NewContainerTransfer } from './structure/registry/container-transfers.js'
-
-export type { Lock, LockOptions } from './base/model/lock.js'
-export { type Position, WorldPosition } from './base/model/world-position.js'
+export { SeenEvents } from './items/events/seen-events.js'
+export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
+export type { Publication } from './items/shared/publications.js'
 export type { PauseReason, TransferProgress } from './items/transfers/transfer-runner.js'
+export type { Events } from './node/api/events.js'
 export type { LockGroup } from './node/api/locks.js'
+export type { StateGroup, StateOptions } from './node/api/state.js'
 export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
 export type { StrongOptions } from './structure/group/strong-store.js'
@@ -222,6 +218,14 @@ export type {
   VersionOptions,
 } from './structure/registry/anchors.js'
 export type { StrongReadOptions } from './structure/registry/attempts.js'
+export type { ContainerTransfer, ContainerTransferContent } from './structure/registry/container-transfer.js'
+export type {
+  ContainerPlace,
+  ContainerTransferChanges,
+  ContainerTransferFilter,
+  ContainerTransfers,
+  NewContainerTransfer,
+} from './structure/registry/container-transfers.js'
 export type { Entity } from './structure/registry/entity.js'
 export type { EntityChange } from './structure/registry/feed.js'
 export type { ItemPattern } from './structure/registry/item-patterns.js'

@@ -28,7 +28,15 @@ export interface ContainerProgress {
    * - 'no-host': the anchor's storage belongs to a world that this server does not host
    * - 'failed': the container threw, or the node refused the write; it is tried again a second later
    */
-  readonly state: 'moving' | 'idle' | 'waiting-for-rights' | 'target-full' | 'disabled' | 'no-anchor' | 'no-host' | 'failed'
+  readonly state:
+    | 'moving'
+    | 'idle'
+    | 'waiting-for-rights'
+    | 'target-full'
+    | 'disabled'
+    | 'no-anchor'
+    | 'no-host'
+    | 'failed'
   /** Items moved since the container was attached. */
   readonly moved: bigint
   /** In the state 'failed', what was thrown. */
@@ -140,7 +148,10 @@ export class AttachedContainer implements Disposable {
     } catch (error) {
       const isUnhosted = error instanceof WorldNotHostedError
       if (!isUnhosted && running.state !== 'failed')
-        logger.warn({ transferId: transfer.id, ...this.#place, error }, 'a container transfer failed, and will be tried again')
+        logger.warn(
+          { transferId: transfer.id, ...this.#place, error },
+          'a container transfer failed, and will be tried again',
+        )
       running.state = isUnhosted ? 'no-host' : 'failed'
       running.error = isUnhosted ? undefined : error
       running.retryAtUs = nowUs + RETRY_US

@@ -29,7 +29,7 @@ export interface ContainerRunParts {
  * One container transfer at work. Each move asks the storage how much is possible, changes the container, and then
  * writes the amount that the container reported, all in one turn. The container goes first because only it can say how
  * much it takes or gives. A crash is repaired by the write's scope: the game's save either contains the whole move, or
- * the storage's half is undone (invariant T5).
+ * the storage's half is undone (invariant T4).
  */
 export class ContainerRun {
   moved = 0n
@@ -58,7 +58,8 @@ export class ContainerRun {
   /** Moves what the rate allows. @throws what the container or the storage throws, after settling any partial move */
   visit(nowUs: number): RunState {
     const before = this.moved
-    const state = this.parts.transfer.direction === 'input' ? this.fillStorage(nowUs) : this.fillContainer(nowUs)
+    const state =
+      this.parts.transfer.direction === 'input' ? this.fillStorage(nowUs) : this.fillContainer(nowUs)
     return this.moved > before ? 'moving' : state
   }
 
@@ -72,7 +73,8 @@ export class ContainerRun {
       if (due === 0) return 'moving'
       const fitting = Number(storage.transaction().insert(item, due))
       if (fitting < due) state = 'target-full'
-      if (fitting > 0) this.move('extract', item, fitting, amount, (moved) => storage.deposit(item, moved, options))
+      if (fitting > 0)
+        this.move('extract', item, fitting, amount, (moved) => storage.deposit(item, moved, options))
     }
     if (error !== undefined) throw error
     return state
@@ -101,7 +103,9 @@ export class ContainerRun {
       kinds ??= container.kinds().kinds
       const moved = this.move('insert', item, backed, kinds.get(key)?.amount ?? 0, (amount) => {
         if (!storage.tryWithdraw(item, amount, options))
-          throw new Error('insert() has itself withdrawn the items from the storage; a container must only change its own slots')
+          throw new Error(
+            'insert() has itself withdrawn the items from the storage; a container must only change its own slots',
+          )
       })
       if (moved < backed) state = 'target-full'
     }

@@ -60,7 +60,9 @@ export class GuardedContainer {
     try {
       const amount = this.container[method](item, most)
       if (Number.isInteger(amount) && amount >= 0 && amount <= most) return { amount }
-      throw new TypeError(`${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`)
+      throw new TypeError(
+        `${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`,
+      )
     } catch (error) {
       const gain = this.count(item, held) - held
       return { amount: Math.max(0, method === 'insert' ? gain : -gain), error }

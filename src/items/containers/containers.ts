@@ -1,4 +1,9 @@
-import { ConflictError, InvalidArgumentError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import {
+  ConflictError,
+  InvalidArgumentError,
+  NotRunningError,
+  OverloadedError,
+} from '../../base/model/errors.js'
 import { checkWorldId } from '../../base/model/names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, placeKey } from '../../base/model/world-position.js'
@@ -43,7 +48,13 @@ export class Containers {
    * @throws InvalidArgumentError, NotRunningError, OverloadedError, or ConflictError if the position has a container
    */
   attach(container: Container, options: AttachOptions): AttachedContainer {
-    requireKnownOptions('containers.attach', options, { world: true, position: true, scope: true, by: true, signal: true })
+    requireKnownOptions('containers.attach', options, {
+      world: true,
+      position: true,
+      scope: true,
+      by: true,
+      signal: true,
+    })
     if (!METHODS.every((name) => typeof container?.[name] === 'function'))
       throw new InvalidArgumentError(`containers.attach: a container has the methods ${METHODS.join(', ')}`)
     const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }
@@ -57,11 +68,16 @@ export class Containers {
     checkOperationOptions('containers.attach', operation)
     const key = placeKey(place.world, place.position)
     if (this.#isStopped) throw new NotRunningError('the node has stopped')
-    if (this.#attached.has(key)) throw new ConflictError(`a container is attached at ${key} already; detach it first`)
+    if (this.#attached.has(key))
+      throw new ConflictError(`a container is attached at ${key} already; detach it first`)
     if (this.#attached.size >= MAX_ATTACHED_CONTAINERS)
-      throw new OverloadedError(`${MAX_ATTACHED_CONTAINERS} containers are attached; detach those of unloaded chunks`)
+      throw new OverloadedError(
+        `${MAX_ATTACHED_CONTAINERS} containers are attached; detach those of unloaded chunks`,
+      )
 
-    const attached = new AttachedContainer(this.#host, container, place, operation, () => this.#attached.delete(key))
+    const attached = new AttachedContainer(this.#host, container, place, operation, () =>
+      this.#attached.delete(key),
+    )
     this.#attached.set(key, attached)
     attached.start(signal)
     return attached

@@ -15,7 +15,7 @@ export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions>
   /** Reverses the sort order. Default false. */
   readonly reverse?: boolean
   /** The `previous` of a page, to get the page before it. It cannot be combined with `after`. */
-  readonly before?: string
+  readonly before?: string | undefined
 }
 
 /** An item on a page, with what a chest window needs to draw it. */

@@ -213,6 +213,7 @@ export const EXPECTED = {
     S1: 'must occur',
     T1: 'must occur',
     T2: 'must occur',
+    T4: 'must occur',
     U1: 'must occur',
     U2: 'must occur',
     V1: 'must occur',

@@ -1,6 +1,7 @@
 import { backendMutants } from './backends.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
+import { containerMutants } from './containers.js'
 import { definitionMutants } from './definitions.js'
 import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
@@ -44,6 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...transferMutants,
   ...renameMutants,
   ...chestMutants,
+  ...containerMutants,
   ...ledgerMutants,
   ...longLivesMutants,
   ...definitionMutants,

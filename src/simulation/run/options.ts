@@ -187,7 +187,8 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
     const strong = forStrong(withoutForgetting(options), random.fork('strong'))
     return forCrossings(strong, random.fork('crossings'))
   }
-  if (workload === 'chests') return forStrong(withoutForgetting(options), random.fork('strong'))
+  if (workload === 'chests' || workload === 'containers')
+    return forStrong(withoutForgetting(options), random.fork('strong'))
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'saves') return forSaves(options)
@@ -200,7 +201,7 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
 
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
-  if (workload === 'saves')
+  if (workload === 'saves' || workload === 'containers')
     return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
   return workload === 'withdrawals' ? { ...rates, partition: Math.max(rates.partition, 4) } : rates
 }

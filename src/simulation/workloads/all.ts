@@ -3,6 +3,7 @@ import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
 import { checkpoints } from './checkpoints.js'
 import { chests } from './chests.js'
+import { containers } from './containers.js'
 import { copyHunt } from './copy-hunt.js'
 import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
@@ -83,6 +84,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     transfers,
     renames,
     chests,
+    containers,
     reads,
     freeing,
     checkpoints,

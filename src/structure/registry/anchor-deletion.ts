@@ -1,4 +1,3 @@
-import { containerTransferOf, removeContainerTransfer } from './container-transfer.js'
 import { encodeMessage } from '../../base/codec/encode.js'
 import { ConflictError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
@@ -6,6 +5,7 @@ import type { StrongStore } from '../group/strong-store.js'
 import type { Operation } from '../kv/commands.js'
 import type { Anchor } from './anchor.js'
 import type { Plan } from './attempts.js'
+import { containerTransferOf, removeContainerTransfer } from './container-transfer.js'
 import {
   anchorKey,
   containerOfAnchorKey,
@@ -59,8 +59,12 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   const last = transfers.length <= CASCADE_BATCH
   const operations = [putDeletion(parts)]
   for (const [index, transfer] of transfers.slice(0, CASCADE_BATCH).entries()) {
-    if (index < betweenAnchors.length) operations.push(...removeTransfer(transferOf(store.get(transferKey(transfer))!)))
-    else operations.push(...removeContainerTransfer(containerTransferOf(store.get(containerTransferKey(transfer))!)))
+    if (index < betweenAnchors.length)
+      operations.push(...removeTransfer(transferOf(store.get(transferKey(transfer))!)))
+    else
+      operations.push(
+        ...removeContainerTransfer(containerTransferOf(store.get(containerTransferKey(transfer))!)),
+      )
   }
   if (last) {
     operations.push(remove(anchorKey(id)), remove(positionKey(world, position)))

@@ -47,7 +47,9 @@ export function checkContainerContent(
   const { direction, items = [] } = given
   const { filter = given.items === undefined ? 'blacklist' : 'whitelist' } = given
   if (direction !== 'input' && direction !== 'output')
-    throw new InvalidArgumentError("direction must be 'input' (into the storage) or 'output' (into the container)")
+    throw new InvalidArgumentError(
+      "direction must be 'input' (into the storage) or 'output' (into the container)",
+    )
   if (filter !== 'whitelist' && filter !== 'blacklist')
     throw new InvalidArgumentError("filter must be 'whitelist' or 'blacklist'")
   return {
@@ -72,7 +74,11 @@ export function containerContentToWire(content: ContainerTransferContent): WireV
 /** Decodes a container transfer from its entry in the strong store. @throws FrameError */
 export function containerTransferOf({ key, modRevision, value }: StoredEntity): ContainerTransfer {
   const { entity, content } = decodeEntity(lastSegment(key), modRevision, value)
-  const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata] = expectTuple(content, 9, 'transfer')
+  const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata] = expectTuple(
+    content,
+    9,
+    'transfer',
+  )
   const [x, y, z] = expectTuple(place, 3, 'transfer.position')
   if (![x, y, z].every(Number.isInteger)) throw new FrameError('transfer.position: whole numbers expected')
   const patterns = expectArray(items, MAX_ITEM_PATTERNS, 'transfer.items')
@@ -83,7 +89,9 @@ export function containerTransferOf({ key, modRevision, value }: StoredEntity): 
     position: Object.freeze({ x, y, z } as Position),
     direction: expectBoolean(isInput, 'transfer.is_input') ? 'input' : 'output',
     filter: expectBoolean(isWhitelist, 'transfer.is_whitelist') ? 'whitelist' : 'blacklist',
-    items: Object.freeze(patterns.map((each) => expectString(each, MAX_ITEM_KEY_LENGTH + 1, 'transfer.items'))),
+    items: Object.freeze(
+      patterns.map((each) => expectString(each, MAX_ITEM_KEY_LENGTH + 1, 'transfer.items')),
+    ),
     rate: expectUint(rate, 'transfer.rate'),
     enabled: expectBoolean(enabled, 'transfer.enabled'),
     metadata: metadataFromWire(metadata),

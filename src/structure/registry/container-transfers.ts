@@ -105,7 +105,10 @@ export class ContainerTransfers {
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
     const nowMs = Math.floor(environment.clock.wallMs())
     const wire = containerContentToWire(content)
-    const value = encodeEntity({ createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }, wire)
+    const value = encodeEntity(
+      { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs },
+      wire,
+    )
     const key = containerTransferKey(id)
     let existing: ContainerTransfer | undefined
     const committed = await change(this.#parts, `creation of container transfer ${id}`, options, () => {
@@ -115,7 +118,11 @@ export class ContainerTransfers {
         throw new ConflictError(`container transfer ${id} exists with other content`)
       }
       if (store.get(anchorKey(anchor)) === undefined) throw new NotFoundError(`no anchor ${anchor}`)
-      const indexes = [containerAtKey(world, position, id), containerOfAnchorKey(anchor, id), linksKey(anchor)]
+      const indexes = [
+        containerAtKey(world, position, id),
+        containerOfAnchorKey(anchor, id),
+        linksKey(anchor),
+      ]
       return {
         comparisons: [
           { key, target: 'exists', exists: false },
@@ -128,7 +135,11 @@ export class ContainerTransfers {
   }
 
   /** Changes the given fields. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
-  async update(id: string, changes: ContainerTransferChanges, options: VersionOptions = {}): Promise<ContainerTransfer> {
+  async update(
+    id: string,
+    changes: ContainerTransferChanges,
+    options: VersionOptions = {},
+  ): Promise<ContainerTransfer> {
     requireKnownOptions('containerTransfers.update', changes, CHANGES)
     const { environment, itemNamespace, serverId } = this.#parts
     const key = containerTransferKey(id)
@@ -175,7 +186,10 @@ export class ContainerTransfers {
     requireKnownOptions('containerTransfers.list', filter, known)
     checkPageOptions(filter)
     const { anchor, limit: _limit, after: _after, ...read } = filter
-    const prefix = anchor === undefined ? CONTAINER_TRANSFER_PREFIX : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
+    const prefix =
+      anchor === undefined
+        ? CONTAINER_TRANSFER_PREFIX
+        : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
     await readBarrier(this.#parts.store, read)
     return readPage(this.#parts.store, prefix, filter, ({ key }) => this.peek(lastSegment(key)))
   }

@@ -10,7 +10,7 @@ export interface PageOptions {
   /** The maximum number of entries, from 1 to 10,000. Default 1,000. */
   readonly limit?: number
   /** The `next` cursor of the previous page. Omit it for the first page. */
-  readonly after?: string
+  readonly after?: string | undefined
 }
 
 /** One page of a list. */

@@ -65,7 +65,10 @@ export function checkTransferContent(
 }
 
 /** Checks the fields that both kinds of transfers have, and fills in their defaults. @throws InvalidArgumentError */
-export function checkPace(given: { readonly rate?: unknown; readonly enabled?: unknown }): Pick<TransferContent, 'rate' | 'enabled'> {
+export function checkPace(given: {
+  readonly rate?: unknown
+  readonly enabled?: unknown
+}): Pick<TransferContent, 'rate' | 'enabled'> {
   const { rate = DEFAULT_TRANSFER_RATE, enabled = true } = given
   if (!Number.isInteger(rate) || (rate as number) < 1 || (rate as number) > MAX_TRANSFER_RATE) {
     throw new InvalidArgumentError(`rate: a whole number of items per second, 1 to ${MAX_TRANSFER_RATE}`)

@@ -1,0 +1,31 @@
+import { GuardedContainer } from '../../items/containers/container.js'
+import { Containers } from '../../items/containers/containers.js'
+import type { Mutant } from './mutant.js'
+
+const common = { invariant: 'T4', withinSeeds: 30, workload: 'containers' }
+
+export const containerMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'a-container-moves-items-outside-its-save',
+    apply(run) {
+      run.override(Containers.prototype, 'attach', (original) => {
+        return function (container, options) {
+          return original.call(this, container, { ...options, scope: null })
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-callback-that-throws-is-taken-to-have-moved-nothing',
+    apply(run) {
+      run.override(GuardedContainer.prototype, 'move', (original) => {
+        return function (...move) {
+          const moved = original.apply(this, move)
+          return moved.error === undefined ? moved : { ...moved, amount: 0 }
+        }
+      })
+    },
+  },
+]

@@ -1,0 +1,206 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { AttachedContainer } from '../../items/containers/attached-container.js'
+import type { Container } from '../../items/containers/container.js'
+import type { StoredSave } from '../../items/saves/save-options.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import type { Server } from '../cluster/server.js'
+import { type Run, textOf } from '../run/run.js'
+import { comeAbout, inTurn } from './come-about.js'
+import { hasCode } from './counters.js'
+import type { Workload } from './workload.js'
+
+const ITEM = 'sim:conveyed'
+const STORAGE = 'vault'
+const STARTING_ITEMS = 200
+const CHEST_SPACE = 40
+const STEP_MS = 300
+const SETTLED_WITHIN_MS = 30_000
+const ANCHOR = uuidOf(0)
+const HOPPER = { x: 1, y: 64, z: 0 }
+const CHEST = { x: 2, y: 64, z: 0 }
+
+/** What a game has to expect of `open` and `save` while faults are injected. */
+const REFUSALS = new Set([
+  'SAVE_OWNER_UNAVAILABLE',
+  'SCOPE_CLOSED',
+  'NOT_RUNNING',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+])
+
+interface Slots {
+  hopper: number
+  chest: number
+}
+
+/** The world of one server. Its save survives crashes, and everything since that save does not. */
+interface World {
+  readonly id: string
+  stored: StoredSave<Slots> | undefined
+  isClosed: boolean
+}
+
+const worldsOfRuns = new WeakMap<Run, World[]>()
+
+/**
+ * Every server has a hopper that feeds one shared storage and a chest that is filled from it. The game carries items
+ * from the chest back to the hopper, saves now and then, unloads its chunk, and has callbacks that throw. In the end
+ * the saves and the storage together hold exactly the items that there were at the start (T4).
+ */
+export const containers: Workload = {
+  name: 'containers',
+  finishMs: SETTLED_WITHIN_MS + 5_000,
+  begin(run) {
+    const random = run.cluster.kernel.random.fork('workload-containers')
+    const worlds = run.options.names.map((name) => ({
+      id: `world-${name}`,
+      stored: undefined,
+      isClosed: false,
+    }))
+    worldsOfRuns.set(run, worlds)
+    const untilUs = run.nowUs + run.options.safetyMs * 1_000
+    const transfers = worlds.flatMap(({ id: world }) => [
+      { world, position: HOPPER, direction: 'input' as const },
+      { world, position: CHEST, direction: 'output' as const },
+    ])
+    inTurn(run, [
+      (node) => node.anchors.create({ id: ANCHOR, storage: STORAGE, world: 'spawn', position: HOPPER }),
+      (node) =>
+        Promise.all(
+          transfers.map((transfer, index) =>
+            node.containerTransfers.create({ ...transfer, id: uuidOf(index + 1), anchor: ANCHOR, rate: 40 }),
+          ),
+        ),
+    ])
+    const begin = (server: Server<MeshNode>) =>
+      new Game(
+        run,
+        server,
+        worlds[server.number]!,
+        untilUs,
+        random.fork(`${server.number} ${server.generation}`),
+      ).step()
+    for (const server of run.cluster.servers) if (server.node) begin(server)
+    run.onRunning(begin)
+  },
+  finish(run) {
+    const worlds = worldsOfRuns.get(run)!
+    comeAbout(run, 'T4', 'the items were not all accounted for', SETTLED_WITHIN_MS, () => {
+      const open = worlds.find(({ isClosed }) => !isClosed)
+      if (open) return `${open.id} is still open`
+      const saved = worlds.reduce((sum, { stored }) => sum + stored!.state.hopper + stored!.state.chest, 0)
+      const expected = STARTING_ITEMS * worlds.length
+      for (const { name, node } of run.cluster.servers) {
+        const stored = Number(node?.storage(STORAGE).quantity(ITEM))
+        run.checked('T4')
+        if (saved + stored !== expected)
+          return `the saves hold ${saved} and ${name} sees ${stored}, of ${expected}`
+      }
+      return undefined
+    })
+  },
+}
+
+/** One process of a game server. */
+class Game {
+  private readonly generation: number
+  private slots: Slots = { hopper: 0, chest: 0 }
+  private session: SaveSession | undefined
+  private attached: AttachedContainer[] = []
+  private isBusy = false
+
+  constructor(
+    private readonly run: Run,
+    private readonly server: Server<MeshNode>,
+    private readonly world: World,
+    private readonly untilUs: number,
+    private readonly random: SeededRandom,
+  ) {
+    this.generation = server.generation
+  }
+
+  step(): void {
+    const { random, run, server, world } = this
+    run.cluster.after(STEP_MS, () => {
+      if (server.generation === this.generation && !world.isClosed && !run.over) this.step()
+    })
+    run.cluster.within(server, (node) => {
+      const { session, slots } = this
+      if (this.isBusy || world.isClosed || server.generation !== this.generation) return
+      if (!session || session.signal.aborted) return this.awaiting('open', this.open(node))
+      if (run.nowUs > this.untilUs)
+        return this.awaiting(
+          'close',
+          session.close().then(() => (world.isClosed = true)),
+        )
+      const carried = random.integer(0, Math.max(0, slots.chest))
+      slots.chest -= carried
+      slots.hopper += carried
+      if (this.attached.length === 0) this.loadChunk(node, session)
+      else if (random.chance(0.05)) for (const container of this.attached.splice(0)) container.detach()
+      if (random.chance(0.2)) this.awaiting('save', session.save())
+    })
+  }
+
+  private async open(node: MeshNode): Promise<void> {
+    const { world } = this
+    this.attached = []
+    this.session = await node.saves.open<Slots>(
+      { world: world.id },
+      {
+        read: () => world.stored,
+        apply: (state) => {
+          this.slots = { ...(state ?? { hopper: STARTING_ITEMS, chest: 0 }) }
+        },
+        correct: (corrections) => {
+          for (const { amount, by } of corrections) this.slots[by as keyof Slots] += Number(amount)
+        },
+        snapshot: () => ({ ...this.slots }),
+        write: (save) => {
+          world.stored = save
+        },
+      },
+    )
+  }
+
+  private loadChunk(node: MeshNode, { scope, signal }: SaveSession): void {
+    const common = { world: this.world.id, scope, signal }
+    this.attached = [
+      node.containers.attach(this.container('hopper'), { ...common, position: HOPPER, by: 'hopper' }),
+      node.containers.attach(this.container('chest'), { ...common, position: CHEST, by: 'chest' }),
+    ]
+  }
+
+  /** A slot is negative while it owes a correction. */
+  private container(name: keyof Slots): Container {
+    const change = (amount: number) => {
+      if (this.random.chance(0.02)) throw new Error('the game failed before it changed the container')
+      this.slots[name] += amount
+      if (this.random.chance(0.02)) throw new Error('the game failed after it changed the container')
+      return Math.abs(amount)
+    }
+    const held = () => Math.max(0, this.slots[name])
+    return {
+      contents: () => [{ item: ITEM, amount: held() }],
+      extract: (_, most) => change(-Math.min(most, held())),
+      insert: (_, most) =>
+        this.slots[name] < 0 ? 0 : change(Math.max(0, Math.min(most, CHEST_SPACE - held()))),
+    }
+  }
+
+  private awaiting(what: string, work: Promise<unknown>): void {
+    const { run, server, world } = this
+    this.isBusy = true
+    run.ask(server, `${what} ${world.id}`, work, (error) => {
+      this.isBusy = false
+      if (error !== undefined && !hasCode(error, REFUSALS))
+        run.fail('O2', `cannot ${what} ${world.id}: ${textOf(error)}`, server.number)
+    })
+  }
+}
+
+function uuidOf(number: number): string {
+  return `00000000-0000-7000-8000-${String(number).padStart(12, '0')}`
+}
