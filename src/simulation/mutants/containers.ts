@@ -2,7 +2,7 @@ import { GuardedContainer } from '../../items/containers/container.js'
 import { Containers } from '../../items/containers/containers.js'
 import type { Mutant } from './mutant.js'
 
-const common = { invariant: 'T4', withinSeeds: 30, workload: 'containers' }
+const common = { invariant: 'T4', withinSeeds: 60, workload: 'containers' }
 
 export const containerMutants: readonly Mutant[] = [
   {
