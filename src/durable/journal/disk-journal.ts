@@ -18,7 +18,7 @@ import type { Journal, JournalEvents, JournalStatus, SnapshotWriter } from './jo
 import { closeQuietly, SegmentFile } from './segment-file.js'
 import { DiskSnapshotWriter } from './snapshot-writer.js'
 
-/** What opening hands over (open-journal.ts). */
+/** The state that `openJournal` passes to the journal. */
 export interface DiskJournalParts {
   readonly environment: Pick<Environment, 'disk' | 'scheduler' | 'random'>
   readonly directory: string
@@ -36,7 +36,7 @@ interface SegmentStart {
   readonly firstSequence: number
 }
 
-/** A wish for a new segment after a position, and who waits for it. */
+/** A pending request to start a new segment after a position, with the callbacks of its promise. */
 interface Rotation {
   readonly afterPosition: JournalPosition
   readonly resolve: (start: SegmentStart) => void
@@ -45,8 +45,8 @@ interface Rotation {
 }
 
 /**
- * The journal on a disk. One loop does all writing to segments, one operation at a time: the next group, or
- * the rotation when its position is reached. Everything else only changes what the loop will find.
+ * The on-disk journal. A single loop performs all segment writes, one at a time: the next group, or a rotation once
+ * its position is reached. All other methods only queue work for that loop.
  */
 export class DiskJournal implements Journal {
   readonly #parts: DiskJournalParts
@@ -56,7 +56,7 @@ export class DiskJournal implements Journal {
   #segment: SegmentFile
   #sequence: number
   #replayBytes: number
-  /** Of these, what the open snapshot will replace. */
+  /** The part of `#replayBytes` that the open snapshot will replace. */
   #replacedBytes = 0
   #endsCleanly: boolean
   #durable = JOURNAL_START
@@ -64,7 +64,10 @@ export class DiskJournal implements Journal {
   #failure: JournalFailedError | undefined
   #loop: Promise<void> | undefined
   #loopScheduled = false
-  /** For good: the journal is closed, or its disk failed. What the loop had in hand is not written. */
+  /**
+   * Set permanently once the journal is closed or its disk has failed. Groups that are still pending are not
+   * written.
+   */
   #stopped = false
   #rotation: Rotation | undefined
   #snapshotOpen = false
@@ -160,7 +163,7 @@ export class DiskJournal implements Journal {
     return snapshot
   }
 
-  /** In a later turn, so that everything appended in this one shares one write. */
+  /** Starts the write loop in a later turn, so that everything appended in this turn shares one write. */
   #wake(): void {
     if (this.#loopScheduled || this.#loop !== undefined) return
     this.#loopScheduled = true
@@ -201,7 +204,8 @@ export class DiskJournal implements Journal {
     const chunks = group.seal({ mark: this.#segment.mark, sequence: this.#sequence })
     // The group is kept and tried again while the disk is full: its records are numbered already.
     const bytes = await this.#retry.run(() => this.#segment.append(chunks))
-    // After the write: a process that takes the directory later has read it.
+    // Check the lock after the write: if it is still held, any process that takes the directory later will read this
+    // group.
     const isHeld = this.#parts.lock.isHeld()
     if (isHeld !== true) await this.#requireHeld(isHeld)
     // Not `+= await`: a snapshot may have been committed meanwhile.
@@ -226,7 +230,8 @@ export class DiskJournal implements Journal {
     const { directory, environment, lock } = this.#parts
     const isHeld = lock.isHeld()
     if (isHeld !== true) await this.#requireHeld(isHeld)
-    // Once begun it must succeed: a next segment that exists on the disk ends this one for good.
+    // A rotation cannot be abandoned once begun, because nothing may be appended to a segment whose successor exists
+    // on disk.
     rotation.started = true
     const options = {
       number: this.#segment.number + 1,
@@ -257,11 +262,11 @@ export class DiskJournal implements Journal {
     this.#parts.events.onStatus?.('ok', undefined)
   }
 
-  /** Only a disk still full at closing, and failures, end the loop early. */
+  /** Handles an error from the write loop: a disk failure, or a disk that is still full when the journal closes. */
   #stopWriting(error: unknown): void {
     this.#stopped = true
     if (!(error instanceof DiskFullError)) {
-      // After a failed sync nobody knows what the file holds: a later success would prove nothing.
+      // After a failed sync the file's contents are unknown, and a later successful sync would prove nothing.
       const message = `the journal in ${this.#parts.directory} failed: ${describe(error)}`
       this.#failure = new JournalFailedError(message, { cause: error })
       this.#parts.events.onStatus?.('failed', this.#failure)
@@ -275,7 +280,7 @@ export class DiskJournal implements Journal {
     if (this.#rotation?.started === false) this.#rotation = undefined
   }
 
-  /** For a snapshot: what it holds must not be newer than what the journal holds. */
+  /** Waits until all appended records are durable, because a snapshot must not be newer than the journal. */
   async #whenAllDurable(): Promise<void> {
     const isHeld = this.#parts.lock.isHeld()
     if (isHeld !== true) await this.#requireHeld(isHeld)
@@ -315,10 +320,10 @@ export class DiskJournal implements Journal {
     )
   }
 
-  /** Best effort: everything is durable without it. */
+  /** Writes the clean-stop marker. A failure is ignored, since all records are durable without it. */
   async #markCleanStop(): Promise<void> {
     if (this.#endsCleanly || this.#failure !== undefined || this.#durable < this.appended) return
-    // A next segment that was begun in vain may exist on the disk; nothing may follow here then.
+    // A failed rotation may have left the next segment on disk, in which case nothing may be appended to this one.
     if (this.#rotation !== undefined) return
     const stop = new Group(new FrameBuilderPool())
     await this.#segment

@@ -1,7 +1,7 @@
 import type { ReadFile } from '../../base/ports/environment.js'
 import { claimedLength, FRAME_HEADER_BYTES, type Frame, MARK_OFFSET, parseFrame } from './frame.js'
 
-/** Read at a time; never the whole file at once. */
+/** The size of one read. A file is never read into memory whole. */
 export const READ_CHUNK_BYTES = 1024 * 1024
 
 /** Frames of one file through a window of about READ_CHUNK_BYTES. */
@@ -24,7 +24,7 @@ export class FileWindow {
   /** The valid frame at `offset`, or undefined. */
   async frameAt(offset: number, mark: number): Promise<Frame | undefined> {
     if (this.size - offset < FRAME_HEADER_BYTES) return undefined
-    // The window is asked first without awaiting: small frames come by the hundred thousand.
+    // Try the buffered window without awaiting first, because a file may hold hundreds of thousands of small frames.
     const header = this.#held(offset, FRAME_HEADER_BYTES) ?? (await this.#load(offset, FRAME_HEADER_BYTES))
     const length = header.length < FRAME_HEADER_BYTES ? undefined : claimedLength(header, mark)
     if (length === undefined || length > this.size - offset) return undefined

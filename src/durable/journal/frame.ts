@@ -84,7 +84,7 @@ export class FrameBuilder {
     this.#length = end
   }
 
-  /** For a payload that is not a row of records. */
+  /** Appends a payload that is not a sequence of records. */
   addRaw(payload: Uint8Array): void {
     const end = this.#length + payload.length
     if (end > this.#bytes.length) this.#grow(end)
@@ -128,7 +128,7 @@ export function claimedLength(bytes: Uint8Array, mark: number): number | undefin
   return length <= MAX_FRAME_BYTES ? length : undefined
 }
 
-/** The frame that `bytes` is exactly, or undefined when its checksum fails. */
+/** Parses `bytes` as exactly one frame. Returns undefined if the checksum fails. */
 export function parseFrame(bytes: Uint8Array): Frame | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   if (view.getUint32(0, true) !== crc32(bytes.subarray(MARK_OFFSET))) return undefined

@@ -35,7 +35,7 @@ export class FullDiskRetry {
     }
   }
 
-  /** One more try, at once, then no more: the journal is closing. */
+  /** Makes one last attempt immediately, because the journal is closing. */
   giveUp(): void {
     this.#givenUp = true
     this.#pause?.timer.cancel()

@@ -18,7 +18,7 @@ export class FrameBuilderPool {
   }
 
   give(builder: FrameBuilder): void {
-    // One grown for an outsized record would pin its memory for ever.
+    // A buffer that grew for an oversized record would pin its memory forever.
     if (builder.capacity > 2 * FRAME_TARGET_BYTES || this.#spare.length >= MAX_SPARE_BUILDERS) return
     builder.reset()
     this.#spare.push(builder)
@@ -59,7 +59,7 @@ export class Group {
     )
   }
 
-  /** Gives the buffers back; the group is over. */
+  /** Returns the buffers to the pool. The group must not be used afterwards. */
   recycle(): void {
     for (const builder of this.#builders) this.#pool.give(builder)
   }

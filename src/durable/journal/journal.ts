@@ -20,7 +20,7 @@ import type { Environment } from '../../base/ports/environment.js'
  * journal was opened. What has a position up to `durable` survives a power cut, in order and complete.
  */
 export interface Journal {
-  /** 'full' and 'ok' may alternate; 'failed' is for good. */
+  /** 'full' and 'ok' may alternate, while 'failed' is permanent. */
   readonly status: JournalStatus
   /** Records appended since the journal was opened: the position of the newest one. */
   readonly appended: JournalPosition

@@ -61,7 +61,8 @@ function prepareSegment(options: JournalOptions, recovered: Recovered): Promise<
 }
 
 async function tidy(disk: Disk, directory: string, recovered: Recovered): Promise<void> {
-  // First: a process killed right after renaming a snapshot left a name that a power cut could still undo.
+  // Sync before removing anything: if a process was killed just after renaming a snapshot, a power cut could still
+  // undo the rename.
   await disk.syncDirectory(directory)
   await removeReplaced(disk, directory, recovered.snapshot)
 }

@@ -68,7 +68,7 @@ const MISSING =
   'a running server replaces old files, so a copy of its directory that was taken meanwhile can lack one; copy it while ' +
   'the server is stopped'
 
-/** A directory of segments and snapshots has lost a file when the numbers do not run on. */
+/** Checks that the segment numbers are consecutive, since a gap means that a file was lost. */
 function assertComplete(directory: string, segments: readonly number[], first: number, after: boolean): void {
   if (segments.length === 0 && !after) return
   // The segment that a snapshot names is durable before the snapshot is begun, so it must be there too.

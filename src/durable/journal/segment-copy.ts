@@ -7,8 +7,8 @@ import { closeQuietly } from './segment-file.js'
 const COPY_BYTES = 1024 * 1024
 
 /**
- * Puts a copy in the place of the last segment. A frozen process that has the segment open writes to it once more when it
- * wakes, before it can notice anything. What it writes then is in a file that nobody reads.
+ * Replaces the last segment with a copy. A frozen process that still has the segment open may write once more when
+ * it wakes, before it notices that it lost the lock. That write then goes to an unlinked file.
  */
 export async function detachSegment(disk: Disk, directory: string, { last }: Recovered): Promise<void> {
   if (last === undefined || last.goodBytes === 0) return

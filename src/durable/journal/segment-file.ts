@@ -4,11 +4,14 @@ import { segmentName } from './file-names.js'
 import { encodeHeader, HEADER_BYTES } from './header.js'
 
 /**
- * Zeros kept behind the last group of the segment (`AppendFile.reserve`): what a busy server writes in a second, and
- * a few milliseconds' work to make.
+ * Space preallocated with zeros after the segment's last group (`AppendFile.reserve`). It is about one second of a
+ * busy server's writes and takes a few milliseconds to create.
  */
 export const RESERVED_BYTES = 1024 * 1024
-/** A group above this is written for its bytes, not for its file's length: it would only be written twice. */
+/**
+ * Larger groups get no preallocation. Their cost is the data rather than the change of file size, so it would only
+ * double the bytes written.
+ */
 const RESERVE_BELOW_GROUP_BYTES = 64 * 1024
 
 /** The segment that is being written. */
@@ -103,7 +106,7 @@ function ignoreDiskFull(error: unknown): void {
   if (!(error instanceof DiskFullError)) throw error
 }
 
-/** For files whose content no longer matters or is already durable: a failing close changes nothing. */
+/** Closes a file whose content is already durable or no longer needed, so that a failure can be ignored. */
 export async function closeQuietly(file: { close(): Promise<void> }): Promise<void> {
   await file.close().catch(() => undefined)
 }

@@ -37,7 +37,7 @@ export class DiskSnapshotWriter implements SnapshotWriter {
   /** The call that is under way. */
   #operation: Promise<void> | undefined
   #aborting = false
-  /** Why nothing more can be done with it. */
+  /** The error that further calls throw, once the snapshot has ended. */
   #ended: unknown
   #discarded: Promise<void> | undefined
 
@@ -116,9 +116,9 @@ export class DiskSnapshotWriter implements SnapshotWriter {
   }
 
   async #finish(): Promise<void> {
-    // The position is taken first: the state was read before this call, so nothing in it is newer.
+    // Capture the journal position first. The state was read before this call, so it contains nothing newer.
     const journalDurable = this.#options.whenJournalDurable()
-    // It is awaited below; until then a rejection has no other owner.
+    // The promise is awaited below. This handler prevents an unhandled rejection until then.
     journalDurable.catch(() => undefined)
     if (!this.#builder.empty) await this.#writeFrame(FLAG_GROUP_END)
     this.#builder.addRaw(encodeTrailer(this.#records))
@@ -152,7 +152,7 @@ export class DiskSnapshotWriter implements SnapshotWriter {
   }
 }
 
-/** Removes what snapshot `number`, which must be durable under its name, replaces. */
+/** Removes the files that snapshot `number` replaces. The snapshot must already be durable under its final name. */
 export async function removeReplaced(disk: Disk, directory: string, number: number): Promise<void> {
   const contents = classifyNames(await disk.list(directory))
   const names = [

@@ -15,15 +15,22 @@ export interface DepartedNamesOptions extends RetireParts {
 }
 
 const LOOK_EVERY_MS = 10_000
-/** A name that returns sooner folds its own cells, which costs no strong write. Benchmarks shorten it. */
+/**
+ * A server that returns within the grace period folds its own cells, which needs no strong write. Benchmarks shorten
+ * the period.
+ */
 export const DEPARTED_NAMES = { graceMs: 600_000 }
 
 /**
- * Retires memory-only servers that have stopped in good order and stay away. A network that gives each match a new name
- * would keep the cells of all of them. Such a process has said that it is gone, so no operator has to.
+ * Retires memory-only servers that stopped cleanly and have not returned. Without this, a network that uses a new
+ * server name for each match would keep the cells of all of them. No operator is needed, because the process
+ * announced its own departure.
  */
 export class DepartedNames {
-  /** By replica: when this server first saw it departed. Each look removes those that are retired or have returned. */
+  /**
+   * When this server first saw each replica as departed. Each check drops replicas that have been retired or have
+   * returned.
+   */
   private sinceMs = new Map<string, number>()
   private timer: Timer | undefined
 
@@ -48,14 +55,14 @@ export class DepartedNames {
       ([, card]) => card.departed && card.memoryOnly && !gone.has(card.replica),
     )
     this.sinceMs = new Map(departed.map(([, { replica }]) => [replica, this.sinceMs.get(replica) ?? nowMs]))
-    // A retirement needs a report of every member.
+    // A retirement needs a report from every member.
     const areAllThere = view.liveServers().length === view.knownServers().length
     if (!areAllThere || gone.fenced.size > 0 || view.witness() !== serverId) return
     const due = departed.filter(
       ([, { replica }]) => nowMs - this.sinceMs.get(replica)! >= DEPARTED_NAMES.graceMs,
     )
     if (due.length === 0) return
-    // Asked at each attempt: a name may have returned since.
+    // Evaluated at each attempt, because a server may have returned in the meantime.
     const stillGone = () =>
       due
         .slice(0, MAX_RETIRED_AT_ONCE)

@@ -4,21 +4,26 @@ import { isComplete, type ReplicaState } from '../../state/partition/replica-sta
 import type { DigestMessage } from '../gossip/core/messages.js'
 
 /**
- * Whether this server knows all that its former incarnations wrote. What they wrote last may be known to other servers
- * only. All of it is here once every other known server has reported in this run how far it knows them, and that has
- * been merged. The grace time must be over too, since a backup knows few of the other servers. Only then may their open
- * withdrawals be settled: one of them might be settled already (invariant W6). And only then is it certain whether what
- * a restored backup holds without a number was numbered by them.
+ * Decides whether this server holds everything that its former incarnations wrote.
+ *
+ * Their last writes may exist only on other servers. The barrier opens once every other known server has reported,
+ * during this run, its sequence numbers for those incarnations, and the reported writes have been merged. The grace
+ * period must also be over, because a restored backup may know only some of the servers.
+ *
+ * Until then the former incarnations' open withdrawals must not be settled, since they may be settled already
+ * (invariant W6). Nor is it known until then whether a former incarnation assigned sequence numbers to the
+ * unnumbered writes in a restored backup.
  */
 export class FormerWritesBarrier {
   /**
-   * By partition: what each server has reported last, which is how far it knows each replica of this server. Only the
-   * latest report counts: a server may have lost what it reported before.
+   * By partition and reporting server: the sequence numbers last reported for this server's replicas. Only the
+   * latest report counts, because a server may have lost writes that it reported earlier.
    */
   private readonly heard = new Map<string, Map<string, Map<ReplicaId, number>>>()
   /**
-   * By partition: how far each server knew all other replicas when it was heard first. A former replica may have taken
-   * items that others had passed to it. Without their cells it seems to have more rights than it had.
+   * By partition and reporting server: the sequence numbers of all other replicas in its first report. A former
+   * replica may have withdrawn items that others had passed to it. Without their cells, it would appear to have more
+   * rights than it had.
    */
   private readonly knownAtFirst = new Map<string, Map<string, Map<ReplicaId, number>>>()
   private isGraceOver = false
@@ -29,11 +34,11 @@ export class FormerWritesBarrier {
     private readonly self: string,
     /** Servers that host a partition, as far as known. */
     private readonly knownServers: (partition: string) => readonly string[],
-    /** The reports of a server that has left the mesh count no more. */
+    /** Reports from a server that has left the mesh are ignored. */
     private readonly hasLeft: (server: string) => boolean = () => false,
     /**
-     * No linked server knows of a retirement that is unknown here. Another server may be taking over what this one wrote
-     * before.
+     * Whether this server knows of every retirement that its linked peers know of. If not, another server may be
+     * taking over this server's earlier writes.
      */
     private readonly knowsRetirements: () => boolean = () => true,
   ) {}
@@ -47,7 +52,7 @@ export class FormerWritesBarrier {
       const others = this.othersAtFirst(partition, server, rows)
       for (const { replica, first } of rows) {
         if (serverOfReplica(replica) !== this.self) {
-          // It may have lost some of it since.
+          // The reporter may have lost writes since its first report.
           if (first < (others.get(replica) ?? 0)) others.set(replica, first)
           continue
         }
@@ -69,7 +74,7 @@ export class FormerWritesBarrier {
     for (const { first, replica } of rows)
       if (serverOfReplica(replica) !== this.self) reported.set(replica, first)
     const before = servers.get(server)
-    // Once it has dropped one of them, a later replica says what that one had written.
+    // If the reporter has dropped one of these replicas, a successor now carries its writes, so use the new report.
     const others = before && [...before.keys()].every((replica) => reported.has(replica)) ? before : reported
     servers.set(server, others)
     return others
@@ -82,14 +87,15 @@ export class FormerWritesBarrier {
   }
 
   /**
-   * The latest incarnation of this server, if it is later than `own`. A server that was put back from a backup may
-   * learn of it only in this way. Once its own replica is folded and released, peers no longer know how far it came.
+   * Returns this server's latest known incarnation if it is later than `own`. A server restored from a backup may
+   * have no other way to detect the restore: once its replica has been folded and released, peers no longer know
+   * that replica's last sequence number.
    */
   laterThan(own: ReplicaId): ReplicaId | undefined {
     return this.latest !== undefined && isLater(this.latest, own) ? this.latest : undefined
   }
 
-  /** Servers that have left the mesh are asked for no more. */
+  /** Drops the reports of servers that have left the mesh. */
   private forgetStrangers(partition: string, heard: Map<string, unknown>): void {
     const known = new Set(this.knownServers(partition))
     for (const server of heard.keys()) {
@@ -105,7 +111,7 @@ export class FormerWritesBarrier {
     this.knownAtFirst.delete(name)
   }
 
-  /** Servers that a backup did not know have had their time to appear. */
+  /** Called once servers that a restored backup does not know of have had time to connect. */
   graceIsOver(): void {
     this.isGraceOver = true
   }
@@ -122,7 +128,7 @@ export class FormerWritesBarrier {
       if (this.hasLeft(server)) continue
       for (const [replica, number] of report) {
         if (!partition.folds.isReleased(replica) && !isHere(partition, replica, number)) return false
-        // What is here stays here. So it need not be looked at again before the next report.
+        // Merged writes are never lost again, so this row needs no further check before the next report.
         report.delete(replica)
       }
     }
@@ -132,13 +138,13 @@ export class FormerWritesBarrier {
     return !hasTaken || this.areOthersHere(partition)
   }
 
-  /** Whether this server has of a partition what others had when they were heard first. */
+  /** Whether this server holds everything in the partition that the others held at their first report. */
   hasCaughtUp(partition: Partition): boolean {
     const isHeard = (this.heard.get(partition.name)?.size ?? 0) > 0
     return (isHeard || this.missing(partition).length === 0) && this.areOthersHere(partition)
   }
 
-  /** Whether all is here that others knew at first. Forgets what is. */
+  /** Whether every write in the others' first reports has been merged. Removes the rows that are satisfied. */
   areOthersHere(partition: Partition): boolean {
     let areHere = true
     for (const [server, report] of this.knownAtFirst.get(partition.name) ?? []) {
@@ -150,7 +156,7 @@ export class FormerWritesBarrier {
   }
 }
 
-/** It has passed or taken items, or has freed cells. */
+/** Whether the replica has passed or taken items, or has garbage-collected cells. */
 function hasFreed({ awaitedAt, stableUpTo }: ReplicaState): boolean {
   return awaitedAt > 0 || stableUpTo > 0
 }
@@ -159,7 +165,7 @@ function isLater(replica: ReplicaId, than: ReplicaId): boolean {
   return incarnationOfReplica(replica) > incarnationOfReplica(than)
 }
 
-/** Whether all that a server holds of a replica is here: up to the number, and nothing overwritten is missing. */
+/** Whether this server holds the replica's writes up to `number`, with no overwritten cell missing. */
 function isHere(partition: Partition, replica: ReplicaId, number: number): boolean {
   if (number === 0) return true
   const state = partition.replica(replica)

@@ -13,19 +13,19 @@ import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 
-/** What a server says of itself, in its own cell of the shared partition. */
+/** A server's description of itself, stored in its member cell in the shared partition. */
 export interface MemberRecord {
   readonly replica: ReplicaId
   /** `ws://host:port`, or '' when it only dials. */
   readonly address: string
   readonly worlds: readonly string[]
-  /** Of the program, for people. */
+  /** The software version, for display only. */
   readonly version: string
-  /** 32 bytes: who has this key is this server. */
+  /** The 32-byte key that identifies the server. */
   readonly publicKey: Uint8Array
   /** It keeps nothing on disk, so its key and replica are new at every start. */
   readonly memoryOnly: boolean
-  /** It has left the mesh in good order for longer and is not counted in a quorum. */
+  /** The server has left the mesh cleanly and is not counted in any quorum. */
   readonly departed: boolean
   /** Wall time of its start. */
   readonly startedMs: number
@@ -58,12 +58,16 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
 }
 
 /**
- * The servers of the mesh, as their own cells describe them. A server that has had several incarnations has a cell from
- * each; the latest counts. A card that cannot be read (a newer version, a defect) leaves the one before.
+ * The servers of the mesh, as their member cells describe them. Each incarnation of a server writes its own cell,
+ * and the latest incarnation wins. If a record cannot be read (a newer version, or a defect), the previous one stays
+ * in effect.
  */
 export class MemberDirectory {
   private readonly cards = new Map<string, MemberRecord>()
-  /** Those of `cards` that have not departed: what is asked often must not cost more with every name that ever was. */
+  /**
+   * The `cards` that have not departed, kept apart so that frequent queries do not slow down as departed names
+   * accumulate.
+   */
   private readonly present = new Map<string, MemberRecord>()
 
   constructor(
@@ -83,7 +87,7 @@ export class MemberDirectory {
     return this.present
   }
 
-  /** It has announced itself, and has not departed. */
+  /** Whether the server has announced itself and has not departed. */
   isMember(server: string): boolean {
     return this.present.has(server)
   }
@@ -92,14 +96,14 @@ export class MemberDirectory {
     return this.cards.get(server)
   }
 
-  /** This server describes itself; its cell follows with the next flush. */
+  /** Records this server's own description at once. Its cell follows with the next flush. */
   announced(server: string, card: MemberRecord): void {
     this.set(server, card)
   }
 
   /**
-   * A member cell has changed: that of `writer`, or any of the entry. Reads that one cell, however many incarnations
-   * of the server have left one.
+   * Handles a change to the member cell of `writer`, or to any cell of the entry if `writer` is undefined. With a
+   * writer only that cell is read, however many incarnations have left one.
    */
   changed(entry: EntryRow, writer: ReplicaState | undefined): void {
     if (writer === undefined) {
@@ -140,7 +144,7 @@ export class MemberDirectory {
     }
   }
 
-  /** Some of them are gone for good by now. */
+  /** Marks newly retired servers as departed. */
   refresh(): void {
     for (const [server, card] of this.cards) this.set(server, card)
   }

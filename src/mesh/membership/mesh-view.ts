@@ -27,28 +27,29 @@ import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory } from './members.js'
 
 /**
- * A server that is away may return, and time in which it is off should not count. One that never returns should not leave
- * its cells for ever. So a day of retention lasts for thirty days of absence.
+ * The rate at which an absent server's running time is counted. Downtime should not count, because the server may
+ * return, but one that never returns must not keep its cells forever. At this rate, one day of retention lasts for
+ * thirty days of absence.
  */
 const AWAY_PACE = 1 / 30
-/** The binding of a name may be older than its member cell, so more than the last key stay released. */
+/** A name's binding may be older than its member cell, so several released keys are remembered. */
 const MAX_RELEASED_KEYS = 8
 
-/** The mesh as this server sees it: what servers say of themselves, and whether they are heard. */
+/** This server's view of the mesh: the member records combined with the failure detector's verdicts. */
 export class MeshView {
-  /** How far this server knows what it wrote as an earlier incarnation. */
+  /** Tracks whether this server holds all the writes of its earlier incarnations. */
   readonly formerWrites: FormerWritesBarrier
 
   constructor(
     private readonly self: string,
     private readonly directory: MemberDirectory,
     private readonly membership: Membership,
-    /** The keys that were given up under a name, one after the other; see `releaseName`. */
+    /** The released keys of a name, concatenated; see `releaseName`. */
     private readonly releasedKey: (server: string) => Uint8Array | undefined,
-    /** Servers that are gone for good. */
+    /** The fenced and retired servers. */
     private readonly gone = new GoneServers(),
     knowsRetirements: () => boolean = () => true,
-    /** What the strong store says of a name. */
+    /** The name's binding in the strong store. */
     private readonly binding: (server: string) => Binding | undefined = () => undefined,
   ) {
     this.formerWrites = new FormerWritesBarrier(
@@ -64,7 +65,7 @@ export class MeshView {
     return this.holders(partition).filter((server) => server === this.self || !this.isObserver(server))
   }
 
-  /** A server that came with the secret and no token may do everything. */
+  /** A server that joined with the mesh secret instead of a token has the unrestricted role. */
   roleOf(server: string): ServerRole {
     return this.binding(server)?.role ?? 'voter'
   }
@@ -73,7 +74,7 @@ export class MeshView {
     return this.roleOf(server) === 'observer'
   }
 
-  /** The same with observers: a cell may go only when they hold what replaces it. */
+  /** Like `knownServers`, but includes observers: a cell may be removed only once they too hold its replacement. */
   holders(partition: string = SHARED_PARTITION): string[] {
     const world = worldOfPartition(partition)
     const servers = [this.self]
@@ -84,7 +85,7 @@ export class MeshView {
     return servers
   }
 
-  /** It has left the mesh for good, as far as known. */
+  /** Whether the server is known to have left the mesh permanently. */
   hasDeparted(server: string): boolean {
     const card = this.directory.get(server)
     if (card) return card.departed
@@ -96,18 +97,18 @@ export class MeshView {
     return this.directory.get(server)?.replica
   }
 
-  /** Its heartbeats arrive, or have not been late for long. */
+  /** Whether the failure detector considers the server alive or merely suspect. */
   isHeard(server: string): boolean {
     const status = this.membership.status(server)
     return status === 'alive' || status === 'suspect'
   }
 
-  /** Other servers are gone for good than before. */
+  /** Called when the set of retired servers has changed. */
   refresh(): void {
     this.directory.refresh()
   }
 
-  /** For retirements: all that belong to the mesh. */
+  /** The view of the membership that retirement decisions use. */
   seen(replica: ReplicaId): SeenMesh {
     const members = new Map<string, SeenMember>()
     for (const [server, card] of this.directory.members()) {
@@ -150,7 +151,7 @@ export class MeshView {
     return hosts.flatMap(([server]) => (server === this.self || this.isAlive(server) ? [server] : [])).sort()
   }
 
-  /** When the live server started that has run for longest, by its own clock; this one does not count. */
+  /** The start time, by its own clock, of the longest-running live server other than this one. */
   oldestStartMs(): number {
     const starts = [...this.directory.members()]
       .filter(([server, { replica }]) => server !== this.self && this.isAliveAs(server, replica))
@@ -168,7 +169,7 @@ export class MeshView {
         return { serverId, replica, departed, isLeaving, memoryOnly, neverVotes, alive }
       },
     )
-    // Their member cells are gone, but the strong group may still count them.
+    // A retired server's member cell is gone, but the server may still be in the Raft configuration.
     for (const serverId of group.map(serverOfReplica)) {
       const replica = this.gone.fenced.get(serverId) ?? this.gone.retired.get(serverId)
       if (replica !== undefined && !this.directory.get(serverId))
@@ -178,8 +179,8 @@ export class MeshView {
   }
 
   /**
-   * The key that owns a name: the one in the strong store, or else that of the member cell. Undefined: nobody had the name,
-   * or a memory-only server that is gone.
+   * The key that owns a name: the one in the strong store, or else the one in the member cell. Undefined if the name
+   * was never used, or belonged to a memory-only server that is gone.
    */
   nameOwner(serverId: string): Uint8Array | undefined {
     const card = this.directory.get(serverId)
@@ -243,7 +244,10 @@ export class MeshView {
     return heirs.map(({ replica }) => replica)
   }
 
-  /** Whether one of these servers is there, and the member cell in which it says as whom it writes is still on its way. */
+  /**
+   * Whether one of these servers may be alive while the member cell that names its current replica has not arrived
+   * yet.
+   */
   expectsCards(servers: Iterable<string>): boolean {
     return [...servers].some((server) => {
       const status = this.membership.status(server)
@@ -253,13 +257,16 @@ export class MeshView {
     })
   }
 
-  /** Its server is known to write as a later incarnation. */
+  /** Whether the replica's server is known to write as a later incarnation. */
   isSuperseded(replica: ReplicaId): boolean {
     const latest = this.directory.get(serverOfReplica(replica))?.replica
     return latest !== undefined && incarnationOfReplica(latest) > incarnationOfReplica(replica)
   }
 
-  /** Nobody writes as this replica any more, as far as known: its server is another one by now, or has left for good. */
+  /**
+   * Whether the replica is known to write no more, because its server has a later incarnation or has left
+   * permanently.
+   */
   isFormer(replica: ReplicaId): boolean {
     const card = this.directory.get(serverOfReplica(replica))
     if (this.gone.has(replica) || this.isSuperseded(replica)) return true
@@ -267,9 +274,9 @@ export class MeshView {
   }
 
   /**
-   * How fast this server counts the running time of another replica, by which its cells are forgotten. Each server
-   * counts for its own former incarnations. For servers that are gone, the first live server by name counts. 0 means
-   * that another server does it.
+   * The rate at which this server advances another replica's running time, which expires that replica's cells. Each
+   * server counts for its own former incarnations, and the first live server by name counts for absent servers. 0
+   * means that another server is responsible.
    */
   paceOf(replica: ReplicaId, partition: string): number {
     const server = serverOfReplica(replica)
@@ -284,7 +291,10 @@ export class MeshView {
     return this.membership.rival
   }
 
-  /** Better one with a disk: what a memory-only server has written stays behind at each of its restarts. */
+  /**
+   * The live server that acts for absent ones. One with a disk is preferred, because a memory-only server leaves a
+   * former replica behind at each restart.
+   */
   witness(partition: string = SHARED_PARTITION): string | undefined {
     const live = this.knownServers(partition).filter((server) => this.isAlive(server))
     const lasting = live.filter((server) => this.directory.get(server)?.memoryOnly !== true)
@@ -295,7 +305,10 @@ export class MeshView {
     return this.membership.status(server) === 'alive'
   }
 
-  /** Heartbeats of another replica are of a later process, whose own card may be long in coming. */
+  /**
+   * Heartbeats from a different replica come from a later process, whose member record may take a long time to
+   * arrive.
+   */
   private isAliveAs(server: string, replica: ReplicaId): boolean {
     return this.isAlive(server) && this.membership.replicaOf(server) === replica
   }

@@ -2,17 +2,17 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 
-/** What links and peers show of another process that has the name of this server. */
+/** Evidence from links and peers that another process is using this server's name. */
 export interface Rivals {
   /** The later incarnation of this server that peers know; undefined: this server writes as the latest. */
   later(): ReplicaId | undefined
-  /** A process that lives is heard within this time. */
+  /** A live process is heard from within this time. */
   readonly listenMs: number
-  /** The newest heartbeat of a later incarnation of this server; another object once a newer one has been heard. */
+  /** The newest heartbeat of a later incarnation of this server. Each new heartbeat is a different object. */
   lastSign(): object | undefined
-  /** Linked, or nobody else belongs to the mesh: silence says something. */
+  /** Whether silence is meaningful: this server has a link, or the mesh has no other member. */
   canHear(): boolean
-  /** Closes all links, and opens none for so long. */
+  /** Closes all links and opens none for `forMs`. */
   giveWay(forMs: number): void
 }
 
@@ -20,21 +20,29 @@ export interface NameClaimOptions {
   readonly rivals: Rivals
   readonly scheduler: Pick<Scheduler, 'after'>
   readonly logger: Logger
-  /** Nobody else has the name now: this server takes a later incarnation than that one, whose process may return. */
+  /**
+   * Called when no other process uses the name. This server then takes an incarnation later than `rival`, whose
+   * process may still return.
+   */
   readonly onFree: (rival: ReplicaId) => void
 }
 
-/** So long peers have to find the other process, and an operator to read of it. */
+/**
+ * How long this server stays disconnected, so that peers can find the other process and an operator can see the
+ * error.
+ */
 const GIVE_WAY_MS = 30_000
 
 /**
- * Peers know a later incarnation of this server. Either that one is gone, and this server becomes the later one. Or it lives:
- * two processes have one name, as after a copy of a data directory. Then this one leaves the mesh to the other, and tries
- * again from time to time. If it became the later one, the other would do the same, and so on for ever.
+ * Resolves the case in which peers know a later incarnation of this server.
+ *
+ * If that incarnation's process is gone, this server takes an even later incarnation. If it is alive, two processes
+ * share one name, for example because a data directory was copied. This process then disconnects and checks again
+ * periodically. Taking a later incarnation would make the other process do the same, without end.
  */
 export class NameClaim {
   private isContested = false
-  /** When last looked for, another process with the name was alive. */
+  /** Whether the last check found another live process with this name. */
   hasRival = false
 
   constructor(private readonly options: NameClaimOptions) {}
@@ -45,7 +53,10 @@ export class NameClaim {
     this.listen()
   }
 
-  /** The first half brings what peers repeat of one that is gone. What is newer after the second half is alive. */
+  /**
+   * Listens for two periods. During the first, peers may still relay old heartbeats of a dead process. A newer
+   * heartbeat during the second proves that the process is alive.
+   */
   private listen(): void {
     const { rivals, scheduler } = this.options
     const { listenMs } = rivals

@@ -25,10 +25,10 @@ export interface DepartureWaiters {
 /** How long a stopping node waits for its departure to reach a peer. */
 const DEPART_TIMEOUT_MS = 2_000
 
-/** How long a voter may have written to its Raft log without any other server being able to know. */
+/** The longest delay between a voter's Raft log write and the member cell write that makes it visible to peers. */
 const TRACE_MS = 1_000
 
-/** What this server says of itself in its member cell. */
+/** Publishes this server's record in its member cell. */
 export class Presence {
   private readonly startedMs: number
   private traceTimer: Timer | undefined
@@ -58,9 +58,9 @@ export class Presence {
   }
 
   /**
-   * This server's part in the strong group has written to the journal. In a group of one or two voters no other voter
-   * could notice that this one is a restored backup. But each peer knows the numbers of this replica's writes. So this
-   * server writes its cell again, and by that write peers recognise the backup (RAFT-9).
+   * Called when this server's Raft member has written to the journal. In a group of one or two voters, no other
+   * voter could detect that this one was restored from a backup. Every peer tracks this replica's sequence numbers,
+   * though, so the server rewrites its member cell, and peers detect a restore by that missing write (RAFT-9).
    */
   strongWritten(): void {
     if (this.departed) return
@@ -75,7 +75,10 @@ export class Presence {
     this.traceTimer?.cancel()
   }
 
-  /** Leaves the membership. Others should know before this server is gone; undefined when none is linked. */
+  /**
+   * Announces this server's departure and waits briefly for a peer to hold it. `others` is undefined when no peer is
+   * linked.
+   */
   async depart(others: DepartureWaiters | undefined): Promise<void> {
     const { durableState } = this.options
     this.stop()

@@ -18,8 +18,8 @@ export interface RetireParts {
 }
 
 /**
- * Fences servers that are gone for good, all in one strong write. What follows goes by itself.
- * @throws RetirementRefusedError, and as each strong write
+ * Fences permanently removed servers in one strong write. The rest of the retirement proceeds automatically.
+ * @throws RetirementRefusedError, and the errors of any strong write
  */
 export async function retire(
   parts: RetireParts,
@@ -29,7 +29,8 @@ export async function retire(
 ): Promise<void> {
   const { serverId, store, view } = parts
   for (const server of servers) requireGone(server, serverId, view)
-  // Without a majority the write would wait in a log, and fence the very voters whose return lets it commit.
+  // Without a majority the write would stay uncommitted in a log, and later fence the very voters whose return
+  // commits it.
   await store.barrier(options)
   await change(parts, `retirement of ${servers.join(', ')}`, options, () => {
     for (const server of servers) requireGone(server, serverId, view)
@@ -38,7 +39,10 @@ export async function retire(
   })
 }
 
-/** Fences them, and frees their names. Undefined: they are retired already. @throws RetirementRefusedError */
+/**
+ * Plans the write that fences the servers and frees their names. Returns undefined if they are already retired.
+ * @throws RetirementRefusedError
+ */
 export function planRetirement(
   { serverId, store, view }: RetireParts,
   servers: readonly string[],
@@ -47,7 +51,7 @@ export function planRetirement(
     const stored = store.get(RETIREMENT_PREFIX + server)
     const before = stored && decodeRetirement(stored.value)
     const last = view.lastReplicaOf(server)
-    // Another operator was faster, or it has been over for long.
+    // This incarnation is already covered by a concurrent or earlier retirement.
     if (before && (last === undefined || last <= before.last)) return []
     if (before && before.phase !== 'over')
       throw new RetirementRefusedError(server, 'alive', `its last retirement is not over; see 'status'`)

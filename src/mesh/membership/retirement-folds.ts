@@ -4,34 +4,37 @@ import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 
-/** A server that is gone for good, and that this one is to fold in a partition. All of it is here. */
+/** A retired server that this server must fold in a partition, and whose writes it holds completely. */
 export interface DueFold {
   readonly last: ReplicaId
-  /** Servers whose folds have to begin before: they may have begun with this one. */
+  /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
 }
 
-/** What folds ask of the retirements. */
+/** The view of the retirements that the folds need. */
 export interface Succession {
   /** What this server is to fold in a partition, in any order. */
   due(partition: Partition): readonly DueFold[]
-  /** Nobody has anything of it in the partition any more, or names it. */
+  /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
   ended(partition: Partition, last: ReplicaId): void
 }
 
 export interface RetirementFoldsOptions {
   readonly succession: Succession
   readonly probe?: Probe | undefined
-  /** Every other known server has the writes of this one up to that number on its disk. */
+  /** Whether every other known server durably holds this server's writes up to `number`. */
   readonly isHeldByAll: (partition: Partition, number: number) => boolean
 }
 
-/** Rows that are looked at in one turn for names of a server that is gone. */
+/** How many rows one turn scans for references to a retired server. */
 const ROWS_PER_TURN = 1_000
 
-/** The folds of servers that are gone for good. `FoldDriver` moves them on, together with those of this server's own. */
+/**
+ * The folds of retired servers. `FoldDriver` advances them together with the folds of this server's own former
+ * replicas.
+ */
 export class RetirementFolds {
-  /** Where the search for names of a server is. */
+  /** The scans in progress for references to a retired server. */
   private readonly searches = new Map<string, IterableIterator<boolean>>()
 
   constructor(private readonly options: RetirementFoldsOptions) {}
@@ -50,13 +53,13 @@ export class RetirementFolds {
       fold.begin(last, true)
       probe?.foldBegun?.({ partition: partition.name, last })
       if (!fold.hasBegun(last)) return
-      // Others may have waited for it.
+      // Start again, because other folds may have been waiting for this one.
       due.splice(place, 1)
       place = 0
     }
   }
 
-  /** Releases what is done, and says what is over. */
+  /** Releases completed folds and reports those that have ended everywhere. */
   end(partition: Partition, fold: FoldWriter): void {
     const { isHeldByAll, probe, succession } = this.options
     for (const last of fold.others()) {
@@ -74,7 +77,10 @@ export class RetirementFolds {
     }
   }
 
-  /** Whether a whole pass over the cells has found no name of it. Nobody grants it anything since its fold has begun. */
+  /**
+   * Whether a complete scan has found no grant to the retired server. One scan suffices, because no new grants are
+   * made to it once its fold has begun.
+   */
   private isUnnamed(partition: Partition, last: ReplicaId): boolean {
     const topic = `${partition.name}\n${last}`
     const search = this.searches.get(topic) ?? rowsThatName(partition, last)
@@ -89,7 +95,7 @@ export class RetirementFolds {
   }
 }
 
-/** For each row that may name a replica, whether it names one of that server. */
+/** Yields, for each row with grants, whether it grants rights to a replica of the retired server. */
 function* rowsThatName({ table }: Partition, last: ReplicaId): IterableIterator<boolean> {
   const { counters } = table
   for (const row of counters.rowsWithGrants())

@@ -26,14 +26,14 @@ export interface RetirementsOptions {
   readonly logger: Logger
   readonly serverId: string
   readonly partitions: Partitions
-  /** How far the journal of this server has a replica. */
+  /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly mesh: () => SeenMesh
-  /** Other servers are gone for good than before. */
+  /** Called when the set of retired servers has changed. */
   readonly onGone: () => void
   /** The last cell of a replica has left a partition. */
   readonly onDropped: (partition: string, replica: ReplicaId) => void
-  /** What was known of a former replica of this server is fixed. */
+  /** Called when the final sequence numbers of this server's own retired replicas have been fixed. */
   readonly onTaken: (entry: Retirement) => void
 }
 
@@ -50,18 +50,19 @@ export interface RetirementStatus {
   readonly waitsFor: readonly string[]
 }
 
-/** While a server is being taken over. */
+/** The polling interval while a retirement is in progress. */
 const LOOK_EVERY_MS = 250
-/** After the strong group has not taken a change. */
+/** The delay before a failed strong write is retried. */
 const RETRY_MS = 2_000
 
 /**
- * This server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their writes, and reports what it has of them. It
- * folds those that it is to take over. All that is agreed on is in the strong store.
+ * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
+ * writes, reports which of their writes it holds, and folds those servers whose successor it is. All agreed state is
+ * in the strong store.
  */
 export class Retirements implements Succession {
   private known = new Retiring(new Map(), new Map())
-  /** What was read last, by key. */
+  /** A cache of decoded entries, by key. */
   private read = new Map<string, { readonly revision: number; readonly entry: unknown }>()
   private timer: Timer | undefined
   private isAtWork = false
@@ -102,7 +103,10 @@ export class Retirements implements Succession {
     })
   }
 
-  /** Its server was given up by others. One that leaves by itself needs its links until it has gone. */
+  /**
+   * Whether another server retired this replica. A server that retires itself still needs its links until it has
+   * left.
+   */
   isGivenUp(replica: ReplicaId): boolean {
     const server = serverOfReplica(replica)
     return this.options.partitions.gone.has(replica) && this.known.entries.get(server)?.by !== server
@@ -133,7 +137,7 @@ export class Retirements implements Succession {
       this.writeSoon(server, { ...entry, shares })
   }
 
-  /** Something in the strong store has changed: it counts here from now on. */
+  /** Applies a change in the strong store at once, and schedules any steps that follow from it. */
   private changed(): void {
     if (this.stopped) return
     this.apply()
@@ -144,7 +148,10 @@ export class Retirements implements Succession {
     this.options.environment.scheduler.soon(() => void this.work())
   }
 
-  /** What the store says counts before any link opens, and before this server may write to the store. */
+  /**
+   * Applies the stored retirements locally. This also runs before any link opens and before this server may write to
+   * the store.
+   */
   apply(): void {
     const { onGone, onTaken, partitions, serverId, store } = this.options
     const before = this.read
@@ -184,7 +191,10 @@ export class Retirements implements Succession {
     if (own && own.phase !== 'fenced') onTaken(own)
   }
 
-  /** Cells that are still here came from an older copy, and may count a second time. So they go at once, not in slices. */
+  /**
+   * Drops a retired server's cells all at once instead of in slices. Any that remain came from an older copy of the
+   * data and could be counted twice.
+   */
   private forget(partition: Partition, last: ReplicaId): void {
     const isHere = partition.replicas().some(({ replica }) => isUpTo(replica, last))
     partition.states.forgetRetired(last)
@@ -193,7 +203,7 @@ export class Retirements implements Succession {
       this.options.onDropped(partition.name, replica)
   }
 
-  /** Entries of a later version are left alone. */
+  /** Entries written by a later version are ignored. */
   private decode<Entry>(
     { key, modRevision, value }: KeyValue,
     known: Retirements['read'],
@@ -211,7 +221,7 @@ export class Retirements implements Succession {
     return entry
   }
 
-  /** Does what is due, a change at a time. */
+  /** Performs the due steps, one strong write at a time. */
   private async work(): Promise<void> {
     let restMs: number | undefined
     try {
@@ -263,7 +273,9 @@ export class Retirements implements Succession {
     }
   }
 
-  /** What the journal here has of it; undefined while some of it is on its way to the disk. */
+  /**
+   * Builds this server's report on a fenced server. Returns undefined while some of the writes are not durable yet.
+   */
   private holding(server: string, { last }: Retirement): Holding | undefined {
     const { durable, mesh, partitions } = this.options
     const shares: Holding['shares'][number][] = []
@@ -295,7 +307,7 @@ export class Retirements implements Succession {
     this.options.store.transact(this.transaction(server, operations)).then(done, done)
   }
 
-  /** Only if the entry, and the reports that it rests on, are as they were read. */
+  /** A compare-and-set that succeeds only if the entry and the given reports are unchanged since they were read. */
   private transaction(
     server: string,
     success: StrongTransaction['success'],
@@ -314,7 +326,10 @@ export class Retirements implements Succession {
   }
 }
 
-/** With its shares as they are now. Of one that is over only the last numbers are kept: they say what it had not sent. */
+/**
+ * Returns the entry with updated shares. A finished retirement keeps only the final sequence numbers, from which a
+ * returning server can tell which of its writes were never replicated.
+ */
 function next(entry: Retirement, shares: Retirement['shares']): Retirement {
   if (shares.some(({ isDone }) => !isDone)) return { ...entry, phase: 'taken', shares }
   const { last } = entry

@@ -5,7 +5,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 import type { FormerWritesBarrier } from './former-writes-barrier.js'
 
-/** A new replica on a disk waits for its first peer for so long, then it numbers its writes. */
+/** How long a new replica with a disk waits for its first peer before it numbers its writes anyway. */
 const ALONE_MS = 60_000
 
 export interface StartupCheckOptions {
@@ -14,30 +14,32 @@ export interface StartupCheckOptions {
   readonly probe?: Probe | undefined
   readonly graceMs: number
   readonly formerWrites: FormerWritesBarrier
-  /** This process has made the replica that it writes as: nobody can know more of it. */
+  /** This process created its replica, so no peer can know writes of it that are missing here. */
   readonly isNew: boolean
-  /** The clock by which the replica was named: one that was never set begins in 1970. */
+  /** Whether the clock that named the replica was set. An unset clock starts in 1970. */
   readonly isClockSet: boolean
   readonly hasDisk: boolean
-  /** Who else belongs to the mesh as far as known, and who was configured. */
+  /** The other known members of the mesh and the configured peers. */
   readonly others: () => readonly string[]
-  /** The peers have had their time to say what they know of this server's writes. */
+  /** Called once the peers have had time to report which of this server's writes they hold. */
   readonly onVerified: () => void
   /** Caught up with the first peer. */
   readonly onReady: () => void
 }
 
 /**
- * The first moments of a node. It may number no new write until its peers have reported which of its former ones they
- * know (invariant I2). It is ready once it has what the first peer had.
+ * Guards the start of a node. The node assigns no sequence numbers until it is *verified*, which means that its
+ * peers have had time to report which of its earlier writes they hold (invariant I2). It is *ready* once it has
+ * caught up with the first peer.
  *
- * Verified means: the grace time has passed since the first peer was heard. It is not enough to hear all known peers
- * sooner. A backup does not know which servers joined later, and the first peer may be new itself.
- * A server that reaches none of its peers stays unverified: it has nobody to send numbered writes to.
+ * A node is verified when the grace period has passed since it first heard a peer. Hearing all known peers sooner is
+ * not enough: a restored backup does not know the servers that joined later, and the first peer may itself be new. A
+ * node that reaches no peer stays unverified, since it has nobody to send numbered writes to.
  *
- * A new replica is verified by the first peer. That one may know a later replica of this server, whose clock has gone back
- * since. What the new one had numbered would then be refused as long forgotten. When the clock was never set, that is
- * likely, and the first peer may not know. So the new replica waits for the grace time as any other.
+ * A new replica is verified by its first peer. It must wait for that peer, which may know a later replica of this
+ * server if the clock has gone back. Writes numbered by the new replica would then be refused as obsolete. With an
+ * unset clock this case is likely and the first peer may not know of it, so the new replica waits for the full grace
+ * period.
  */
 export class StartupCheck {
   private verified = false
@@ -54,7 +56,7 @@ export class StartupCheck {
 
   start(): void {
     if (this.options.others().length > 0) {
-      // Writes without a number pile up on a disk.
+      // Do not wait forever, because unnumbered writes accumulate on disk.
       if (this.isTrusted && this.options.hasDisk) this.timers.after(ALONE_MS, () => this.verify())
       return
     }
@@ -91,7 +93,7 @@ export class StartupCheck {
   /** Something has been merged. */
   progressed(): void {
     if (this.ready || !this.missing) return
-    // One at a time: what is here stays here, and thousands of replicas may be on their way.
+    // Check only the last missing row: merged writes stay merged, and thousands of replicas may be outstanding.
     for (let last = this.missing.at(-1); last !== undefined; last = this.missing.at(-1)) {
       const isAwaited = last.partition.takes !== 'nothing'
       if (isAwaited && isMissing(last.partition, last.replica, last.number)) return
@@ -100,7 +102,9 @@ export class StartupCheck {
     this.becomeReady()
   }
 
-  /** Peers that were not heard within the grace time may stay away for long. */
+  /**
+   * Stops waiting for peers that were not heard within the grace period, since they may stay away for a long time.
+   */
   private graceIsOver(): void {
     this.options.probe?.startupGraceOver?.({ graceMs: this.options.graceMs })
     this.options.formerWrites.graceIsOver()
@@ -124,7 +128,9 @@ export class StartupCheck {
   }
 }
 
-/** What a peer still holds of a replica that has been folded is not waited for. */
+/**
+ * Writes of a replica that has been folded and released do not count as missing, even if a peer still holds them.
+ */
 function isMissing(partition: Partition, replica: string, number: number): boolean {
   return partition.known(replica) < number && !partition.folds.isReleased(replica)
 }

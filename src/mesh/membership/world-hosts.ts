@@ -17,9 +17,9 @@ import {
 
 /** `world-host/<world>/<server>`: see `HostEntry`. */
 export const HOST_PREFIX = 'world-host/'
-/** While another server waits for this one to have all that it has. */
+/** The polling interval while one host waits for another to catch up. */
 const LOOK_EVERY_MS = 100
-/** After the strong group has not taken a change. */
+/** The delay before a failed strong write is retried. */
 const RETRY_MS = 5_000
 
 export interface WorldHostsOptions {
@@ -28,16 +28,16 @@ export interface WorldHostsOptions {
   readonly logger: Logger
   readonly serverId: string
   readonly partitions: Partitions
-  /** How far the journal of this server has a replica. */
+  /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
-  /** It has left the mesh for good. */
+  /** Whether the server has left the mesh permanently. */
   readonly hasDeparted: (server: string) => boolean
 }
 
 /**
- * Which servers host which worlds, in the strong store. The journal of a server decides what it hosts, and its entries
- * follow. An entry is what other servers rely on when they drop a world: two hosts can never both drop it because of each
- * other.
+ * Records in the strong store which servers host which worlds. A server's journal decides what it hosts, and its
+ * entries follow the journal. Servers rely on these entries when they drop a world, so that two hosts never both
+ * drop it, each counting on the other.
  */
 export class WorldHosts {
   /** Worlds that are being dropped here. */
@@ -65,7 +65,7 @@ export class WorldHosts {
     )
   }
 
-  /** This server hosts other worlds than before, or something that others wait for may have come. */
+  /** Schedules a check, because the hosted worlds have changed or awaited writes may have arrived. */
   changed(): void {
     this.isAsked = true
     if (this.isAtWork || this.stopped) return
@@ -74,16 +74,16 @@ export class WorldHosts {
     this.options.environment.scheduler.soon(() => void this.work())
   }
 
-  /** Resolves when the entries of this server are in the store, or the store has taken no change. */
+  /** Resolves when this server's entries are in the store, or when the attempt to write them has failed. */
   whenEntered(): Promise<void> {
     if (!this.isAtWork) return Promise.resolve()
     return new Promise((resolve) => this.waiters.push(resolve))
   }
 
   /**
-   * Resolves with the name of another host that has all of `rows` on disk. From then on this server may drop the world;
-   * `settle` ends the attempt, whatever came of it.
-   * @throws ConflictError when there is none in time; everything that the strong store throws
+   * Resolves with the name of another host that holds all of `rows` on disk. This server may then drop the world.
+   * Call `settle` afterwards, whatever the outcome.
+   * @throws ConflictError if no host confirms in time, and any error of the strong store
    */
   async handOver(world: string, rows: readonly HeldRow[], untilMs: number): Promise<string> {
     if (rows.length > MAX_HELD_ROWS)
@@ -102,7 +102,7 @@ export class WorldHosts {
     )
     for (;;) {
       const found = store.get(key)
-      // An answer to an earlier attempt says nothing of these rows.
+      // An answer to an earlier attempt does not cover these rows.
       const entry = found && found.modRevision > revision ? decodeHostEntry(found.value) : undefined
       if (entry?.state === 'left') return entry.to
       if (this.stopped) throw new NotRunningError('the node stopped')
@@ -112,13 +112,13 @@ export class WorldHosts {
     }
   }
 
-  /** The world has been dropped, or stays. */
+  /** Ends a hand-over, whether or not the world was dropped. */
   settle(world: string): void {
     this.leaving.delete(world)
     this.changed()
   }
 
-  /** Brings the store in line, a change at a time. */
+  /** Updates the store to match the local state, one write at a time. */
   private async work(): Promise<void> {
     let restMs: number | undefined
     try {
@@ -154,7 +154,7 @@ export class WorldHosts {
     }
     for (const { entry, server, stored, world } of entries) {
       if (server === serverId) {
-        // Also what is only visited is left in this way.
+        // A world that is only visited is left through a hand-over too, so its entry stays while that runs.
         if (!hosted.has(world) && !leaving.has(world)) changes.push(replace(stored.key, stored, undefined))
         continue
       }
@@ -176,7 +176,7 @@ export class WorldHosts {
     return partition !== undefined && hasAll(partition, rows, (replica) => durable(partition.name, replica))
   }
 
-  /** Entries of a later version are left alone. */
+  /** Entries written by a later version are ignored. */
   private entries(prefix: string): Entry[] {
     return this.options.store.list(prefix).flatMap((stored) => {
       const [, world, server] = stored.key.split('/')
@@ -192,14 +192,14 @@ export class WorldHosts {
 }
 
 interface Entry {
-  /** As in the key. */
+  /** The world's name, escaped as in the key. */
   readonly world: string
   readonly server: string
   readonly stored: KeyValue
   readonly entry: HostEntry
 }
 
-/** Unless the entry, or that of `also`, has changed since it was read. */
+/** A compare-and-set that replaces the entry unless it, or `also`, has changed since it was read. */
 function replace(
   key: string,
   before: KeyValue | undefined,

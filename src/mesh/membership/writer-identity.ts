@@ -16,29 +16,29 @@ export interface WriterIdentityOptions {
   /** How long to wait for the lost writes to come back before writing goes on without them. */
   readonly patienceMs: number
   readonly rivals: DuplicateServerCheck
-  /** The strong group, and all that needs it, may begin; called once. */
+  /** Called once, when the Raft member and everything that depends on it may start. */
   readonly onMayVote: () => void
   /** This server writes as another replica from here on; `before` is the one that lost writes. */
   readonly onIncarnation: (incarnation: Incarnation, before: string) => void
 }
 
 /**
- * As which replica this server writes, and since when it may. Once no write of that replica is missing here, the server
- * may number new ones, and vote (invariants I1, I2).
+ * Decides which replica this server writes as, and when it may start. The server assigns sequence numbers and votes
+ * only once it holds every write of that replica (invariants I1, I2).
  */
 export class WriterIdentity {
   private isVerified = false
   private isChanging = false
   /**
-   * This process has just made this replica, and has only just met its peers. A replica on a disk is new for a moment after
-   * its start only: later another process may run on a copy of its directory.
+   * This process created the replica and has only just met its peers. A replica with a disk counts as new only
+   * briefly, because later another process may be running on a copy of its directory.
    */
   private isNew: boolean
   private firstMeeting: Timer | undefined
-  /** Writes of this replica are gone; it stays so, also when no new incarnation could be taken yet. */
+  /** Writes of this replica were lost. The flag stays set until a new incarnation has been taken successfully. */
   private hasLostWrites = false
   private mayVote = false
-  /** The replica that lost writes, and what is to come back of it first. */
+  /** The replica that lost writes, and by partition the sequence number to recover before writing resumes. */
   private lost: { readonly replica: string; readonly owed: Map<string, number> } | undefined
 
   /** Replicas of this server that another process may still write, for the next incarnation to leave alone (I6). */
@@ -64,7 +64,7 @@ export class WriterIdentity {
     this.timers.stop()
   }
 
-  /** The peers have said what they know, or there is nothing that they could know better. */
+  /** Called when the peers have reported, or when they cannot know any write that is missing here. */
   verified(): void {
     this.isVerified = true
     this.begin()
@@ -89,9 +89,11 @@ export class WriterIdentity {
   }
 
   /**
-   * There is a later incarnation of this server than the one it writes as (invariant I3). A replica that has just been
-   * made finds what its server was before: it kept nothing, and its clock has gone back since. Any other may have a rival.
-   * Until that is decided nothing is numbered: peers may have folded this replica, and forgotten what it wrote (I2).
+   * Handles the discovery of a later incarnation of this server (invariant I3).
+   *
+   * If the current replica was just created, the later one is its predecessor: the server kept no data and its clock
+   * has gone back. Otherwise a duplicate process may be running. Numbering is held until that is decided, because
+   * peers may have folded this replica and forgotten its writes (I2).
    */
   private outdated(): void {
     if (this.hasLostWrites) return
@@ -129,7 +131,8 @@ export class WriterIdentity {
 
   private change(replica: string, writtenElsewhere: readonly ReplicaId[] = []): void {
     const { durableState, logger, onIncarnation, rivals } = this.options
-    // A copy that learns of lost writes first still has an original.
+    // If a copied directory detects lost writes before anything else, its original may still be writing as this
+    // replica.
     const original = durableState.isCopy ? [replica] : []
     this.leftToOthers = [...new Set([...this.leftToOthers, ...writtenElsewhere, ...original])]
     this.isChanging = true
@@ -153,18 +156,19 @@ export class WriterIdentity {
   }
 
   /**
-   * A recovery gives up the peers that would otherwise be waited for; it begins a new epoch, so no vote of an older
-   * one can be repeated (RAFT-9). Nor are they waited for later, for more than a moment, until somebody has joined.
+   * Starts voting at once where that is safe. A recovery abandons the peers that would otherwise be awaited, and
+   * begins a new epoch, so no earlier vote can be repeated (RAFT-9). Later starts wait for peers only briefly, until
+   * another server has joined the recovered group.
    */
   start(isRecovery: boolean): void {
     const { durableState, patienceMs } = this.options
     if (isRecovery) {
-      // An operator who gives up the others for good wants this directory to go on, wherever it is now.
+      // An operator who abandons the other servers wants this directory to continue, even if it was moved or copied.
       durableState.settleInPlace()
       this.startVoting()
       return
     }
-    // It has never voted.
+    // A new replica has never voted, so it cannot repeat a vote.
     if (this.isNew) this.startVoting()
     if (this.isNew && durableState.incarnation.place) this.meet()
     if (durableState.isCopy) return
@@ -175,7 +179,10 @@ export class WriterIdentity {
     }
   }
 
-  /** Until the incarnation has changed nothing may be numbered as the old one, whatever the peers say meanwhile. */
+  /**
+   * Opens numbering and voting if nothing forbids it. While an incarnation change is pending, the old replica
+   * numbers nothing, whatever peers report.
+   */
   private begin(): void {
     if (this.options.durableState.isCopy) {
       this.leaveToOriginal()
@@ -191,13 +198,19 @@ export class WriterIdentity {
     this.startVoting()
   }
 
-  /** Another server has taken this replica over. The replay has then dropped its cells, and it would count from 1 again (I2). */
+  /**
+   * Whether another server has taken this replica over. Replay has then dropped its cells, so its sequence numbers
+   * would restart at 1 (I2).
+   */
   private isReleased(): boolean {
     const { incarnation, partitions } = this.options.durableState
     return [...partitions.byName.values()].some(({ folds }) => folds.isReleased(incarnation.replica))
   }
 
-  /** A process that runs on the original of this directory may write as the same replica (invariant I4). */
+  /**
+   * Takes a new incarnation, because a process on the original of this directory may write as the same replica
+   * (invariant I4).
+   */
   private leaveToOriginal(): void {
     const { durableState, logger } = this.options
     if (this.isChanging || this.timers.isStopped) return
@@ -210,8 +223,8 @@ export class WriterIdentity {
   }
 
   /**
-   * The lost writes come back first, as far as the peers that reported them have them. Among them may be the numbered
-   * form of writes that this server still holds without a number.
+   * Called after a merge. Writing resumes only once the lost writes that peers reported have come back, because they
+   * may include the numbered form of writes that this server still holds unnumbered.
    */
   progressed(): void {
     const { durableState, rivals } = this.options
@@ -225,10 +238,10 @@ export class WriterIdentity {
   }
 
   /**
-   * A backup of a server that held its numbering contains writes without a number. The incarnation that lost writes
-   * may have numbered them, and the servers that know may be away. To number them again would count them twice
-   * (invariant C1). It is certain once every server has reported how far that incarnation came. What the present
-   * incarnation journalled, no other one can have numbered.
+   * Whether a former incarnation may already have numbered writes that are unnumbered here. That happens with a
+   * backup taken while numbering was held, and the servers that know may be away. Numbering the writes again would
+   * count them twice (invariant C1). The doubt ends once every server has reported that incarnation's sequence
+   * numbers. Writes journalled by the current incarnation are never in doubt.
    */
   private mayBeNumberedAlready(): boolean {
     const { durableState, formerWrites } = this.options

@@ -14,7 +14,7 @@ export function applyEntry(
   try {
     request = decodeTuple(entry.data)
   } catch {
-    // A committed entry has the same outcome everywhere, also one that nobody can read.
+    // A committed entry must have the same outcome on every member, even if it cannot be decoded.
     request = undefined
   }
   return { request, result: machine.apply(entry.index, request) }

@@ -6,7 +6,7 @@ import { countedMembers } from './member-count.js'
 import type { RaftDisk, RecoveredLog } from './raft-disk.js'
 import { restoreImage } from './snapshot-image.js'
 
-/** What the journal knows to be committed: what local reads show before the member runs. */
+/** The state after the entries known to be committed. Local reads use it until the Raft member runs. */
 export function committedState(disk: RaftDisk): StateMachine {
   return stateAfter(disk, disk.committedEntries())
 }
@@ -17,8 +17,8 @@ export function loggedState(disk: RaftDisk): StateMachine {
 }
 
 /**
- * What a recovery keeps of the log, whose last entries may be committed or not. One of them may end the group. From that
- * entry on the group has executed nothing, so the recovery drops the rest.
+ * The part of the log that a recovery keeps, whether committed or not. If an entry ends the group, the group
+ * executed nothing from there on, so that entry and all later ones are dropped.
  */
 export function recoveredLog(disk: RaftDisk): RecoveredLog {
   const machine = stateAfter(disk, [])

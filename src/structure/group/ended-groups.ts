@@ -26,7 +26,7 @@ export interface EndedGroupsOptions {
   readonly disk: Disk
   readonly scheduler: Scheduler
   readonly dataDir: string | undefined
-  /** An entry as people read it. */
+  /** Converts an entry to a human-readable form. */
   readonly describe: (entry: KeyValue) => Readonly<Record<string, unknown>>
 }
 
@@ -37,14 +37,17 @@ const SUFFIX = '.ndjson'
 const LINES_A_WRITE = 500
 const MAX_HEADER_BYTES = 4096
 
-/** What ended groups held, in files of the data directory that an operator may read and remove. */
+/** Saves the contents of ended groups to files in the data directory, which an operator may read and remove. */
 export class EndedGroups {
-  /** Of a server without a data directory, oldest first. */
+  /** The ended groups of a server without a data directory, oldest first. */
   private readonly kept: { readonly group: EndedGroup; readonly entries: readonly KeyValue[] }[] = []
 
   constructor(private readonly options: EndedGroupsOptions) {}
 
-  /** Writes the file, whole or not at all; it is durable when the promise resolves. @throws DiskError, DiskFullError */
+  /**
+   * Writes the file atomically. It is durable when the promise resolves.
+   * @throws DiskError, DiskFullError
+   */
   async add(group: Omit<EndedGroup, 'entries' | 'file'>, entries: readonly KeyValue[]): Promise<EndedGroup> {
     const { dataDir, disk, scheduler } = this.options
     if (dataDir === undefined) {
@@ -73,7 +76,10 @@ export class EndedGroups {
     return { ...group, entries: entries.length, file: `${dataDir}/${name}` }
   }
 
-  /** Those whose files are still there, by name. @throws DiskError */
+  /**
+   * Lists the ended groups whose files still exist, by name.
+   * @throws DiskError
+   */
   async list(): Promise<EndedGroup[]> {
     const { dataDir, disk } = this.options
     if (dataDir === undefined) return this.kept.map(({ group }) => group)
@@ -86,7 +92,7 @@ export class EndedGroups {
     return groups
   }
 
-  /** What a group held that this server keeps in memory, a line of JSON for each entry. */
+  /** The entries of an ended group that is kept in memory, as one line of JSON each. */
   linesOf(groupId: string): string[] {
     const found = this.kept.find(({ group }) => group.groupId === groupId)
     return found?.entries.map((entry) => this.line(entry)) ?? []
@@ -110,7 +116,7 @@ function headerLine(group: Omit<EndedGroup, 'entries' | 'file'>, entries: number
   })
 }
 
-/** Undefined for a file that was removed meanwhile, or that is none of this program. */
+/** Returns undefined if the file has been removed or is not in this format. */
 async function readHeader(disk: Disk, path: string): Promise<EndedGroup | undefined> {
   try {
     const file = await disk.openRead(path)

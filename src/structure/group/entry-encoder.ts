@@ -50,7 +50,7 @@ export function encodeCommands(entries: readonly CommandEntry[]): Uint8Array {
   return writer.finish()
 }
 
-/** Nearly always: other entries come with an election or a change of the membership. */
+/** This is nearly always true, since other entries occur only with an election or a membership change. */
 export function areCommands(entries: readonly Entry[]): entries is readonly CommandEntry[] {
   return entries.every(({ kind }) => kind === 'command')
 }

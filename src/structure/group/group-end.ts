@@ -23,8 +23,10 @@ export interface GroupEndOptions {
 }
 
 /**
- * How a server knows that its group has ended. `log`: it has applied the end. `word`: a server that has left the group
- * says so. `lost-voters`: the voters kept nothing on disk, and the processes of too many of them are gone.
+ * How a server learned that its group has ended:
+ * - `log`: it applied the entry that ends the group.
+ * - `word`: a server that has left the group reported it.
+ * - `lost-voters`: the voters were memory-only, and too many of their processes are gone.
  */
 export type EndedBy = 'log' | 'word' | 'lost-voters'
 
@@ -41,7 +43,7 @@ export class GroupEnd {
 
   constructor(private readonly options: GroupEndOptions) {}
 
-  /** `otherGroupId`: the group that goes on. */
+  /** `otherGroupId` is the group that prevailed. */
   leave(otherGroupId: string, by: EndedBy): void {
     if (this.leaving) return
     this.leaving = true
@@ -53,7 +55,7 @@ export class GroupEnd {
     )
     onEnded()
     const group = { groupId, otherGroupId, endedAtMs: Math.floor(environment.clock.wallMs()) }
-    // Nothing in the log says so yet. What this member acknowledged while it writes the file would be missing there.
+    // The log does not record the end, so stop acknowledging entries: they would be missing from the exported file.
     if (by !== 'log') strong.suspend()
     // Without the entry that ends the group, a member may not know how much of its log was acknowledged.
     const state = by === 'log' ? strong.machine : loggedState(disk)
@@ -82,7 +84,7 @@ export class GroupEnd {
     onLeft()
   }
 
-  /** Until it is done, or the node stops. */
+  /** Writes the file, retrying until it succeeds or the node stops. */
   private async export(
     group: Omit<EndedGroup, 'entries' | 'file'>,
     entries: readonly KeyValue[],

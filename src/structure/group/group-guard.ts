@@ -27,7 +27,7 @@ export interface GroupGuardOptions {
   readonly strong: StrongGroup
   /** Where this server has its strong keys: `strong`, or a backend. */
   readonly store: Pick<StrongStore, 'get' | 'revision'>
-  /** What this server says of its backends, if it has any. */
+  /** This server's advertisement of its backends, if it has any. */
   readonly backends?: () => BackendsSign
   /** The options say that this server founds the group of its mesh when there is none. */
   readonly isFounder: boolean
@@ -40,17 +40,17 @@ export interface GroupGuardOptions {
   readonly unlinkedPeers: () => readonly string[]
   /** All servers of the mesh, this one included, as seen here. */
   readonly servers: () => readonly ServerView[]
-  /** Sends the next heartbeat now: it says something new. */
+  /** Sends a heartbeat at once, because the advertisement has changed. */
   readonly signChanged: () => void
-  /** Where the entries of a group go that has ended. */
+  /** Saves the entries of a group that has ended. */
   readonly exports: EndedGroups
   readonly electionMs: number
-  /** The group has ended, and with it all that this server holds in it. */
+  /** Called when the group has ended, which invalidates everything that this server holds in it. */
   readonly onEnded: () => void
 }
 
 const LOOK_EVERY_MS = 250
-/** A founder that still waits after this says in its log for whom. */
+/** A founder that is still waiting after this time logs which peers it is waiting for. */
 const WARN_AFTER_MS = 5_000
 /** How long two groups know of each other before one ends: their leaders have counted their members by then. */
 const PATIENCE_MS = 1_000
@@ -70,7 +70,7 @@ export class GroupGuard {
   private isOver = false
   private readonly members: MemberCount
   private readonly end: GroupEnd
-  /** Since when a server of another group is linked, while this one has belonged to `groupId`. */
+  /** When this server, as a member of `groupId`, first had a link to a member of another group. */
   private met: { readonly groupId: string; readonly sinceMs: number } | undefined
   private readonly lost = new LostVoters()
   private isWriting = false
@@ -87,7 +87,7 @@ export class GroupGuard {
     this.look()
   }
 
-  /** The keys have moved: there is no group to guard until the next `start`. */
+  /** Called when the strong keys have moved to another home. There is no group to guard until the next `start`. */
   leaveHome(): void {
     this.timer?.cancel()
     this.founding = undefined
@@ -104,7 +104,7 @@ export class GroupGuard {
     return [...this.signs.values()].some(({ backends }) => backends !== undefined)
   }
 
-  /** What ended groups held. */
+  /** The saved contents of ended groups. */
   get exports(): EndedGroups {
     return this.options.exports
   }
@@ -115,7 +115,7 @@ export class GroupGuard {
     this.end.stop()
   }
 
-  /** What this server says of its group in its heartbeats. */
+  /** The advertisement that this server sends in its heartbeats. */
   sign(): GroupAdvertisement {
     const { disk } = this.options
     const groups = new Set([...this.signs.values()].map(({ groupId }) => groupId))
@@ -131,12 +131,12 @@ export class GroupGuard {
     }
   }
 
-  /** No linked server has applied a change of a renamed item that this one has not. */
+  /** Whether this server has applied every item rename that a linked server has. */
   get knowsRenames(): boolean {
     return this.hasApplied(({ renamesAt }) => renamesAt)
   }
 
-  /** The same for servers that are gone for good. */
+  /** Whether this server has applied every retirement change that a linked server has. */
   get knowsRetirements(): boolean {
     return this.hasApplied(({ retirementsAt }) => retirementsAt)
   }
@@ -150,13 +150,13 @@ export class GroupGuard {
     return true
   }
 
-  /** What a linked server says of its group. */
+  /** Records a linked server's advertisement. */
   heard(server: string, sign: GroupAdvertisement): void {
     const before = this.signs.get(server)
     this.signs.set(server, sign)
     if (!sign.backends && !this.options.backends) return
     const own = this.sign()
-    // A server in an earlier home follows by itself.
+    // Different homes are no error here, because a server in an earlier home follows the move automatically.
     if (homeOfGroup(own.groupId) !== homeOfGroup(sign.groupId)) return
     if (isElsewhere(own, sign) && !(before && isElsewhere(own, before)))
       this.options.logger.error({ server }, `this mesh has two strong homes: ${SAME_HOME}`)
@@ -182,7 +182,7 @@ export class GroupGuard {
     return this.options.strong.status()?.stopped
   }
 
-  /** What is wrong with the strong group as seen from here, for people; undefined when nothing is. */
+  /** A human-readable description of what is wrong with the strong group, or undefined. */
   get problem(): string | undefined {
     const groupId = this.options.disk.belongsTo
     if (this.founding && groupId === '') return `no strong group is founded yet: ${this.whyNotFounded()}`
@@ -205,7 +205,7 @@ export class GroupGuard {
     return membersOfOthers(belongsTo, this.signs, [...past.ended, ...ended])
   }
 
-  /** Its group has a leader, and has not ended. */
+  /** Whether this server's group has a leader and has not ended. */
   private get isLed(): boolean {
     const status = this.options.strong.status()
     return status?.stopped === undefined && status?.raft.leader !== undefined && !this.hasEnded
@@ -219,7 +219,7 @@ export class GroupGuard {
     if (this.isOver) return
     this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look())
     const { disk, isFounder, servers, strong } = this.options
-    // Also after a group that has ended or was lost: nobody else would found the next one.
+    // This also applies after a group has ended or was lost, because no other server would found the next one.
     const mayFound = isFounder && strong.home === FIRST_HOME
     if (mayFound && disk.belongsTo === '' && !this.end.isLeaving) this.founding ??= this.begin()
     if (this.founding) this.considerFounding(this.founding)
@@ -238,7 +238,7 @@ export class GroupGuard {
     this.compare()
   }
 
-  /** The log of the group says that it has ended, or a server that has left it does. */
+  /** Leaves the group if its log, or a server that has already left, says that it has ended. */
   private leaveIfEnded(): boolean {
     const { disk, strong } = this.options
     const goesOn = strong.get(GROUP_ENDED_KEY)
@@ -249,7 +249,7 @@ export class GroupGuard {
     return true
   }
 
-  /** Its other members leave a group that has lost a majority which kept nothing. */
+  /** Leaves a group that has permanently lost a majority of memory-only voters. */
   private leaveIfLost(voters: readonly NodeId[], servers: readonly ServerView[]): void {
     const nowMs = this.options.environment.clock.monotonicMs()
     if (this.lost.isLost(voters, servers, this.isLastMember(servers), nowMs))
@@ -287,7 +287,7 @@ export class GroupGuard {
     if (greater) this.endFor(greater.groupId)
   }
 
-  /** Only while the group has as many members as were compared. */
+  /** Ends this group, provided that its member count is still the one that was compared. */
   private endFor(otherGroupId: string): void {
     const { strong } = this.options
     const operand = strong.get(GROUP_MEMBERS_KEY)?.modRevision ?? 0
@@ -302,7 +302,7 @@ export class GroupGuard {
     )
   }
 
-  /** The group that this server belonged to before may have given out later fencing tokens. */
+  /** Raises the revision above that of this server's previous group, which may have issued higher fencing tokens. */
   private raiseRevision(): void {
     const { disk, strong } = this.options
     const { revision } = disk.past
@@ -310,7 +310,7 @@ export class GroupGuard {
       this.write(() => strong.raiseRevision(revision, { timeoutMs: TIMEOUT_MS }))
   }
 
-  /** One at a time; what fails is tried again at a later look. */
+  /** Runs one write at a time. A failed write is retried at a later check. */
   private write(write: () => Promise<unknown>): void {
     if (this.isWriting || this.options.observes) return
     this.isWriting = true

@@ -12,10 +12,13 @@ export interface HandOverOptions {
 }
 
 const LOOK_EVERY_MS = 10
-/** Two changes of the membership, which the leader considers four times a second. */
+/** Long enough for two membership changes, which the leader considers four times a second. */
 const REPLACED_WITHIN_MS = 500
 
-/** Before a member stops: another one leads, and no majority needs a vote that ends with this process. */
+/**
+ * Prepares a member to stop: it transfers the leadership, and a memory-only voter waits until no majority needs its
+ * vote.
+ */
 export async function handOver(driver: RaftDriver, node: NodeId, options: HandOverOptions): Promise<void> {
   const { electionMs, keepsNothing } = options
   const { configuration, members } = driver.status()

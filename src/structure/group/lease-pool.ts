@@ -7,7 +7,7 @@ export const MAX_USES_PER_LEASE = STATE_MACHINE_LIMITS.maxKeysPerLease - 24
 /** One key's place under a lease of this server. */
 export interface LeaseUse {
   readonly lease: HeldLease
-  /** When the key is certainly gone, or the lease is lost. Idempotent. */
+  /** Call once the key is certainly deleted or the lease is lost. Idempotent. */
   end(): void
 }
 
@@ -40,7 +40,10 @@ export class LeasePool {
     }
   }
 
-  /** One more use of a lease that this server holds, by its id: for a key found there. Undefined when it does not. */
+  /**
+   * Adds a use to the held lease with this id, for a key found under it. Returns undefined if this server does not
+   * hold the lease.
+   */
   useOf(lease: number): LeaseUse | undefined {
     for (const nodeLease of this.leases) {
       const held = nodeLease.current
@@ -51,7 +54,7 @@ export class LeasePool {
     return undefined
   }
 
-  /** Looks at the clock: leases whose time is up are lost now, even where a stall has kept timers from firing. */
+  /** Expires the leases whose time is up, even if a stall has kept their timers from firing. */
   check(): void {
     for (const lease of this.leases) void lease.current
   }
@@ -61,7 +64,7 @@ export class LeasePool {
     for (const lease of this.leases) lease.groupEnded()
   }
 
-  /** Gives all of them back. Never rejects. */
+  /** Revokes all leases. Never rejects. */
   async stop(): Promise<void> {
     this.stopped = true
     await Promise.all(this.leases.map((lease) => lease.stop()))

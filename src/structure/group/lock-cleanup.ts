@@ -4,20 +4,20 @@ import type { LeaseUse } from './lease-pool.js'
 import type { LockGates } from './lock-gates.js'
 import type { StrongStore } from './strong-store.js'
 
-/** After which a removal that failed is tried again. */
+/** The delay before a failed removal is retried. */
 const RETRY_MS = 500
 const TRY_MS = 2_000
 
 export interface Waiter {
   readonly key: string
   readonly use: LeaseUse
-  /** Whether it is in the store: 'unknown' also when it may yet get there. */
+  /** Whether the waiter's key is in the store. It is 'unknown' as long as a write may still put it there. */
   state: 'absent' | 'present' | 'unknown'
 }
 
 /**
- * Takes waiters out of the store, again and again until it is certain: a lease that is renewed for other locks
- * would keep them there. When the lease is lost nobody renews it any more, and the group removes them.
+ * Deletes waiters from the store, retrying until the deletion is confirmed. Otherwise a lease that is renewed for
+ * other locks would keep them alive. Retries stop when the lease is lost, since the group then deletes its keys.
  */
 export class LockCleanup {
   private readonly pending = new Map<Waiter, Timer | undefined>()

@@ -32,12 +32,12 @@ export class LockGates {
     return { kind: 'put', key: gateKey(lease), value: new Uint8Array(0), lease }
   }
 
-  /** It has been put, at that revision. */
+  /** Records that the gate was rewritten at `revision`. */
   moved(lease: number, revision: number): void {
     if (this.revisions.has(lease)) this.revisions.set(lease, Promise.resolve(revision))
   }
 
-  /** The gate does not have the revision that this promise gave. Ask again, unless another revision is known by now. */
+  /** Discards a cached revision that proved stale, unless a newer one has replaced it already. */
   forget(lease: number, revision: Promise<number>): void {
     if (this.revisions.get(lease) === revision) this.revisions.delete(lease)
   }

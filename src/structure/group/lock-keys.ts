@@ -1,4 +1,4 @@
-/** Each waiter for a lock is a key below it, under the lease of the waiter's server. */
+/** The prefix of a lock's waiters. Each waiter is a key attached to its server's lease. */
 export function lockPrefix(lock: string): string {
   return `lock/${lock.replace(/[%/]/g, (character) => (character === '%' ? '%25' : '%2F'))}/`
 }

@@ -50,9 +50,10 @@ interface Holding {
 const holdings = new AsyncLocalStorage<Holding>()
 
 /**
- * Locks of the whole mesh, fair: etcd's recipe (clientv3/concurrency Mutex), after Burrows 2006 (Chubby) for leases
- * and sequencers. Each waiter is a key under its server's lease; the one created first holds the lock, each other one
- * watches only the one before it. A server that dies loses its lease and with it all it holds and waits for.
+ * Fair mesh-wide locks, following etcd's recipe (clientv3/concurrency Mutex) and Burrows 2006 (Chubby) for leases
+ * and sequencers. Each waiter is a key under its server's lease. The oldest waiter holds the lock, and every other
+ * one watches only its predecessor. A server that dies loses its lease, and with it its locks and its places in the
+ * queues.
  */
 export class Locks {
   private readonly deadlines = new Set<Deadline>()
@@ -102,7 +103,7 @@ export class Locks {
     }
   }
 
-  /** Ends all waiting; what is held goes with the leases. */
+  /** Rejects all waiting calls. Held locks are released with the leases. */
   stop(): void {
     this.stopped = true
     for (const deadline of this.deadlines) deadline.end(new NotRunningError('the node is stopping'))
@@ -153,7 +154,7 @@ export class Locks {
     }
   }
 
-  /** Undefined when the lease was lost on the way: then from the end of the queue, with a new one. */
+  /** Returns undefined if the lease was lost while waiting. The caller then queues again with a new lease. */
   private async attempt(prefix: string, deadline: Deadline) {
     deadline.restMs()
     const use = await this.useLease(deadline)
@@ -162,11 +163,11 @@ export class Locks {
     try {
       await this.enter(waiter, deadline)
       const revision = await this.turn(prefix, waiter, deadline)
-      // Only now, after the last wait: the lease is looked at, and the operation begins in the same turn.
+      // Check the lease after the last wait, so that the operation begins in the same turn as the check.
       if (revision !== undefined && lease.isValid()) return { waiter, fencingToken: BigInt(revision) }
     } catch (error) {
       void this.cleanup.remove(waiter)
-      // Refused by the state machine: perhaps because it has ended the lease.
+      // The state machine may have refused the write because the lease has expired.
       if (error instanceof ConflictError) await deadline.wait(lease.verify())
       if (lease.isValid() || error instanceof NotRunningError) throw error
       deadline.restMs()
@@ -177,7 +178,10 @@ export class Locks {
     return undefined
   }
 
-  /** One grant may take half a term, and the caller may wait for longer. A lease that was granted unseen just expires. */
+  /**
+   * Retries the grant, since one attempt times out after half a TTL and the caller may wait longer. A lease whose
+   * grant went unnoticed simply expires.
+   */
   private async useLease(deadline: Deadline): Promise<LeaseUse> {
     const { environment, leases } = this.options
     let failure: Error | undefined
@@ -250,7 +254,7 @@ export class Locks {
     }
   }
 
-  /** Until the key is deleted, the store jumps, or the waiter's lease is lost. */
+  /** Waits until the key is deleted, the watch is reset, or the waiter's lease is lost. */
   private async changed(key: string, { use }: Waiter, deadline: Deadline): Promise<void> {
     let end: () => void = () => undefined
     try {

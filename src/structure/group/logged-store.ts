@@ -15,11 +15,11 @@ import type {
 import { WatchHub } from './watch-hub.js'
 
 /**
- * A strong store above an ordered log. Commands go into the log, and reads come from the state that this server has applied. Who
- * extends it drives the log: the Raft group of the mesh, or a backend.
+ * A strong store built on an ordered log. Commands are appended to the log, and reads come from the locally applied
+ * state. A subclass drives the log, which is either the mesh's Raft log or a log in a backend.
  */
 export abstract class LoggedStore implements StrongStore {
-  /** Watches that outlive this store, while it is the home. */
+  /** Watches that survive a change of home. This store notifies them while it is the home. */
   follower: WatchHub | undefined
   protected readonly client: StrongClient
   private readonly hub: WatchHub
@@ -72,7 +72,7 @@ export abstract class LoggedStore implements StrongStore {
     await this.client.run({ kind: 'revoke-lease', lease }, options)
   }
 
-  /** Revisions, and with them fencing tokens, go on above that one. */
+  /** Makes all later revisions, and therefore fencing tokens, greater than `revision`. */
   async raiseRevision(revision: number, options?: StrongOptions): Promise<void> {
     await this.client.run({ kind: 'raise-revision', revision }, options)
   }
@@ -81,12 +81,15 @@ export abstract class LoggedStore implements StrongStore {
     return this.hub.watch(prefix, listener)
   }
 
-  /** A command of anybody's has been applied; `request` is its decoded tuple, undefined when it was none. */
+  /**
+   * Called for every applied command, whoever proposed it. `request` is undefined if the command could not be
+   * decoded.
+   */
   applied(request: WireTuple | undefined, result: Result): void {
     this.client.applied(request, result)
   }
 
-  /** Applied entries up to here, of whatever kind; local reads reflect them. */
+  /** Called when all entries up to `appliedIndex` have been applied and are visible to local reads. */
   progressed(appliedIndex: number): void {
     this.client.progressed(appliedIndex)
     this.hub.progressed()

@@ -11,11 +11,14 @@ const PATIENCE_MS = 1_000
  * other replicas now. Where voters have disks, only an operator can know that they are lost. Pure.
  */
 export class LostVoters {
-  /** Present voters that were seen to keep nothing. Their servers may have got disks since. */
+  /** Current voters that were seen to be memory-only. Their servers may have restarted with disks since. */
   private readonly forgetful = new Set<NodeId>()
   private sinceMs: number | undefined
 
-  /** Call at each look, with a leader too: a former replica no longer shows whether it had a disk. */
+  /**
+   * Call at every check, even while there is a leader, because a former replica no longer shows whether it had a
+   * disk.
+   */
   observe(voters: readonly NodeId[], servers: readonly ServerView[]): void {
     for (const voter of this.forgetful) if (!voters.includes(voter)) this.forgetful.delete(voter)
     const views = new Map(servers.map((server) => [server.serverId, server]))
@@ -25,8 +28,8 @@ export class LostVoters {
   }
 
   /**
-   * Call while the group has no leader. `isLastMember`: every other server says that it is not in this group.
-   * That decides for a learner whose leader was lost before the log had named the voters.
+   * Call while the group has no leader. `isLastMember` means that every other server reports being outside this
+   * group. It decides the case of a learner that lost its leader before its log named any voters.
    */
   isLost(
     voters: readonly NodeId[],

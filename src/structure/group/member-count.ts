@@ -4,7 +4,7 @@ import type { StrongGroup } from './strong-group.js'
 
 const TIMEOUT_MS = 2_000
 
-/** A member with a disk counts more than all members without that a group can have. */
+/** The weight of a member with a disk, which exceeds that of all the memory-only members a group can have. */
 const WITH_DISK = 2 ** 16
 
 /** Undefined before the first count. */
@@ -30,7 +30,7 @@ export class MemberCount {
     return countedMembers(this.strong)
   }
 
-  /** Call now and then; does something only on the leader, when the group has grown. */
+  /** Call periodically. The leader writes a new count when the group has grown. */
   update(): void {
     const raft = this.strong.status()?.raft
     if (this.isWriting || !raft?.committedInTerm) return
@@ -41,7 +41,7 @@ export class MemberCount {
     if (known === undefined || count > known) this.write(count)
   }
 
-  /** Only above what the group has: two leaders in a row may count at once. */
+  /** Uses a compare-and-set so that the count never falls, since two successive leaders may be counting at once. */
   private write(count: number): void {
     const operand = this.strong.get(GROUP_MEMBERS_KEY)?.modRevision ?? 0
     this.isWriting = true

@@ -12,7 +12,7 @@ export interface ServerView {
   readonly alive: boolean
   /** Left the mesh for good. */
   readonly departed: boolean
-  /** It has departed, and still needs the group to write that. */
+  /** The server has announced its departure but still needs the group to record it. */
   readonly isLeaving?: boolean
   /** Keeps nothing on disk. */
   readonly memoryOnly: boolean
@@ -27,9 +27,9 @@ export interface MembershipPolicy {
 }
 
 /**
- * Decides, at the leader, the next change of the Raft membership, one at a time: every server becomes a
- * learner; an odd number of them, up to `maxVoters`, voters; one that is gone for good gives its place to a
- * learner while there still is a quorum; replicas that no longer exist are removed. Pure.
+ * Decides, on the leader, the next single change to the Raft membership. Every server becomes a learner, and an odd
+ * number of them, up to `maxVoters`, become voters. A voter that stays away is replaced by a learner while there is
+ * still a quorum, and replicas that no longer exist are removed. Pure.
  */
 export class MembershipManager {
   private readonly goneSinceMs = new Map<ReplicaId, number>()
@@ -62,8 +62,8 @@ export class MembershipManager {
   }
 
   /**
-   * The voter to which a leader without a disk hands over. What only voters without disks have acknowledged is gone
-   * with their processes, so none of them votes where a member has a disk.
+   * The voter to which a memory-only leader transfers leadership. Entries acknowledged only by memory-only voters
+   * vanish with their processes, so such members do not vote once any member has a disk.
    */
   heir({ id, configuration: { voters }, members }: RaftStatus, servers: readonly ServerView[]) {
     const isKept = (voter: NodeId) => servers.some((server) => server.replica === voter && !server.memoryOnly)
@@ -73,17 +73,18 @@ export class MembershipManager {
   }
 
   /**
-   * Members with disks take the place of voters without. The first one is promoted before any other goes. A single voter
-   * gives its place away at once. With two of them, the group would be lost if the one without a disk stopped then.
+   * Replaces memory-only voters with members that have disks. The first such member is promoted before any voter is
+   * demoted. A sole voter swaps places in one step, because a two-voter group would be lost if its memory-only voter
+   * stopped.
    */
   private retreat(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
-    // The only voter leaves: it votes on until another one leads, and has removed it.
+    // The only voter is leaving. It keeps voting until a successor leads and removes it.
     if (voters.length === 1 && current.get(status.id)?.departed === true) {
       const [heir] = this.candidates(status, current)
       return heir === undefined ? undefined : change('promote', heir)
     }
-    // A former replica of a server is neither: nobody knows any more whether it had a disk.
+    // A former replica counts as neither kind, because it is no longer known whether it had a disk.
     const forgetful = voters.filter((voter) => current.get(voter)?.memoryOnly === true)
     if (forgetful.length === 0) return undefined
     if (voters.some((voter) => current.get(voter)?.memoryOnly === false)) {
@@ -95,7 +96,7 @@ export class MembershipManager {
     return change(voters.length === 1 ? 'take-over' : 'promote', successor)
   }
 
-  /** A server that leaves waits for this. As a learner it can still write its departure. */
+  /** Demotes a leaving voter, which waits for this. As a learner it can still write its departure. */
   private resignation(
     { id, configuration: { voters } }: RaftStatus,
     current: ReadonlyMap<ReplicaId, ServerView>,
@@ -123,7 +124,10 @@ export class MembershipManager {
     return former === undefined ? undefined : change('remove', former)
   }
 
-  /** Voters come in odd numbers: an even one adds a failure but no tolerance. Two are passed on the way. */
+  /**
+   * Promotes towards an odd number of voters, since an even number adds a point of failure but no fault tolerance.
+   * The count is even only in passing.
+   */
   private promotion(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
     const candidates = this.candidates(status, current)
@@ -142,13 +146,16 @@ export class MembershipManager {
     const { voters } = status.configuration
     const gone = voters.find((voter) => voter !== status.id && this.isGone(voter, nowMs))
     if (gone === undefined) return undefined
-    // An even number of voters: the successor is in already. One whose server is another replica now never returns.
+    // An even count means that the successor is already promoted. Prefer to demote a former replica, which can never
+    // return.
     if (voters.length % 2 === 0) return change('demote', voters.find((voter) => !current.has(voter)) ?? gone)
     const [successor] = this.candidates(status, current)
     return successor === undefined ? undefined : change('promote', successor)
   }
 
-  /** The voter that was to be replaced has come back meanwhile: one too many, of which one goes that does not lead. */
+  /**
+   * Demotes a non-leader when there is one voter too many, which happens if a voter returns during its replacement.
+   */
   private surplus({ id, configuration: { voters }, members }: RaftStatus): MembershipChange | undefined {
     if (voters.length <= this.policy.maxVoters) return undefined
     const others = voters.filter((voter) => voter !== id)
@@ -171,7 +178,10 @@ export class MembershipManager {
     return obsolete === undefined ? undefined : change('remove', obsolete)
   }
 
-  /** Learners that could vote: alive, close behind, on disk (or no member that stays is). Sorted, so that leaders agree. */
+  /**
+   * The learners eligible for promotion: alive, nearly caught up, and with a disk unless no remaining member has
+   * one. They are sorted, so that successive leaders agree.
+   */
   private candidates(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>): ReplicaId[] {
     const { voters, learners } = status.configuration
     const isKept = (member: ReplicaId) => {

@@ -5,12 +5,15 @@ import type { StrongStore } from './strong-store.js'
 
 /** How long the group keeps what a silent server holds. Another server can take over only after that time. */
 export const DEFAULT_LEASE_TTL_MS = 10_000
-/** Shorter ones would be lost to any stall of a game server. */
+/** A shorter lease would expire during an ordinary stall of a game server. */
 export const MIN_LEASE_TTL_MS = 1_000
 
-/** Part of the term that is given away, so that a holder whose clock runs slower than the leader's stops in time. */
+/**
+ * The fraction of the TTL that the holder does not use, so that it stops in time even if its clock is slower than
+ * the leader's.
+ */
 const CLOCK_MARGIN = 0.1
-/** Renewals that a lease without use gets before it is given back. */
+/** How often an unused lease is renewed before it is revoked. */
 const IDLE_RENEWALS = 3
 
 export interface LeaseOptions {
@@ -23,14 +26,14 @@ export interface LeaseOptions {
 /** A lease while this server may rely on it. */
 export interface HeldLease {
   readonly id: number
-  /** Looks at the clock, so it is right even where a stall has kept timers from firing. */
+  /** Reads the clock, so the answer is correct even if a stall has kept timers from firing. */
   isValid(): boolean
   /**
-   * Calls back once when it is lost, before the group gives its keys to others; at once if it is. The listener
-   * must not throw. Returns the function that ends it.
+   * Calls the listener once when the lease is lost, before the group releases its keys, or immediately if it is lost
+   * already. The listener must not throw. Returns a function that unsubscribes.
    */
   onLost(listener: (reason: LockLostError) => void): () => void
-  /** Asks the group now, when something says that it may have ended there. Never rejects. */
+  /** Checks with the group at once whether the lease still exists. Never rejects. */
   verify(): Promise<void>
 }
 
@@ -69,17 +72,17 @@ export class NodeLease {
     return this.granting
   }
 
-  /** The lease while it is held; loses it if its time is up. */
+  /** The lease, if it is still valid. Reading this expires a lease whose time is up. */
   get current(): HeldLease | undefined {
     return this.held?.isValid() ? this.held : undefined
   }
 
-  /** The group that has granted it gives way to another one, which knows nothing of it. */
+  /** Loses the lease, because the group that granted it has given way to one that does not know it. */
   groupEnded(): void {
     if (this.held) this.lose(this.held, 'the strong group has ended')
   }
 
-  /** Gives the lease back; what it holds goes at once. Idempotent. Never rejects. */
+  /** Revokes the lease, which deletes its keys at once. Idempotent. Never rejects. */
   async stop(): Promise<void> {
     this.stopped = true
     await this.granting?.catch(() => undefined)
@@ -111,7 +114,9 @@ export class NodeLease {
     return held
   }
 
-  /** No wall clock. Time asleep counts: the group's leader was awake. */
+  /**
+   * Monotonic time that includes system sleep, because the leader's clock keeps running while this machine sleeps.
+   */
   private nowMs(): number {
     const { clock } = this.options.environment
     return clock.monotonicWithSleepMs?.() ?? clock.monotonicMs()
@@ -140,7 +145,7 @@ export class NodeLease {
     held.listeners.clear()
   }
 
-  /** The next renewal, or the end when that comes first. */
+  /** Schedules the next renewal, or the expiry if that comes first. */
   private schedule(held: Held, delayMs: number = this.options.ttlMs / 3): void {
     const { scheduler } = this.options.environment
     const restMs = Math.max(0, held.validUntilMs - this.nowMs())
@@ -180,7 +185,7 @@ export class NodeLease {
     try {
       await this.options.store.revokeLease(held.id, { timeoutMs: this.options.ttlMs / 3 })
     } catch (error) {
-      // It ends by itself.
+      // The lease will expire anyway.
       this.options.logger.debug({ lease: held.id, error }, 'a lease could not be released')
     }
   }

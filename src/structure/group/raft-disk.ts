@@ -28,11 +28,11 @@ import {
 import type { RaftWatermark } from './rollback-guard.js'
 import { ImageAssembly, piecesOf, type SnapshotImage } from './snapshot-image.js'
 
-/** What a recovered member goes on with. */
+/** The log with which a recovered member continues. */
 export interface RecoveredLog {
   readonly entries: readonly Entry[]
   readonly revision: number
-  /** As its group has counted them (`MemberCount`); undefined: not yet. */
+  /** The group's weighted member count (`MemberCount`), or undefined before the first count. */
   readonly members: number | undefined
 }
 
@@ -43,12 +43,15 @@ export interface RecoveredLog {
 export class RaftDisk {
   group: GroupRecord = { ...NO_GROUP, node: '', start: joining().snapshot }
   image: SnapshotImage | undefined
-  /** Whether this is certainly the newest that the journal ever was. */
+  /** Whether the journal is known not to be an older copy. */
   isConfirmed = true
   readonly past = new GroupPast()
   private hardState: HardState = joining().hardState
   private entries: Entry[] = []
-  /** Of a leader's snapshot, whose pieces come one by one: this member may take one of its own meanwhile. */
+  /**
+   * The pieces of a leader's snapshot. They are kept apart because this member may take its own snapshot while they
+   * arrive.
+   */
   private arriving = new ImageAssembly()
   private own = new ImageAssembly()
 
@@ -76,7 +79,7 @@ export class RaftDisk {
     }
   }
 
-  /** Of the last entry behind the snapshot; 0 when there is none. */
+  /** The index of the last entry after the snapshot, or 0 if there is none. */
   get lastIndex(): number {
     return this.entries.at(-1)?.index ?? 0
   }
@@ -109,7 +112,7 @@ export class RaftDisk {
     return this.belongsTo === '' && !this.past.isPast(groupId)
   }
 
-  /** A recovery has given up all others and nobody was taken in since: this member is the whole group. */
+  /** Whether this member is the whole group, because a recovery abandoned the others and none has joined since. */
   isAloneSinceRecovery(node: NodeId): boolean {
     const { group } = this
     if (group.node !== node || group.epoch <= FIRST_EPOCH) return false
@@ -131,7 +134,7 @@ export class RaftDisk {
     return { epoch: group.epoch, term: hardState.term, vote: hardState.vote, lastIndex, lastTerm }
   }
 
-  /** Whether everything is here that was promised: else this disk is an older copy of what it was. */
+  /** Whether the disk holds everything that the watermark promised. If not, the disk is an older copy. */
   keeps({ epoch, term, vote, lastIndex, lastTerm }: RaftWatermark): boolean {
     const { entries, group, hardState } = this
     if (group.epoch !== epoch) return group.epoch > epoch
@@ -151,7 +154,7 @@ export class RaftDisk {
     return this.entries.filter(({ index }) => index <= this.hardState.commit)
   }
 
-  /** Begins a life in a group; everything before is void. Append the record before anything else. */
+  /** Enters a group and discards all earlier Raft state. Append the returned record before any other. */
   enterGroup(group: GroupRecord): Uint8Array {
     if (this.group.groupId !== '' && this.group.groupId !== group.groupId) this.past.leftGroup()
     this.group = group
@@ -163,7 +166,10 @@ export class RaftDisk {
     return groupToRecord(group)
   }
 
-  /** The keys are in another home. The journal learns it when this server enters its next group. */
+  /**
+   * Forgets the group after the strong keys have moved to another home. The journal is updated when this server
+   * enters its next group.
+   */
   forgetGroup(): void {
     this.enterGroup({ ...NO_GROUP, node: '', start: joining().snapshot })
   }
@@ -194,7 +200,8 @@ export class RaftDisk {
     // The lost voters may have given out later revisions than there are here, and fencing tokens are revisions.
     const above = (Math.floor(log.revision / EPOCH_REVISIONS) + 1) * EPOCH_REVISIONS
     const commands = [withoutSession({ kind: 'raise-revision', revision: above })]
-    // Groups may have ended for the former one. This one comes after it in their order, or it could end for them.
+    // Other groups may have ended in favour of the former group. This one must outrank it, or it could in turn end
+    // in favour of them.
     if (log.members !== undefined) {
       const value = Buffer.from(String(log.members + 1))
       const count = { kind: 'put', key: GROUP_MEMBERS_KEY, value, lease: 0 } as const
@@ -250,7 +257,8 @@ export class RaftDisk {
     const { group, hardState, image, past } = this
     const entries = [...this.entries]
     const pastRecord = past.record()
-    // Of a snapshot that is still arriving, the pieces so far are in the segments that go.
+    // Include the received pieces of an incomplete snapshot, because the segments that hold them are about to be
+    // removed.
     const arriving = this.arriving.pieces()
     return (function* () {
       yield pastRecord

@@ -57,9 +57,9 @@ const LEASE_CHECK_MS = 250
 
 interface Outstanding {
   readonly ready: Ready
-  /** At which it is durable. */
+  /** The journal position at which `ready` is durable. */
   readonly position: JournalPosition
-  /** What others may rely on then. */
+  /** What other members may rely on once `ready` is durable. */
   readonly stamp: RaftWatermark
 }
 
@@ -84,7 +84,7 @@ export class RaftDriver {
   private pumping = false
   private commitUnwritten = false
   private announcing = false
-  /** Applied since the last snapshot. */
+  /** The number of configuration entries applied since the last snapshot. */
   private reconfigurations = 0
   private compacting = false
   private stopped = false
@@ -148,7 +148,7 @@ export class RaftDriver {
     this.options.owner.failed(error)
   }
 
-  /** Returns why the core did not take it, if it did not. */
+  /** Steps the core with a message. Returns the reason if the core rejected it. */
   receive(message: Message): RejectionReason | undefined {
     if (!this.tickTimer && !this.stopped) this.scheduleTick()
     return this.call<RejectionReason | undefined>(() => this.raft.step(message), undefined)
@@ -206,7 +206,7 @@ export class RaftDriver {
     return result
   }
 
-  /** Everything that touches the core: a broken invariant stops this member, never the server around it. */
+  /** Wraps every call into the core, so that a violated invariant stops this member but never the host server. */
   private guard(action: () => void): void {
     if (this.stopped) return
     try {
@@ -217,7 +217,10 @@ export class RaftDriver {
     }
   }
 
-  /** Work is batched: whatever comes in within one job goes out together at its end; a turn later would cost twice the time. */
+  /**
+   * Batches all work from the current job into one microtask. Waiting for the next event loop turn would double the
+   * latency.
+   */
   private schedule(): void {
     if (this.pumping || this.stopped) return
     this.pumping = true
@@ -266,7 +269,7 @@ export class RaftDriver {
     this.reports?.persisting(ready)
     records.push(...disk.persist(ready.hardState, ready.entries, ready.mustSync))
     const before = this.outstanding.at(-1)?.position ?? JOURNAL_START
-    // What need not be synced still keeps its place behind what must.
+    // A `Ready` that needs no sync still waits for earlier ones that do, to preserve their order.
     const written = records.length > 0 ? append(records) : JOURNAL_START
     this.outstanding.push({ ready, position: ready.mustSync ? written : before, stamp: disk.stamp })
     for (const entry of ready.committed) this.apply(entry)
@@ -294,7 +297,7 @@ export class RaftDriver {
     this.options.owner.applied(applied.request, applied.result)
   }
 
-  /** A piece of the leader's snapshot: journalled as it comes, taken over with the last one. */
+  /** Journals a piece of the leader's snapshot, and installs the snapshot with the last piece. */
   private takeChunk(chunk: ReceivedChunk): Uint8Array {
     const { disk, owner } = this.options
     const { record, image } = disk.receivePiece({ ...chunk, metadata: chunk.snapshot, replacesLog: true })
@@ -340,7 +343,7 @@ export class RaftDriver {
     const { append, disk, environment, whenDurable } = this.options
     const turn = () => nextTurn(environment.scheduler)
     const image = await takeImage(this.machine, this.raft.snapshotMetadata(this.appliedIndex), turn)
-    // A snapshot from a leader may have come in between; it is further than this one. A full disk gives it much time.
+    // A newer snapshot may arrive from the leader during either wait, which can be long if the disk is full.
     const isObsolete = () => this.stopped || image.metadata.index <= (disk.image?.metadata.index ?? 0)
     if (isObsolete()) return
     await whenDurable(append([...piecesOf(image, false)].map(pieceToRecord)))
@@ -354,7 +357,8 @@ export class RaftDriver {
     this.tickTimer = this.options.environment.scheduler.after(this.tickMs, () => {
       if (this.stopped) return
       this.scheduleTick()
-      // One tick however late it is: a server that was asleep must not believe that others were silent.
+      // Tick only once, however late the timer is, so that a stalled server does not conclude that the others were
+      // silent.
       this.guard(() => {
         this.raft.tick()
         this.writeCommit()
@@ -363,7 +367,7 @@ export class RaftDriver {
     })
   }
 
-  /** Local reads after a restart are behind by no more than a tick. */
+  /** Journals the commit index, so that local reads after a restart lag by at most one tick. */
   private writeCommit(): void {
     if (!this.commitUnwritten) return
     this.commitUnwritten = false
@@ -375,7 +379,7 @@ export class RaftDriver {
     const elapsedMs = nowMs - this.lastLeaseCheckMs
     if (elapsedMs < LEASE_CHECK_MS || !this.isLeader) return
     this.lastLeaseCheckMs = nowMs
-    // A stall of this server is no reason to end what others could not renew meanwhile.
+    // Cap the elapsed time, so that a stall of the leader does not expire leases that nobody could renew meanwhile.
     const countedMs = Math.min(elapsedMs, 2 * LEASE_CHECK_MS)
     const expiries = this.expiry.elapse(countedMs, this.machine.leases(), STATE_MACHINE_LIMITS.maxExpiries)
     if (expiries.length === 0) return

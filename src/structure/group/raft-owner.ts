@@ -7,7 +7,7 @@ import type { NodeId } from '../raft/types.js'
 export interface RaftOwner {
   /** A command has been applied; `request` is its decoded tuple, undefined when it was no tuple. */
   applied(request: WireTuple | undefined, result: Result): void
-  /** Applied entries up to here, of whatever kind; local reads reflect them. */
+  /** All entries up to `appliedIndex` have been applied and are visible to local reads. */
   progressed(appliedIndex: number): void
   /** The state machine has been replaced by a snapshot. */
   restored(): void

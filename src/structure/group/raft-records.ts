@@ -38,7 +38,10 @@ export interface SnapshotPiece {
   readonly offset: number
   readonly data: Uint8Array
   readonly last: boolean
-  /** It came from a leader and replaces the whole log; otherwise only what it covers. */
+  /**
+   * True for a leader's snapshot, which replaces the whole log. A local snapshot replaces only the entries that it
+   * covers.
+   */
   readonly replacesLog: boolean
 }
 

@@ -8,7 +8,7 @@ export interface RaftSizes extends RaftOptions {
   readonly retainedEntries: number
 }
 
-/** Those of production, where they differ from the core's defaults. */
+/** The production values that differ from the core's defaults. */
 export const RAFT_SIZES = {
   compactLogBytes: 4 * 1024 * 1024,
   retainedEntries: 2_048,
@@ -18,5 +18,8 @@ export const RAFT_SIZES = {
   snapshotChunkBytes: 96 * 1024,
 } satisfies Partial<RaftSizes>
 
-/** Each server that joins replays the log. Without this a join would cost more with every one before it. */
+/**
+ * Take a snapshot after this many membership changes. Each joining server replays the log, so joins would otherwise
+ * get steadily slower.
+ */
 export const RECONFIGURATIONS_A_SNAPSHOT = 64

@@ -23,7 +23,10 @@ export interface GroupMessage extends RaftGroup {
   readonly message: Message
 }
 
-/** A message may pass one server in between: full meshes with a cut pair need no more. */
+/**
+ * A message may be relayed by one server, which is enough for a full mesh in which one pair is cut off from each
+ * other.
+ */
 const MAX_RELAYS = 1
 
 /** [type, group id, epoch, relays left, message]. */
@@ -37,14 +40,18 @@ export class RaftTransport {
   send(group: RaftGroup, message: Message): boolean {
     const server = serverOfReplica(message.to)
     const encode = (relays: number) => encodeGroupMessage(group, relays, message)
-    // A connection that died without a word takes half a minute to be noticed: too long for a leader's heartbeats.
+    // Also relay when the link is quiet: a silently dead connection takes half a minute to detect, too long for Raft
+    // heartbeats.
     const sent = this.links.sendTo(server, encode(0))
     if (sent && !this.links.isQuiet(server)) return true
     const relay = this.links.relayTo(server)
     return (relay !== undefined && this.links.sendTo(relay, encode(MAX_RELAYS))) || sent
   }
 
-  /** The message when it is for this server; otherwise it is passed on, if it may be. @throws FrameError */
+  /**
+   * Returns the message if it is for this server. Otherwise forwards it, if it has a relay left.
+   * @throws FrameError
+   */
   receive(tuple: WireTuple): GroupMessage | undefined {
     const fields = expectTuple(tuple, 5, 'raft')
     const groupId = expectString(fields[1], 64, 'raft.group')

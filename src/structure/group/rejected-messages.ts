@@ -9,10 +9,10 @@ import type { Message } from '../raft/messages.js'
 const LOG_INTERVAL_MS = 10_000
 
 /**
- * Decides what happens after the Raft core rejected a message. A message that no race explains ends the link to the
- * server that wrote it. All others are dropped, as is every message that another server passed on. Races explain a
- * sender that was removed, or led, until a moment ago. They also explain one that counts what this member held before
- * its disk went back.
+ * Decides what happens after the Raft core has rejected a message. If no race can explain the message and it came
+ * directly from its author, the link is closed. Otherwise the message is only dropped. Typical races are a sender
+ * that was a member or the leader until a moment ago, and one that counts on entries that this member lost when its
+ * disk was restored.
  */
 export class RejectedMessages {
   readonly #loggedMs = new Map<RejectionReason, number>()
@@ -22,7 +22,7 @@ export class RejectedMessages {
     private readonly clock: Clock,
   ) {}
 
-  /** @throws FrameError when the link over which it came, the one to `server`, is to be closed */
+  /** @throws FrameError if the link to `server`, over which the message came, must be closed */
   take(message: Message, reason: RejectionReason, server: string): void {
     const { from, type, term } = message
     const closes = isViolation(reason) && serverOfReplica(from) === server

@@ -39,14 +39,14 @@ export class RaftReports {
     this.probe.leasesExpired?.({ count })
   }
 
-  /** Indexes and terms of one group say nothing of another one's, nor of an earlier epoch's. */
+  /** Identifies the group and epoch, since indexes and terms are comparable only within one of each. */
   private get group(): string {
     const { epoch, groupId } = this.disk.group
     return `${groupId}/${epoch}`
   }
 }
 
-/** Whether a message denies what it answers. */
+/** Whether the message is a negative response to a vote or append request. */
 export function isRefusal(message: Message): boolean {
   switch (message.type) {
     case 'vote-response':

@@ -17,8 +17,9 @@ export interface RaftWatermark {
 }
 
 /**
- * The last promise of this member, kept outside its data directory for as long as the machine runs. A process that
- * finds it on its disk knows that the disk is no older copy, and need not ask the others (`raft/confirmation.ts`).
+ * Keeps this member's latest watermark outside its data directory until the machine reboots. A process whose disk
+ * contains everything up to the watermark knows that the disk is not an older copy, and needs no confirmation from
+ * the others (`raft/confirmation.ts`).
  */
 export class RollbackGuard {
   #last: RaftWatermark | undefined
@@ -28,7 +29,7 @@ export class RollbackGuard {
     private readonly node: NodeId,
   ) {}
 
-  /** Undefined when nothing is known: the machine has started since, or is another one. */
+  /** Returns undefined if no watermark is stored, as after a reboot or on another machine. */
   read(): RaftWatermark | undefined {
     const bytes = this.memory.read(this.node)
     if (bytes === undefined) return undefined
@@ -48,7 +49,7 @@ export class RollbackGuard {
     }
   }
 
-  /** Call before the promise leaves this server. */
+  /** Call before sending the messages that make the promise. */
   write(stamp: RaftWatermark): void {
     const { epoch, term, vote, lastIndex, lastTerm } = stamp
     const last = this.#last
@@ -72,7 +73,7 @@ export interface Witness {
   readonly logger: Logger
 }
 
-/** Whether the disk is certainly no older copy of what it was: else the others must confirm this member. */
+/** Whether the disk is certainly not an older copy. Otherwise the other voters must confirm this member. */
 export function isNewest({ disk, environment, logger }: Witness, node: NodeId): boolean {
   const stamp = new RollbackGuard(environment.machineMemory, node).read()
   if (stamp === undefined) return false

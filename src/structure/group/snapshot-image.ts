@@ -15,8 +15,8 @@ export interface SnapshotImage {
 const LENGTH_BYTES = 4
 
 /**
- * Encodes the state as it is now; what is applied meanwhile does not show. `turn` gives way to others between
- * chunks, so that a large state holds nobody up.
+ * Encodes the current state, unaffected by entries applied in the meantime. `turn` yields between chunks, so that a
+ * large state does not block the event loop.
  */
 export async function takeImage(
   machine: Pick<StateMachine, 'snapshot'>,

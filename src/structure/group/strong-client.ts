@@ -32,7 +32,7 @@ export interface LogDriver {
   readonly appliedIndex: number
   propose(data: Uint8Array): ProposeResult
   requestRead(): ReadResult
-  /** Why nothing is taken at the moment, if that has an error of its own. */
+  /** The specific error, if any, that explains why requests are currently refused. */
   refusal?(): Error | undefined
 }
 
@@ -72,7 +72,7 @@ export class StrongClient {
     private readonly name: string,
   ) {}
 
-  /** From now on through this driver; undefined: this server takes no part for the moment. */
+  /** Sends further requests through `driver`. Undefined means that this server is currently not participating. */
   attach(driver: LogDriver | undefined): void {
     this.driver = driver
     this.openingName = undefined
@@ -81,7 +81,7 @@ export class StrongClient {
     this.sessionLost()
   }
 
-  /** Nothing that was asked of a group is asked of the one that goes on instead. */
+  /** Fails all pending requests, so that none is retried against the group that prevailed. */
   groupEnded(): void {
     for (const pending of [...this.commands.values()]) {
       const error = pending.sent ? new OutcomeUnknownError('the strong group has ended') : groupHasEnded()
@@ -154,7 +154,7 @@ export class StrongClient {
     })
   }
 
-  /** A command of anybody's has been applied. */
+  /** Called for every applied command, whoever proposed it. */
   applied(request: WireTuple | undefined, result: Result): void {
     if (!request) return
     const [session, sequence, , command] = request
@@ -185,7 +185,10 @@ export class StrongClient {
     }
   }
 
-  /** A snapshot has taken the place of entries; answers that were in them are found by asking again. */
+  /**
+   * Called when a snapshot has replaced log entries. Results from those entries are recovered by resending the
+   * commands.
+   */
   restored(): void {
     // When one of these entries opened a session, this server never learns its id: open another one.
     this.openingName = undefined
@@ -257,7 +260,10 @@ export class StrongClient {
     else this.retrySoon()
   }
 
-  /** The group has forgotten this session: what became of the commands sent in it cannot be found out. */
+  /**
+   * Called when the group has dropped this session, after which the outcome of commands sent in it cannot be
+   * determined.
+   */
   private sessionLost(): void {
     this.session = undefined
     for (const pending of [...this.commands.values()]) {
@@ -310,7 +316,7 @@ export class StrongClient {
     )
   }
 
-  /** Returns the function that disarms. */
+  /** Arms the timeout and the abort signal, and returns a function that disarms both. */
   private arm(options: StrongOptions, fire: (why: 'timeout' | 'aborted') => void): () => void {
     const { timeoutMs = DEFAULT_STRONG_TIMEOUT_MS, signal } = options
     return armLimit(this.environment.scheduler, { timeoutMs, signal }, fire)
@@ -323,7 +329,7 @@ function groupHasEnded(): Error {
   )
 }
 
-/** For a result that the command cannot have by itself. */
+/** Converts a result that the command does not normally produce into an error. */
 export function unexpected(result: Result): Error {
   const reason = result.status === 'refused' ? result.reason : result.status
   return reason === 'sequence-stale'

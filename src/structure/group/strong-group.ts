@@ -37,22 +37,24 @@ export interface StrongGroupOptions extends RaftTimings {
   readonly voterGraceMs: number
   readonly append: (records: readonly Uint8Array[]) => JournalPosition
   readonly whenDurable: (position: JournalPosition) => Promise<void>
-  /** Whether this server was the replica that it is in an earlier start, so that it may have forgotten what it promised. */
+  /**
+   * Whether an earlier process ran as this replica, in which case a restored disk may have forgotten its promises.
+   */
   readonly hasRunBefore: () => boolean
   /** All servers of the mesh, this one included, as seen here. */
   readonly servers: () => readonly ServerView[]
   readonly onLeaderChange: (leader: NodeId | undefined) => void
-  /** Other sizes of messages, windows and log than the driver's own. */
+  /** Overrides the driver's default message, window and log sizes. */
   readonly sizes?: Partial<RaftSizes>
 }
 
 /** How a server enters the strong group at its start. */
 export type GroupEntry =
-  /** As it was, or waiting to be taken in. */
+  /** Resume the previous membership, or wait for a leader to add this server. */
   | 'rejoin'
   /** The one explicit founding of the mesh, at the first start of one server. */
   | 'found'
-  /** The other voters are given up: a new epoch with this server alone. Loses what only they had. */
+  /** Abandon the other voters and begin a new epoch with this server alone. Entries that only they held are lost. */
   | 'recover'
   /** This server has just begun the group with the keys of the former home. */
   | 'move'
@@ -61,7 +63,7 @@ export type GroupEntry =
 const MEMBERSHIP_INTERVAL_MS = 250
 const GROUP_ID_BYTES = 16
 
-/** Only a leader sends these: what a server that is in no group yet takes as an invitation. */
+/** The message types that only a leader sends. A server without a group treats them as an invitation to join. */
 const FROM_LEADER: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
   'append',
   'heartbeat',
@@ -120,7 +122,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.run()
   }
 
-  /** The journal takes nothing any more: this member ends, the server around it goes on. */
+  /** Runs the action. If the journal refuses a write, this member stops but the host server keeps running. */
   private orFail(action: () => void): void {
     try {
       action()
@@ -154,7 +156,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     })
   }
 
-  /** Before `start`: the journal holds nothing of another home. */
+  /** Call before `start`, once the journal holds no state from another home. */
   enterHome(home: Home): void {
     this.home = home
     this.idle = undefined
@@ -169,7 +171,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.client.attach(undefined)
   }
 
-  /** Hands over what it is needed for, then stops. */
+  /** Hands over the leadership, and a memory-only member's vote, and then stops. */
   async stop(): Promise<void> {
     if (this.driver) await handOver(this.driver, this.node, this.options)
     this.stopped = true
@@ -206,14 +208,14 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     if (refusal !== undefined) throw new ConflictError(`leadership stays: ${refusal}`)
   }
 
-  /** It need not be able to take it. */
+  /** Requests a leadership transfer without checking that the target can accept it. */
   handLeadershipTo(node: NodeId): void {
     this.driver?.transferLeadership(node)
   }
 
   /**
-   * A message from a linked server, which may have passed it on for another one.
-   * @throws FrameError when it is none, or when no member could have sent it: that link is closed
+   * Handles a message from a linked server, which may be relaying it for another.
+   * @throws FrameError if the message is malformed or no member could have sent it, which closes the link
    */
   receive(server: string, tuple: WireTuple): void {
     const received = this.transport.receive(tuple)
@@ -322,8 +324,9 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   }
 
   /**
-   * Keeps the state as applied here and gives up the other voters. For the mesh this is another group, and the former one
-   * has ended: its members keep what they had in files, and join this one. If two members are recovered, two groups meet.
+   * Keeps the local state and abandons the other voters. The result is a new group, and the former one counts as
+   * ended: its members export their entries to files and join the new group. Recovering two members creates two
+   * groups, of which one prevails.
    */
   private recoverAlone(): void {
     const { disk, append } = this.options
@@ -352,7 +355,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     else if (change) this.proposeChange(change)
   }
 
-  /** Asks the core for a change; what would be unsafe it refuses by itself. */
+  /** Proposes a membership change. The core refuses unsafe changes itself. */
   proposeChange(change: MembershipChange): void {
     const result = this.driver?.changeMembership(change)
     this.options.logger.info({ ...change, result: result?.status }, 'raft membership change')

@@ -31,7 +31,10 @@ function votersAway(raft: RaftStatus, servers: readonly ServerView[]): NodeId[] 
   return raft.configuration.voters.filter((voter) => voter !== raft.id && !alive.has(voter))
 }
 
-/** Of fewer, an older copy could win an election with nobody, or with one that knows no more than it does. */
+/**
+ * With fewer voters, a member restored from a backup could win an election alone, or with a voter that knows no more
+ * than it does.
+ */
 const MIN_CONFIRMING_VOTERS = 3
 
 /** Whether a member votes where no majority of others could detect that its disk is an older copy. */

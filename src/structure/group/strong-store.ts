@@ -22,7 +22,10 @@ export interface TransactionResult {
   readonly succeeded: boolean
   /** Position of the first comparison that did not hold, or -1. */
   readonly failedComparison: number
-  /** Of the store after it: larger than that of every earlier put, hence a fencing token. */
+  /**
+   * The store's revision after the transaction. It exceeds that of every earlier put, so it can serve as a fencing
+   * token.
+   */
   readonly revision: number
   readonly deleted: number
 }

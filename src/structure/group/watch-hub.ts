@@ -12,7 +12,10 @@ interface Watch {
 /** Events handed to one watcher in one go. */
 const EVENTS_PER_CALL = 256
 
-/** Reports applied changes to watchers. A watcher holds a revision, no queue. */
+/**
+ * Reports applied changes to watchers. Each watcher keeps only a revision cursor, so there is no queue that could
+ * grow.
+ */
 export class WatchHub {
   private readonly watches = new Set<Watch>()
 

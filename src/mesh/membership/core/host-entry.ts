@@ -8,18 +8,18 @@ import { MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { isComplete } from '../../../state/partition/replica-state.js'
 
-/** How far a server has the writes of a replica in a world. */
+/** The highest sequence number of one replica that a server holds in a world. */
 export interface HeldRow {
   readonly replica: ReplicaId
   readonly number: number
 }
 
-/** What the strong store says of a server and a world. */
+/** The strong store's record of whether a server hosts a world. */
 export type HostEntry =
   | { readonly state: 'hosts' }
-  /** It wants to drop the world, and has this of it. Another host has to have it all. */
+  /** The server wants to drop the world. Another host must first hold every write that `rows` lists. */
   | { readonly state: 'leaves'; readonly rows: readonly HeldRow[] }
-  /** `to` has it all on disk: the world may be dropped. */
+  /** The server `to` holds all those writes on disk, so the world may be dropped. */
   | { readonly state: 'left'; readonly to: string }
 
 /** Most replicas of one world that an entry can name: it still fits into a value of the strong store. */
@@ -58,7 +58,7 @@ function rowFromWire(value: unknown): HeldRow {
   }
 }
 
-/** All that is here of a partition. */
+/** Returns this server's version vector for the partition. */
 export function heldRows(partition: Partition): HeldRow[] {
   return partition
     .replicas()
@@ -67,8 +67,9 @@ export function heldRows(partition: Partition): HeldRow[] {
 }
 
 /**
- * Whether all of it is here. To have reached the numbers is not enough: cells that were overwritten since may be missing
- * until the horizon has been reached, too (invariant D3). `durable`: how far the journal has a replica.
+ * Whether this server durably holds every write that `rows` lists. Reaching the sequence numbers is not enough,
+ * because overwritten cells may be missing until the horizon is reached too (invariant D3). `durable` gives the
+ * highest sequence number of a replica that is in the journal.
  */
 export function hasAll(
   partition: Partition,

@@ -14,45 +14,48 @@ import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/l
 import type { HeldRow } from './host-entry.js'
 
 /**
- * What the strong store says of a server that is gone for good.
- *
- * 'fenced': it writes no more, and each member reports what it holds of it. 'taken': the last numbers are fixed, and who
- * takes the server over. 'over': its cells are gone everywhere.
+ * The strong store's record of a permanently removed server. It passes through three phases:
+ * - 'fenced': the server's new writes are refused, and each member reports which of its writes it holds.
+ * - 'taken': the final sequence numbers and the successors are fixed.
+ * - 'over': the server's cells have been removed everywhere.
  */
 export interface Retirement {
-  /** Its latest incarnation. That one and all earlier ones are fenced. */
+  /** The server's latest incarnation. This incarnation and all earlier ones are fenced. */
   readonly last: ReplicaId
   /** The server on which an operator asked for it; the server itself when it has left. */
   readonly by: string
   readonly phase: 'fenced' | 'taken' | 'over'
   /** The latest incarnation of an earlier retirement under this name; '' for none. */
   readonly before: ReplicaId | ''
-  /** By partition. While it is fenced: who was to fold it, before all had to report again. */
+  /**
+   * One share per partition. In the 'fenced' phase these are left from an earlier round of reports, if there was
+   * one.
+   */
   readonly shares: readonly Share[]
 }
 
 /** One partition of a server that is taken over. */
 export interface Share {
   readonly partition: string
-  /** The server that folds it. */
+  /** The server that folds the retired server's cells in this partition. */
   readonly successor: string
-  /** The last number of each of its replicas: nobody present has more. */
+  /** The final sequence number of each retired replica. No remaining member holds a later write. */
   readonly rows: readonly HeldRow[]
-  /** Its cells are gone everywhere. */
+  /** The retired server's cells in this partition have been removed everywhere. */
   readonly isDone: boolean
 }
 
 /** What a member reports about a fenced server. */
 export interface Holding {
-  /** The replica that the member writes as: a later one may have less. */
+  /** The reporting member's replica. A later incarnation may hold fewer writes and must report again. */
   readonly replica: ReplicaId
-  /** The members that it knows: they are asked as well. */
+  /** The members that the reporter knows of, which must report as well. */
   readonly knows: readonly string[]
-  /** The partitions that it hosts in which there is something of the server. */
+  /** The reporter's partitions that contain writes of the fenced server. */
   readonly shares: readonly { readonly partition: string; readonly rows: readonly HeldRow[] }[]
 }
 
-/** Replicas of one server in one partition: former ones go after an hour. */
+/** Limits one server's replicas in one partition. Former replicas are removed after an hour. */
 const MAX_ROWS = 600
 const MAX_SHARES = 1_025
 const MAX_KNOWN = 1_024

@@ -14,31 +14,32 @@ export interface SeenMesh {
   readonly self: string
   /** All that belong to the mesh, this server included. */
   readonly members: ReadonlyMap<string, SeenMember>
-  /** It belonged to the mesh, and has left it for good. */
+  /** Whether the server was a member and has left the mesh permanently. */
   hasLeft(server: string): boolean
 }
 
-/** What a server does next about one that is gone for good. */
+/** The next step that this server takes in another server's retirement. */
 export type RetirementStep =
-  /** Reports what its journal has of it. */
+  /** Report which of the retired server's writes are in the local journal. */
   | { readonly do: 'report' }
-  /** Fixes the last numbers, and who takes it over. */
+  /** Fix the final sequence numbers and the successors. */
   | { readonly do: 'take-over'; readonly shares: readonly Share[] }
-  /** Nobody who is left has the last numbers any more: all report again. */
+  /** No remaining member holds the final writes any more, so all members must report again. */
   | { readonly do: 'report-again' }
 
 /**
- * Servers that are gone for good, as the strong store has them, and what follows for one of the others (docs/internals/garbage-collection.md). Pure. All
- * servers read the same entries. Who acts writes only if they have not changed (invariants F6, F7).
+ * The pure core of retirement: it derives this server's next step from the retirement entries in the strong store
+ * (docs/internals/garbage-collection.md). All servers read the same entries, and a step is written with a
+ * compare-and-set on the entries that it was derived from (invariants F6, F7).
  */
 export class Retiring {
   constructor(
     readonly entries: ReadonlyMap<string, Retirement>,
-    /** Server → member → what this one holds of it. */
+    /** The reports, by retired server and then by reporting member. */
     readonly holdings: ReadonlyMap<string, ReadonlyMap<string, Holding>>,
   ) {}
 
-  /** Whether a write of that replica may be taken in (invariant F7). `to`: its number. */
+  /** Whether the replica's writes up to sequence number `to` may be merged (invariant F7). */
   takes(partition: string, replica: ReplicaId, to: number): boolean {
     const server = serverOfReplica(replica)
     const entry = this.entries.get(server)
@@ -49,7 +50,7 @@ export class Retiring {
     return shares.some((some) => to <= numberIn(some, partition, replica))
   }
 
-  /** Members that have yet to report what they hold of a fenced server. Who reports names others, who have to report as well. */
+  /** The members that have not yet reported on a fenced server, including those that only another report names. */
   missing(server: string, mesh: SeenMesh): string[] {
     const reports = this.holdings.get(server)
     const awaited = new Set(mesh.members.keys())
@@ -60,7 +61,7 @@ export class Retiring {
   private hasReported(server: string, member: string, mesh: SeenMesh): boolean {
     const report = this.holdings.get(server)?.get(member)
     const seen = mesh.members.get(member)
-    // A later incarnation may have less than the one that has reported.
+    // A later incarnation may hold fewer writes than the one that reported.
     return report !== undefined && (seen === undefined || seen.replica === report.replica)
   }
 
@@ -76,7 +77,7 @@ export class Retiring {
     if (this.missing(server, mesh).length > 0) return undefined
     const present = this.reports(server).filter(([member]) => !mesh.hasLeft(member))
     const [first] = present.filter(([member]) => isAlive(member, mesh)).sort(byName)
-    // One is enough; another one takes its place when it is gone.
+    // Only the first live member by name proposes the takeover. If it fails, the next one does.
     return first?.[0] === mesh.self
       ? { do: 'take-over', shares: this.share(server, present, mesh) }
       : undefined
@@ -94,7 +95,7 @@ export class Retiring {
       for (const [, { shares }] of present)
         for (const row of rowsIn(shares, partition))
           rows.set(row.replica, Math.max(row.number, rows.get(row.replica) ?? 0))
-      // Who was chosen before may have begun with it.
+      // Keep a successor that was chosen earlier, because it may have begun the fold.
       const { isDone = false, successor = this.successor(partition, present, mesh) } =
         before.get(partition) ?? {}
       const last = [...rows].sort(byName).map(([replica, number]) => ({ replica, number }))
@@ -102,12 +103,15 @@ export class Retiring {
     })
   }
 
-  /** Who is there, keeps what it writes, and has most of it. */
+  /**
+   * Picks a successor, preferring a member that is alive, has a disk, and holds the most writes of the retired
+   * server.
+   */
   private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
     const worth = ([member, { shares }]: readonly [string, Holding]) => {
       const seen = mesh.members.get(member)
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
-      // One that has returned waits itself until its former replicas have been taken over.
+      // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
       return [Number(isFree), Number(seen?.isAlive === true), Number(seen?.memoryOnly !== true), known]
     }
@@ -125,7 +129,9 @@ export class Retiring {
     return phase !== undefined && phase !== 'over'
   }
 
-  /** This server is to fold it, lacks some of it, and no other member has that any more. */
+  /**
+   * Whether this server is a successor, and no remaining member reports holding all the writes that it must fold.
+   */
   private isLost(server: string, entry: Retirement, mesh: SeenMesh): boolean {
     return entry.shares.some((share) => {
       if (share.isDone || this.heirOf(share)?.server !== mesh.self) return false
@@ -140,15 +146,16 @@ export class Retiring {
   }
 
   /**
-   * Who folds a share by now. A successor may be gone for good as well: then its own successor in that partition goes on. `after`:
-   * the servers whose folds must have begun before, since they may have begun with this one.
+   * Returns the server that is now responsible for folding a share. If the successor has been retired too, its own
+   * successor in that partition inherits the job. `after` lists the retired successors on the way. Their folds must
+   * begin first, because they may already have begun to fold this share.
    */
   heirOf({ partition, successor }: Share): { server: string; after: readonly ReplicaId[] } | undefined {
     const after: ReplicaId[] = []
     let server = successor
     for (let entry = this.entries.get(server); entry !== undefined; entry = this.entries.get(server)) {
       const share = entry.shares.find((one) => one.partition === partition)
-      // It was there when it was chosen: an entry that was over by then is of an earlier incarnation.
+      // The successor was a member when it was chosen, so a finished retirement is that of an earlier incarnation.
       if (entry.phase === 'over' || after.includes(entry.last)) break
       if (share === undefined) return undefined
       after.push(entry.last)
@@ -157,7 +164,7 @@ export class Retiring {
     return { server, after }
   }
 
-  /** A share can end only after those that its server was to fold. */
+  /** A share may end only after all the shares that its server was to fold as a successor. */
   mayEnd(server: string, partition: string): boolean {
     for (const [other, { phase, shares }] of this.entries) {
       if (other === server || phase === 'over') continue

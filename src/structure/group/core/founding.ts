@@ -1,9 +1,9 @@
 import type { GroupAdvertisement } from './group-advertisement.js'
 
-/** What a server that is to found the strong group sees of its mesh. */
+/** What a prospective founder of the strong group knows about its mesh. */
 export interface FoundingView {
   readonly nowMs: number
-  /** By server, of those that are linked and have said it. */
+  /** The latest advertisement from each linked server that has sent one. */
   readonly signs: ReadonlyMap<string, GroupAdvertisement>
   /** Linked servers that have not said yet whether they belong to a group, and configured addresses without a link. */
   readonly unheard: readonly string[]
@@ -11,9 +11,11 @@ export interface FoundingView {
 
 export interface FoundingOptions {
   readonly serverId: string
-  /** So long all must have said that there is no group; servers that are not configured may dial in meanwhile. */
+  /**
+   * How long all peers must have reported no group. Servers that are not configured may connect during this time.
+   */
   readonly graceMs: number
-  /** The server may have belonged to a group before: somebody must be heard, though nobody is configured. */
+  /** The server may have belonged to a group before, so it must hear from a peer even if none is configured. */
   readonly mayHaveBelonged: boolean
 }
 
@@ -36,7 +38,7 @@ export class Founding {
     return isReady && nowMs - this.readySinceMs! >= graceMs && !this.isOthersTurn(signs)
   }
 
-  /** Nobody whom it has asked belongs to a group. */
+  /** Whether every peer has reported that it belongs to no group. */
   get isReady(): boolean {
     return this.readySinceMs !== undefined
   }

@@ -7,31 +7,31 @@ import {
 } from '../../../base/codec/expect.js'
 import type { WireValue } from '../../../base/codec/wire-value.js'
 
-/** What a server says in its heartbeats of the strong group that it belongs to. */
+/** The description of its strong group that a server sends in its heartbeats. */
 export interface GroupAdvertisement {
   /** '' while it belongs to none. */
   readonly groupId: string
   /**
-   * The most members that the group has had, as this server knows it: 65,536 for each one with a disk, 1 for any other.
-   * Undefined: not counted yet.
+   * The group's highest weighted member count so far: 65,536 for each member with a disk and 1 for any other.
+   * Undefined until the first count.
    */
   readonly members: number | undefined
   /** The group has a leader as far as this server knows. */
   readonly isLed: boolean
-  /** This server is about to found a group: nobody whom it must ask belongs to one. */
+  /** This server is about to found a group, because none of its peers belongs to one. */
   readonly isFounding: boolean
-  /** Groups that servers linked with it still belong to, and that have ended. */
+  /** Ended groups that this server's linked peers still belong to. */
   readonly ended: readonly string[]
-  /** Revision of the last change of a renamed item that this server has applied; 0: none. */
+  /** The revision of the latest item rename that this server has applied, or 0. */
   readonly renamesAt: number
-  /** The same for servers that are gone for good. */
+  /** The revision of the latest retirement change that this server has applied, or 0. */
   readonly retirementsAt: number
   /** Absent for a server without a backend. */
   readonly backends?: BackendsSign
 }
 
 export interface BackendsSign {
-  /** Names of those to which it is connected. */
+  /** The names of the backends to which the server is connected. */
   readonly places: readonly string[]
   /** Identity of the store in which it uses the strong keys now; '' for none. */
   readonly store: string
@@ -68,7 +68,7 @@ export function groupSignFromValue(value: WireValue | undefined): GroupAdvertise
     isLed: expectBoolean(fields[2], 'heartbeat.is_led'),
     isFounding: expectBoolean(fields[3], 'heartbeat.is_founding'),
     ended: endedFromValue(fields[4]),
-    // A server of an earlier version knows of none.
+    // Earlier versions do not send these fields.
     renamesAt: fields[5] === undefined ? 0 : expectUint(fields[5], 'heartbeat.renames_at'),
     retirementsAt: fields[6] === undefined ? 0 : expectUint(fields[6], 'heartbeat.retirements_at'),
     ...(fields[7] !== undefined && {

@@ -4,18 +4,20 @@ import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { endedFromValue, MAX_ENDED_GROUPS } from './group-advertisement.js'
 
-/** What the journal of a server keeps of strong groups that the server does not belong to any more. */
+/** The journalled record of the strong groups that this server no longer belongs to. */
 export class GroupPast {
   private belonged = false
   private known: readonly string[] = []
   private highestRevision = 0
-  /** Kept in memory alone, as is a server that gives up a group. */
+  /**
+   * Groups abandoned without proof that they ended. Like the voters of such a group, the list lives only in memory.
+   */
   private givenUp: readonly string[] = []
   private isWritten = false
 
   /**
-   * This server may have belonged to a group of which it knows nothing now: its journal was lost, or it writes as
-   * another replica since. It then founds no group before it has asked.
+   * Whether this server may have belonged to a group that it no longer knows of, because its journal was lost or its
+   * replica has changed. If so, it asks its peers before founding a group.
    */
   get mayHaveBelonged(): boolean {
     return this.belonged
@@ -31,7 +33,7 @@ export class GroupPast {
     return this.known.includes(groupId) || this.givenUp.includes(groupId)
   }
 
-  /** Highest revision of their stores: fencing tokens up to it may have been given out. */
+  /** The highest revision of those groups' stores. Fencing tokens up to this value may have been issued. */
   get revision(): number {
     return this.highestRevision
   }
@@ -45,21 +47,21 @@ export class GroupPast {
   }
 
   /**
-   * At a start, after the replay. `isFirstStart`: the server had no key until now. When the key existed and the journal
-   * lacks this record, the server had another journal before.
+   * Called at startup, after replay. `isFirstStart` means that the server had no key until now. If the key existed
+   * but the journal lacks this record, the server has lost an earlier journal.
    */
   begin(isFirstStart: boolean): void {
     if (!this.isWritten && !isFirstStart) this.belonged = true
   }
 
-  /** It has left a group otherwise than by the end of the group. */
+  /** Records that this server left a group that had not ended. */
   leftGroup(): void {
     this.belonged = true
   }
 
   /**
-   * `isCertain`: the log of the group says so. Otherwise this server gives up the group and does not report that to
-   * others.
+   * `isCertain` means that the group's log records the end. Otherwise this server abandons the group without
+   * advertising it as ended.
    */
   groupEnded(groupId: string, revision: number, isCertain: boolean): void {
     this.belonged = true

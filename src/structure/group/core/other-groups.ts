@@ -6,7 +6,10 @@ export interface OtherMember {
   readonly groupId: string
 }
 
-/** Two groups in one mesh are an error. A group that has ended is none any more: its members leave it. */
+/**
+ * Lists the linked servers in another group, which is an error. Ended groups are ignored, since their members are
+ * leaving them.
+ */
 export function membersOfOthers(
   own: string,
   signs: ReadonlyMap<string, GroupAdvertisement>,
@@ -19,10 +22,12 @@ export function membersOfOthers(
 }
 
 /**
- * Whether `group` goes on when it meets `other`. The group that has had more members with disks goes on. If these are
- * equal, the number of members without disks decides, and then the lower id. Each group writes its number into its own
- * log, where it only grows. A group ends by an entry of its log, which names the number that it had by then. So two
- * groups never both end, however late they learn of each other. Of several groups that meet, one always goes on.
+ * Whether `group` prevails when it meets `other`. The group that has had more members with disks wins. Ties are
+ * broken by the number of members without disks, and then by the lower id.
+ *
+ * Each group records its count in its own log, where the count only grows, and ends through a log entry that is
+ * conditional on the count that was compared. Two groups therefore never both end, however late they learn of each
+ * other, and one of any set of groups survives.
  */
 export function outlives(group: GroupAdvertisement, other: GroupAdvertisement): boolean {
   if (group.members === undefined || other.members === undefined) return false
