@@ -1,137 +1,134 @@
 /**
- * Builds the tests and runs them.
+ * Builds the tests and runs them. `test-plan.mjs` says which file belongs to which suite.
  *
- *   npm test                                all of them but `test/package`, which `npm run package-checks` runs
- *   npm test -- test/state/partition/partition.test.ts   with source maps, which cost a tenth of the time
- *   npm test -- --core                      only the folders in CORE: what depends on the version of Node
- *   npm test -- --platform                  only the folders in PLATFORM: what calls Node itself
- *   npm test -- --no-build                  runs what dist/ holds
- *   npm test -- --coverage                  under tap's own runner, which reports coverage and is twice as slow
+ *   npm test                       the quick suite
+ *   npm run test:slow              the slow suite (--slow)
+ *   npm test -- test/a/b.test.ts   the named files, each in its own process and with source maps
+ *   npm test -- --core             the folders in CORE, from both suites
+ *   npm test -- --platform         the folders in PLATFORM, from both suites
+ *   npm test -- --list             prints the selected files instead of running them
+ *   npm test -- --no-build         runs what dist/ holds
+ *   npm test -- --coverage         uses tap's own runner, which reports coverage and is twice as slow
  *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
- * share a process. Files in OWN_PROCESS do not: they wait for long, or replace modules.
- * Exit code 0 when every assertion passed, 1 otherwise.
+ * share a process. The exit code is 0 if every assertion passed, and 1 otherwise.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { CORE, FIRST, OWN_PROCESS, PACKAGE, PLATFORM, PROCESSES, SHARED_WITH, SLOW } from './test-plan.mjs'
 
-const OWN_PROCESS = [
-  'cli/swarm',
-  'backends/nats/cluster',
-  'backends/sql/sqlite',
-  'backends/sql/edits',
-  'backends/redis/missing-package',
-  'platform/odd-file-systems',
-  'backends/driver/message-network',
-]
-/** Folders whose files take long together: they share so many processes. */
-const PROCESSES = { node: 2, cli: 2, backends: 4 }
-/** Folders whose files take less time than the start of a process: they share that of another folder. */
-const SHARED_WITH = {
-  admin: 'docs',
-  scripts: 'chaos',
-  terminal: 'base',
-  audit: 'items',
-  virtual: 'base',
-  testing: 'persistence',
-}
-/** These tests pack the project and install it from a registry. */
-const PACKAGE = 'package'
-const CORE = ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'platform', 'virtual', 'node']
-const PLATFORM = ['base', 'platform']
-/** What takes longest starts first, so that no core waits for it at the end. */
-const FIRST = [
-  ...OWN_PROCESS,
-  'test-groups/backends',
-  'test-groups/cli',
-  'test-groups/simulation',
-  'test-groups/process',
-  'test-groups/node',
-  'test-groups/mesh',
-  'test-groups/state',
-  'test-groups/structure',
-  'test-groups/items',
-  'test-groups/docs',
-  'test-groups/durable',
-]
+const FLAGS = ['--slow', '--core', '--platform', '--list', '--no-build', '--coverage']
 const TESTS = 'dist/test'
-const GROUPS = 'dist/test-groups'
 const FILE_TIMEOUT_S = 3600
-/** A file that prints nothing for so long hangs. The runner ends it, and shows where it was. */
+/** A process that prints nothing for this long hangs. The runner kills it and shows its last lines. */
 const SILENCE_S = 480
-/** The same after its last line: a test has left something running. */
+/** A process that has not exited this long after its last line has left something running. */
 const EXIT_S = 60
+const PROGRESS_S = 3
 /** Many tests wait for real processes and timers, so four more run than there are cores. */
 const JOBS = availableParallelism() + 4
+const CPU_TIME_FLAG = `--import=${new URL('./test-cpu-time.mjs', import.meta.url)}`
 
 const given = process.argv.slice(2)
 const flags = given.filter((word) => word.startsWith('--'))
 const asked = given.filter((word) => !word.startsWith('--'))
-const unknown = flags.filter((flag) => !['--core', '--platform', '--no-build', '--coverage'].includes(flag))
-if (unknown.length > 0) {
-  console.error(
-    `unknown option ${unknown.join(', ')}; known are --core, --platform, --no-build and --coverage`,
-  )
+const unknown = flags.filter((flag) => !FLAGS.includes(flag))
+if (unknown.length > 0) refuse(`unknown option ${unknown.join(', ')}; the options are ${FLAGS.join(', ')}`)
+const suite = ['core', 'platform', 'slow'].find((name) => flags.includes(`--${name}`)) ?? 'quick'
+/** Each suite has its own directory, so that two suites can run at the same time. */
+const GROUPS = `dist/test-groups/${suite}`
+
+if (flags.includes('--list')) {
+  console.log((asked.length > 0 ? asked : selectedNames().map((name) => `test/${name}.test.ts`)).join('\n'))
+} else {
+  if (!flags.includes('--no-build') && !(await build())) process.exit(1)
+  const files =
+    asked.length > 0
+      ? asked.map((file) => file.replace(/^(?:dist\/)?(.*)\.ts$/, 'dist/$1.js'))
+      : programsOf(selectedNames())
+  process.exitCode = flags.includes('--coverage') ? underTap(files) : await runAll(files)
+}
+
+function refuse(message) {
+  console.error(message)
   process.exit(64)
 }
-if (!flags.includes('--no-build')) {
-  const { status } = spawnSync('npm', ['run', 'build', '--silent'], { stdio: 'inherit', shell: true })
-  if (status !== 0) process.exit(1)
-}
-// Compiled with the tests.
-const { SHORT_RUN_FLAGS } = await import('../dist/scripts/short-run-flags.js')
-const SOURCE_MAP_FLAGS = asked.length > 0 ? ['--enable-source-maps'] : []
-const files =
-  asked.length > 0 ? asked.map((file) => file.replace(/^(?:dist\/)?(.*)\.ts$/, 'dist/$1.js')) : allFiles()
-process.exitCode = flags.includes('--coverage') ? underTap(files) : await runAll(files)
 
-function allFiles() {
-  const found = readdirSync(TESTS, { recursive: true })
-    .map((name) => name.replaceAll('\\', '/'))
-    .filter((name) => name.endsWith('.test.js') && !name.startsWith(`${PACKAGE}/`))
-    .filter((name) => !flags.includes('--core') || CORE.includes(name.split('/')[0]))
-    .filter((name) => !flags.includes('--platform') || PLATFORM.includes(name.split('/')[0]))
+/** Prints a line every few seconds until the returned function is called. Plain lines also work without a terminal. */
+function showProgress(describe) {
+  const timer = setInterval(
+    () => console.log(`...    ${Math.round(performance.now() / 1000)} s: ${describe()}`),
+    PROGRESS_S * 1000,
+  )
+  return () => clearInterval(timer)
+}
+
+async function build() {
+  const stopProgress = showProgress(() => 'building')
+  const code = await exitCodeOf(spawn('npm run build --silent', { stdio: 'inherit', shell: true }))
+  stopProgress()
+  return code === 0
+}
+
+function exitCodeOf(child) {
+  return new Promise((resolve) => {
+    child.once('error', () => resolve(1))
+    child.once('close', resolve)
+  })
+}
+
+function isIn(list, name) {
+  return list.some((entry) => (entry.endsWith('/') ? name.startsWith(entry) : name === entry))
+}
+
+/** Returns the test files of the chosen suite. The quick suite is the complement of the others, so no file is left out. */
+function selectedNames() {
+  const names = readdirSync('test', { recursive: true })
+    .filter((name) => name.endsWith('.test.ts'))
+    .map((name) => name.replaceAll('\\', '/').slice(0, -'.test.ts'.length))
     .sort()
-  const rank = (file) => FIRST.findIndex((start) => file.includes(start)) + 1 || FIRST.length + 1
-  return grouped(found).sort((one, other) => rank(one) - rank(other))
+  // A slow file that has been renamed would otherwise join the quick suite unnoticed.
+  const stale = [...SLOW, ...OWN_PROCESS].filter((entry) => !names.some((name) => isIn([entry], name)))
+  if (stale.length > 0) refuse(`scripts/test-plan.mjs lists tests that do not exist: ${stale.join(', ')}`)
+  const listed = { core: CORE, platform: PLATFORM, slow: SLOW }[suite]
+  return names.filter((name) => !isIn(PACKAGE, name) && (listed ? isIn(listed, name) : !isIn(SLOW, name)))
 }
 
-/** Writes one file for each folder that shares a process, which imports its tests; returns the files to run. */
-function grouped(names) {
+/** Writes a program for each group of files that share a process. Returns all programs to run, the longest first. */
+function programsOf(names) {
   rmSync(GROUPS, { recursive: true, force: true })
   mkdirSync(GROUPS, { recursive: true })
-  const alone = []
+  const alone = OWN_PROCESS.filter((name) => names.includes(name))
   const groups = new Map()
   const counts = new Map()
-  for (const name of names) {
+  for (const name of names.filter((each) => !alone.includes(each))) {
     const [own] = name.split('/')
     const folder = SHARED_WITH[own] ?? own
-    if (OWN_PROCESS.includes(name.replace('.test.js', ''))) {
-      alone.push(`${TESTS}/${name}`)
-      continue
-    }
     const count = (counts.get(folder) ?? 0) + 1
     counts.set(folder, count)
     const processes = PROCESSES[folder] ?? 1
     const group = processes > 1 ? `${folder}-${(count % processes) + 1}` : folder
     groups.set(group, [...(groups.get(group) ?? []), name])
   }
-  const written = [...groups].map(([folder, members]) => {
-    const group = `${GROUPS}/${folder}.test.js`
-    writeFileSync(group, programOf(members))
-    return group
-  })
-  return [...written, ...alone]
+  const rank = (group) => FIRST.indexOf(group.replace(/-\d+$/, '')) + 1 || FIRST.length + 1
+  const written = [...groups]
+    .sort(([one], [other]) => rank(one) - rank(other))
+    .map(([group, members]) => {
+      const path = `${GROUPS}/${group}.test.js`
+      writeFileSync(path, programOf(members))
+      return path
+    })
+  return [...alone.map((name) => `${TESTS}/${name}.test.js`), ...written]
 }
 
-/** The imports are a test, so that tap does not end while a file still looks for its server. */
+/** The imports are wrapped in a test, so that tap does not end while a file is still looking for its server. */
 function programOf(names) {
   return [
-    "import '../test/without-async-hooks.js'",
+    "import '../../test/without-async-hooks.js'",
     "import t from 'tap'",
     "t.test('the files load', async () => {",
-    ...names.map((name) => `  await import('../test/${name}')`),
+    ...names.map((name) => `  await import('../../test/${name}.test.js')`),
     '})',
   ].join('\n')
 }
@@ -142,21 +139,42 @@ function underTap(files) {
 }
 
 async function runAll(files) {
+  // This module is compiled with the tests, so it exists only after the build.
+  const { SHORT_RUN_FLAGS } = await import('../dist/scripts/short-run-flags.js')
+  const nodeFlags = [...(asked.length > 0 ? ['--enable-source-maps'] : []), ...SHORT_RUN_FLAGS, CPU_TIME_FLAG]
   const sum = { pass: 0, fail: 0, skip: 0, todo: 0 }
   const failed = []
   const waiting = [...files]
+  const running = new Set()
+  const startedMs = performance.now()
+  let allCpuSeconds = 0
+  let testsEnded = 0
+  const stopProgress = showProgress(() => {
+    const done = files.length - waiting.length - running.size
+    const names = [...running].map((file) => file.replace(/^dist\/test(-groups\/\w+)?\/|\.test\.js$/g, ''))
+    return `${testsEnded} tests and ${done} of ${files.length} processes done; running ${names.join(', ')}`
+  })
+  const onOutput = (text) => {
+    testsEnded += text.match(/^(?:not )?ok \d+/gm)?.length ?? 0
+  }
   const lane = async () => {
     for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
-      const { counts, isGood, output, seconds } = await runOne(file)
+      running.add(file)
+      const { counts, isGood, output, seconds, cpuSeconds } = await runOne([...nodeFlags, file], onOutput)
+      running.delete(file)
       for (const [kind, count] of Object.entries(counts)) sum[kind] += count
+      allCpuSeconds += cpuSeconds ?? 0
       if (!isGood) failed.push(file)
-      console.log(`${isGood ? 'ok    ' : 'FAILED'} ${file} (${counts.pass} assertions, ${seconds} s)`)
-      if (!isGood || files.length === 1) console.log(isGood ? skipsOf(output) : failuresOf(output))
+      const cost = describeCost(seconds, cpuSeconds)
+      console.log(`${isGood ? 'ok    ' : 'FAILED'} ${file} (${counts.pass} assertions, ${cost})`)
+      if (!isGood) console.log(failuresOf(output))
       else if (counts.skip > 0) console.log(skipsOf(output))
     }
   }
   await Promise.all(Array.from({ length: JOBS }, lane))
+  stopProgress()
   if (failed.length > 0) console.log(`\nfailed:\n  ${failed.join('\n  ')}`)
+  console.log(`took ${describeCost((performance.now() - startedMs) / 1000, allCpuSeconds)}`)
   const total = sum.pass + sum.fail + sum.skip + sum.todo
   const others = ['fail', 'skip', 'todo']
     .filter((kind) => sum[kind] > 0)
@@ -165,13 +183,18 @@ async function runAll(files) {
   return failed.length > 0 || total === 0 ? 1 : 0
 }
 
-/** A file is good when it exits with 0 and its last line of counts has assertions and no failure. */
-async function runOne(file) {
+/** A process that was killed has not reported its CPU time. */
+function describeCost(seconds, cpuSeconds) {
+  return `${seconds.toFixed(1)} s${cpuSeconds === undefined ? '' : `, ${cpuSeconds.toFixed(1)} s of CPU`}`
+}
+
+/** A process is good if it exits with 0 and its last line of counts has assertions and no failure. */
+async function runOne(words, onOutput) {
   const startedMs = performance.now()
   const env = { ...process.env, TAP_TIMEOUT: String(FILE_TIMEOUT_S) }
-  const child = spawn(process.execPath, [...SOURCE_MAP_FLAGS, ...SHORT_RUN_FLAGS, file], {
+  const child = spawn(process.execPath, words, {
     env,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     timeout: (FILE_TIMEOUT_S + 30) * 1000,
     killSignal: 'SIGKILL',
   })
@@ -184,21 +207,23 @@ async function runOne(file) {
   let watchdog = setTimeout(end, SILENCE_S * 1000)
   child.stdout.on('data', (chunk) => {
     chunks.push(chunk)
+    onOutput(String(chunk))
     clearTimeout(watchdog)
     watchdog = setTimeout(end, (/^# time=/m.test(chunk) ? EXIT_S : SILENCE_S) * 1000)
   })
   child.stderr.on('data', (chunk) => chunks.push(chunk))
-  const code = await new Promise((resolve) => {
-    child.once('error', () => resolve(1))
-    child.once('close', resolve)
+  let cpuSeconds
+  child.stdio[3].on('data', (chunk) => {
+    cpuSeconds = Number(String(chunk))
   })
+  const code = await exitCodeOf(child)
   clearTimeout(watchdog)
   const output = Buffer.concat(chunks).toString()
   const summary = output.match(/^# \{ total: .*$/gm)?.at(-1) ?? ''
   const count = (kind) => Number(summary.match(new RegExp(`\\b${kind}: (\\d+)`))?.[1] ?? 0)
   const counts = { pass: count('pass'), fail: count('fail'), skip: count('skip'), todo: count('todo') }
   const isGood = code === 0 && counts.fail === 0 && counts.pass + counts.skip > 0
-  return { counts, isGood, output, seconds: Math.round((performance.now() - startedMs) / 100) / 10 }
+  return { counts, isGood, output, seconds: (performance.now() - startedMs) / 1000, cpuSeconds }
 }
 
 function skipsOf(output) {
@@ -207,7 +232,7 @@ function skipsOf(output) {
     .join('\n')
 }
 
-/** The failed assertions with their details, and what is not TAP; without any, the end of the output. */
+/** Returns the failed assertions with their details and all lines that are not TAP, or else the end of the output. */
 function failuresOf(output) {
   const shown = []
   let detailOf
