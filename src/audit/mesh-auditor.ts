@@ -51,13 +51,13 @@ export interface MeshAuditorOptions {
 
 export const DEFAULT_AUDIT_TIMEOUT_MS = 30_000
 const MAX_AUDIT_TIMEOUT_MS = 24 * 60 * 60 * 1000
-/** Between two looks at what has come, and two questions to one server. */
+/** The interval between progress checks, and between questions to one server. */
 const TICK_MS = 50
 /** A question without an answer is asked again after so long. */
 const REASK_MS = 1_000
 /** A server without a link for so long is not waited for. */
 const UNREACHABLE_AFTER_MS = 3_000
-/** Work on audits in one turn of the event loop, and rows between two looks at the clock. */
+/** The time spent on audits per turn of the event loop, and the rows checked between clock readings. */
 const SLICE_MS = 2
 const ROWS_A_STEP = 200
 
@@ -147,7 +147,7 @@ export class MeshAuditor {
       if (!asked || !answer) return
       if (answer.id === this.audit!.id) asked.isAnswered = true
       asked.comparison.take(answer)
-      // It may have to list cells of its own now.
+      // The answer may require a scan of local cells.
       this.workSoon()
       return
     }

@@ -18,13 +18,13 @@ export interface ListedCell {
 
 /** Lists the cells of a replica in some buckets, in slices. */
 export class CellScan {
-  /** Whatever was numbered up to here is in the list, or was overwritten by something later that is. */
+  /** Every write up to this sequence number is in the list, or was overwritten by a later write that is. */
   readonly known: number
   readonly cells: ListedCell[] = []
-  /** The list is full: what is not in it may be there all the same. */
+  /** The list is full, so a cell that is not listed may still exist. */
   isTruncated = false
   private position = 0
-  /** Rows that were there at the beginning: later ones hold later writes. */
+  /** The row count when the scan began. Later rows hold later writes. */
   private readonly end: number
   private readonly index: ReplicaIndex | undefined
   private readonly wanted: ReadonlySet<number>
@@ -60,7 +60,7 @@ export class CellScan {
       if (entry < 0 || table.replicaOf(row) !== this.index) continue
       if (!this.wanted.has(bucketOf(table.entryHashOf(entry)))) continue
       const hash = table.hashOf(row)
-      // Expiring cells count nothing in checksums.
+      // Expiring cells are excluded from checksums.
       if (hash === 0) continue
       if (this.cells.length === MAX_CELLS_LISTED) {
         this.isTruncated = true
@@ -102,7 +102,7 @@ function isMissing({ number }: ListedCell, elsewhere: CellList): boolean {
   return !elsewhere.isTruncated && number <= elsewhere.known
 }
 
-/** `cell` is of a list that should have had `newer`. */
+/** Whether `list` holds the outdated `cell` although it claims to know the write `newer`. */
 function isOlder(cell: ListedCell, newer: ListedCell, list: CellList): boolean {
   return cell.number < newer.number && newer.number <= list.known
 }

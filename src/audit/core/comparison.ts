@@ -5,18 +5,18 @@ import { type AuditAnswer, type AuditAsk, MAX_BUCKETS_ASKED, type PartitionSums 
 import type { Difference, ServerFindings } from './report.js'
 import { MAX_ITEMS_NAMED, type OwnVerdict, type Place, type Survey } from './survey.js'
 
-/** Positions of a server in one replica that wait until this server has been there too. */
+/** How many of the peer's positions in one replica are remembered until this server reaches them. */
 const MAX_POSITIONS_AWAITED = 64
-/** Replicas of one server of which it is found out which cells differ. */
+/** For how many replicas per server the differing cells are identified. */
 const MAX_DIFFERENCES_EXPLAINED = 4
 /** Replicas that findings name as differing, and as undecided. */
 const MAX_PLACES_NAMED = 50
-/** Partitions named in the parts of one answer; a server that never comes to an end is not listened to. */
+/** Bounds the partitions in the parts of one answer, so that an endless answer is discarded. */
 const MAX_PARTS_WAITING = 4096
 
 interface Pair extends Place {
   state: 'open' | 'equal' | 'differs'
-  /** Their number → their sum, for numbers at which this server has not been seen yet. */
+  /** The peer's checksums by sequence number, for numbers that this server has not been seen at yet. */
   readonly awaited: Map<number, number>
 }
 
@@ -27,12 +27,13 @@ interface Explanation {
 }
 
 /**
- * Compares this server with one other while both go on working. Their sums of a replica can be compared when both know
- * the same number of it. They seldom do so at the same time, but each usually reaches the other's number later. So this
- * server remembers the other's sum at a number until it has reached that number itself. It may have passed it already
- * (see `CellSums.sumAt`).
+ * Compares this server with one peer while both keep working. Their checksums of a replica are comparable only at
+ * the same sequence number. They are seldom at the same number at the same time, but each usually reaches the
+ * other's number later, so this server remembers the peer's checksum until it gets there. It may also have passed
+ * that number already (see `CellSums.sumAt`).
  *
- * Question by question: `next` is what to ask, `take` an answer. No time, no IO; any message may be lost.
+ * `next` returns the next question and `take` accepts an answer. Pure: no time and no IO, and any message may be
+ * lost.
  */
 export class Comparison {
   private readonly pairs = new Map<string, Pair>()
@@ -42,7 +43,7 @@ export class Comparison {
   private verdict: OwnVerdict | undefined
   private readonly explanations: Explanation[] = []
   private readonly explained: Explanation['difference'][] = []
-  /** Of the other server, for people. */
+  /** The peer's progress, for display. */
   progress = { done: 0, total: 0 }
 
   constructor(
@@ -56,7 +57,7 @@ export class Comparison {
     return this.next() === undefined
   }
 
-  /** What to ask next; undefined when all is known. What is open is asked in turn. */
+  /** The next question, rotating through the open ones, or undefined when none is left. */
   next(): AuditAsk | undefined {
     const { id } = this
     const open: AuditAsk[] = []
@@ -102,7 +103,7 @@ export class Comparison {
     }
   }
 
-  /** This server has moved: what was awaited may have come. */
+  /** Retries the open comparisons, since this server may have reached an awaited sequence number. */
   advance(): void {
     for (const pair of this.pairs.values()) if (pair.state === 'open') this.compare(pair)
   }
@@ -152,7 +153,7 @@ export class Comparison {
       for (const row of rows) known.set(row.replica, row)
     }
     for (const [partition, ours] of this.own.replicas()) {
-      // Only what both host.
+      // Compare only the partitions that both servers host.
       const rows = theirs.get(partition)
       if (!rows) continue
       for (const replica of ours) this.pairOf(partition, replica)
@@ -204,7 +205,7 @@ export class Comparison {
     const [explanation] = this.explanations
     if (!explanation || explanation.buckets || !isOf(explanation, partition, replica)) return
     const ours = this.own.sumsOf(partition)?.buckets(replica)
-    // One of them has moved on: only at the same number buckets can be compared. Ask again.
+    // Buckets are comparable only at the same sequence number. One server has advanced, so ask again.
     if (!ours || ours.known !== known) return
     const differing = [...ours.sums.keys()].filter((bucket) => ours.sums[bucket] !== sums[bucket])
     if (differing.length === 0) this.explain([])
@@ -217,7 +218,7 @@ export class Comparison {
     if (!explanation?.buckets || !isOf(explanation, partition, replica)) return
     if (from !== explanation.theirs.length) return
     const ours = this.own.list({ partition, replica }, explanation.buckets)
-    // The own list is made meanwhile; the last part is asked for again until it is there.
+    // The local list is still being built, so keep asking for the last page until it is complete.
     if (!more && !ours?.isComplete) return
     explanation.theirs.push(...cells)
     if (more && cells.length > 0 && explanation.theirs.length <= MAX_CELLS_TAKEN) return
@@ -232,7 +233,7 @@ export class Comparison {
   }
 }
 
-/** Pairs of a partition and a replica that only the other server speaks of. */
+/** Bounds the pairs of partition and replica that only the peer reports. */
 const MAX_PAIRS = 65_536
 /** More cells than any server lists. */
 const MAX_CELLS_TAKEN = 16_384

@@ -6,7 +6,7 @@ import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 
-/** Where the items of one kind in one storage went, as one server has it at one moment. */
+/** The totals of one item in one storage, as one server sees them at one moment. */
 export interface ItemSums {
   readonly partition: string
   readonly storage: string
@@ -15,7 +15,7 @@ export interface ItemSums {
   readonly deposited: bigint
   readonly withdrawn: bigint
   readonly compensated: bigint
-  /** What own writes on their way to the journal add, or take when negative. */
+  /** The net effect of local writes that are not durable yet. */
   readonly underWay: bigint
   /** Withdrawals of any server that are not settled, as far as seen here. */
   readonly provisional: bigint
@@ -25,11 +25,11 @@ export interface ItemSums {
   readonly quantity: bigint
 }
 
-/** What the books of a partition are kept with, besides its cells. */
+/** The state that an audit reads. */
 export interface AuditSources {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly forgeries?: () => readonly ForgeryFinding[]
-  /** Own writes that wait for a number outside of the partition. */
+  /** Local writes that are held outside the partition until they get sequence numbers. */
   readonly unnumbered: (partition: Partition) => readonly Generation[]
   /** An item's undecided withdrawals, by any server. */
   readonly undecided: (
@@ -53,7 +53,10 @@ export function judgeItem(sums: ItemSums): ItemVerdict {
   return quantity + provisional >= 0n ? 'fits' : 'overdrawn'
 }
 
-/** Looks at items one by one. Good for one turn of the event loop: own writes made later are not known to it. */
+/**
+ * Checks items one by one. An instance is valid for one turn of the event loop, because it does not see later local
+ * writes.
+ */
 export class ItemAuditor {
   private changes: Map<EntryRow, Quantity> | undefined
 
@@ -62,7 +65,7 @@ export class ItemAuditor {
     private readonly partition: Partition,
   ) {}
 
-  /** The quick form of `judgeItem` for what nearly all items are: nothing under way, nothing owed. */
+  /** A fast path of `judgeItem` for the common item with no pending writes and no deficit. */
   fitsPlainly(entry: EntryRow): boolean {
     const { folds, table, own } = this.partition
     const total = table.total(entry)
@@ -102,7 +105,7 @@ export class ItemAuditor {
     }
   }
 
-  /** Of all replicas: the own ones as they are kept, those of the others from their cells. */
+  /** The sum of all replicas' rights: this server's cached rights, plus the others' computed from their cells. */
   private rights(entry: EntryRow): Quantity {
     const { folds, table } = this.partition
     const self = this.partition.ownReplica
@@ -113,7 +116,7 @@ export class ItemAuditor {
       if (!isOwn) sum = addQuantities(sum, counterContribution(value))
       for (const [receiver, amount] of value.granted) {
         const isHere = folds.holderOf(entry, receiver) === self.replica
-        // Among others a grant moves rights, to this server it takes them away there.
+        // Grants between other replicas cancel out. Only grants to or from this server change the others' total.
         if (isOwn && !isHere) sum = addQuantities(sum, amount)
         else if (!isOwn && isHere) sum = subtractQuantities(sum, amount)
       }
@@ -121,7 +124,7 @@ export class ItemAuditor {
     return sum
   }
 
-  /** Cells that are included in that of a successor count there. */
+  /** The entry's cells, except those already folded into a successor's cell. */
   private *counting(entry: EntryRow): IterableIterator<CellRow> {
     const { folds, table } = this.partition
     for (const cell of table.cellsOf(entry)) if (folds.counts(cell)) yield cell

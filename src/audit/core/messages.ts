@@ -47,7 +47,10 @@ export type AuditAsk = { readonly id: number } & (
   | { readonly type: 'end' }
 )
 
-/** 'working': not there yet, ask again. 'busy': it audits for too many others, ask again later. */
+/**
+ * 'working' means that the result is not ready, and 'busy' that the server is running too many audits. In both cases
+ * ask again later.
+ */
 export type AuditAnswer = { readonly id: number } & (
   | { readonly type: 'working'; readonly done: number; readonly total: number }
   | { readonly type: 'busy' }
@@ -274,7 +277,7 @@ const AMOUNTS = [
   'quantity',
 ] as const
 
-/** Amounts as decimal text: unlike a quantity on the wire they may be negative. */
+/** Amounts are sent as decimal text because, unlike wire quantities, they may be negative. */
 function itemToWire(item: ItemSums): WireValue[] {
   return [item.partition, item.storage, item.item, ...AMOUNTS.map((name) => item[name].toString())]
 }

@@ -5,7 +5,7 @@ import { Survey } from './survey.js'
 
 /** Servers for which one server audits itself at once; the others get the answer that it is busy. */
 export const MAX_AUDIT_SESSIONS = 4
-/** An asker that was silent for longer than this has gone. */
+/** A requester that is silent for longer than this is assumed to be gone. */
 export const SESSION_IDLE_MS = 5_000
 /** Questions of one asker that come faster than this are not answered: it will ask again. */
 export const MIN_ASK_GAP_MS = 10
@@ -20,8 +20,8 @@ interface Session {
 }
 
 /**
- * Answers the audits of other servers. Each gets a survey of its own, begun when it first asks, so that what is
- * wrong by then is found; they are worked off in turn and bounded in number, so an asker costs little.
+ * Answers the audits of other servers. Each requester gets its own survey, started at its first question, so that it
+ * finds every fault that exists by then. Surveys advance in turn and their number is bounded, which limits the cost.
  */
 export class AuditSessions {
   private readonly sessions = new Map<string, Session>()

@@ -15,9 +15,9 @@ export interface Spender {
 export const MAX_SPENDERS = 8
 
 /**
- * Who has overdrawn an item. Rights below zero that no undecided withdrawal explains show the server. Every replica of
- * that server which took some of the item is named. When two processes ran on copies of one data directory, both may have
- * spent the same rights.
+ * Identifies the replicas that overdrew an item. A server is responsible if it has negative rights that no undecided
+ * withdrawal explains, and all its replicas that withdrew the item are named. Two processes that ran on copies of
+ * one data directory may both have spent the same rights.
  */
 export function spendersOf(
   partition: Partition,

@@ -35,8 +35,8 @@ export interface OwnVerdict {
 }
 
 /**
- * One server's check of its own state, in slices. It finds out whether the sums of its items fit, and adds up the
- * hashes of its cells. Close it, or it follows the partitions for ever.
+ * One server's check of its own state, done in slices. It verifies each item's totals and recomputes the checksums
+ * of the cells. Close it, or it keeps watching the partitions forever.
  */
 export class Survey {
   private readonly sums: ReadonlyMap<string, CellSums>
@@ -45,7 +45,7 @@ export class Survey {
   private items = 0
   private wrongCount = 0
   private readonly wrong: ItemSums[] = []
-  /** Items that have been overdrawn whenever they were looked at. */
+  /** The items that were overdrawn at every check so far. */
   private readonly overdrawn = new Map<Partition, Set<EntryRow>>()
   private overdrawnCount = 0
   private scan: CellScan | undefined
@@ -77,7 +77,7 @@ export class Survey {
     return { done, total }
   }
 
-  /** Looks at so many cells or items. Returns whether there is more to do. */
+  /** Checks up to `rows` cells or items. Returns whether work remains. */
   work(rows: number): boolean {
     for (const sums of this.sums.values()) {
       if (sums.isComplete) continue
@@ -106,7 +106,10 @@ export class Survey {
     return this.sums.get(partition)
   }
 
-  /** Begins to list the cells of some buckets; `work` goes on with it. Asked for the same again, it goes on. */
+  /**
+   * Starts listing the cells of some buckets, which `work` continues. Repeating the same request returns the scan in
+   * progress.
+   */
   list(place: Place, buckets: readonly number[]): CellScan | undefined {
     const partition = this.sources.partitions.get(place.partition)
     if (!partition) return undefined
@@ -176,7 +179,7 @@ export class Survey {
   }
 }
 
-/** Overdrawn items that are looked at again in the end, per partition. */
+/** How many overdrawn items per partition are rechecked for the verdict. */
 const MAX_OVERDRAWN_FOLLOWED = 1000
 
 /** Every item of every storage; what is added meanwhile is visited as well. */

@@ -56,9 +56,9 @@ export interface GossipDriverOptions {
   readonly acceptablePauseMs: number
   /** A message of the Raft group, over the link to that server. */
   readonly onRaftMessage: (server: string, tuple: WireTuple) => void
-  /** What this server says of its strong group in each heartbeat. */
+  /** The strong group advertisement that this server sends in each heartbeat. */
   readonly groupSign: () => GroupAdvertisement
-  /** What a linked server says of its own. */
+  /** Receives a linked server's strong group advertisement. */
   readonly onGroupAdvertisement: (server: string, sign: GroupAdvertisement) => void
   /** A message about rights, from that server. */
   readonly onBorrowMessage: (server: string, type: number, tuple: WireTuple) => void
@@ -67,13 +67,13 @@ export interface GossipDriverOptions {
   /** Handles a message about the handover of a game's save. */
   readonly onSaveMessage: (server: string, type: number, tuple: WireTuple) => void
   readonly onStatusChange: (change: StatusChange) => void
-  /** Nothing arrives on the link to that server, or something does again. */
+  /** Called when the link to a server becomes silent or recovers. */
   readonly onSilence: (server: string, isSilent: boolean) => void
   /** For reads at a level: who hosts a partition, and whether this server has met its mesh. */
   readonly knownServers: (partition: string) => readonly string[]
   readonly isReady: () => boolean
   readonly isObserver: (server: string) => boolean
-  /** Nobody writes as this replica any more, as far as known. */
+  /** Whether the replica is known to write no more. */
   readonly isFormer: (replica: ReplicaId) => boolean
 }
 
@@ -213,7 +213,10 @@ export class GossipDriver {
     this.sendHeartbeats()
   }
 
-  /** While a server is late, also between two heartbeats: its death would be declared up to an interval too late. */
+  /**
+   * Runs the failure detector. While a server is late it also runs between heartbeats, so that a death is not
+   * declared up to a whole interval late.
+   */
   private judge(nextBeatMs: number): void {
     const { environment, heartbeatIntervalMs } = this.options
     const nowMs = environment.clock.monotonicMs()
@@ -234,7 +237,7 @@ export class GossipDriver {
     if (peers.size === 0) return
     const group = this.options.groupSign()
     const timeMs = this.time.nowMs()
-    // Others forward what a silent link does not bring.
+    // Omit silent links, so that other servers forward what those links fail to deliver.
     const linked = [...peers.keys()].filter((server) => !this.silence.isSilent(server))
     const message = { signs: this.membership.beat(), linked, timeMs, group }
     const bytes = encodeMessage(heartbeatToTuple(message))
@@ -243,7 +246,8 @@ export class GossipDriver {
 
   private receive(peer: Peer, message: InboundMessage): boolean {
     if (this.stopped) return true
-    // The strong store here may learn its role after the link has opened.
+    // Check on every message, because the local strong store may learn the peer's role only after the link has
+    // opened.
     peer.isObserver ||= this.options.isObserver(peer.server)
     const verdict = peer.isObserver
       ? judgeObserver(peer.server, message.type, () => message.decode())

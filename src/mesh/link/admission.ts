@@ -13,7 +13,7 @@ export interface AdmissionOptions {
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
-  /** It has the present mesh secret, or a key that the mesh knows. */
+  /** Whether the peer has the current mesh secret, or a key that the mesh knows. */
   readonly isTrusted: (hello: Hello, channel: Channel) => boolean
   /** Open links by server id; read, never changed here. */
   readonly links: ReadonlyMap<string, OpenLink>
@@ -27,14 +27,14 @@ export class Admission {
   /** Servers that an operator has cut off. */
   cut: ReadonlySet<string> = new Set()
   stopping = false
-  /** Another process has the name of this server, and is to have its links. */
+  /** This server has yielded its links to another process with the same name. */
   hasGivenWay = false
   /** Greetings that were admitted and are not links yet, by server id. */
   private readonly pending = new Map<PendingClaim, string>()
 
   constructor(private readonly options: AdmissionOptions) {}
 
-  /** Undefined: welcome. May ping over an old link first. Never rejects. */
+  /** Resolves with undefined to admit the server. It may first probe an existing link. Never rejects. */
   async admit(hello: Hello, channel: Channel, claim: PendingClaim): Promise<Refusal | undefined> {
     const newcomer: LinkClaim = { ...claim, instanceId: hello.instanceId }
     const refusal =
@@ -51,7 +51,7 @@ export class Admission {
     this.pending.delete(claim)
   }
 
-  /** Once more at the moment of opening, for what has come up since `admit`; now without waiting. */
+  /** Repeats the checks synchronously as the link opens, to catch anything that changed since `admit`. */
   atOpening(hello: Hello, channel: Channel, claim: PendingClaim): Refusal | undefined {
     const refusal = this.refusalByFacts(hello, channel)
     const old = this.options.links.get(hello.serverId)

@@ -1,4 +1,6 @@
-/** How addresses begin at the first backend of a server, and at its second one. They never leave the server. */
+/**
+ * The address schemes of a server's first and second backend. These addresses are local and are never sent to peers.
+ */
 export const BACKEND_SCHEMES = ['backend://', 'second-backend://'] as const
 
 /** Where a server is dialled over a backend that it shares with this one. */

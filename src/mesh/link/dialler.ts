@@ -12,17 +12,20 @@ import {
 } from './link-manager-options.js'
 import { leadsTo } from './transports.js'
 
-/** Dials at the same time, by each way; the others wait their turn. A dial over the swarm may take long. */
+/** The limit on concurrent dials. It applies per transport, because a dial over the swarm may take a long time. */
 const MAX_PARALLEL_DIALS = 8
 
 /** How one dial ended. `serverId`: who answered there, when known. */
 export type DialOutcome =
   | { readonly kind: 'linked'; readonly serverId: string }
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly serverId: string }
-  /** `isLasting`: only an operator can change it. */
+  /** `isLasting` marks a failure that only an operator can fix. */
   | { readonly kind: 'failed'; readonly isLasting?: boolean }
 
-/** Why an address is to be dialled: 'better-link': there is a link to its server, by a worse way. */
+/**
+ * Why an address should be dialled. 'better-link' means that its server is linked, but over a less preferred
+ * transport.
+ */
 export type DialNeed = 'none' | 'link' | 'better-link'
 
 interface Target {
@@ -34,9 +37,9 @@ interface Target {
   /** It is this server's own address. */
   self: boolean
   timer: Timer | undefined
-  /** Dials and links in a row that have failed although this way is the better one. */
+  /** Consecutive failed dials and lost links on this transport, which delay the next attempt to upgrade to it. */
   setbacks: number
-  /** Monotonic; before it, this way is not tried while there is a link by another one. */
+  /** The monotonic time before which this transport is not tried while a link exists over another. */
   upgradeAtMs: number
 }
 
@@ -46,7 +49,7 @@ export interface DiallerHost {
   readonly random: RandomSource
   readonly clock: Clock
   dial(address: string): Promise<DialOutcome>
-  /** Place of the way that leads to the address. */
+  /** The rank of the transport that serves the address. */
   way(address: string): number
   /** `serverId`: who answered at the address last, or ''. */
   need(serverId: string, address: string): DialNeed
@@ -55,7 +58,7 @@ export interface DiallerHost {
 /** Keeps dialling a set of addresses until each leads to a link, with growing, jittered pauses. */
 export class Dialler {
   private readonly targets = new Map<string, Target>()
-  /** By way: how many dials are going on. */
+  /** The number of dials in progress, by transport. */
   private readonly dialling = new Map<number, number>()
   private stopped = false
   private upgrades: Timer | undefined
@@ -95,7 +98,7 @@ export class Dialler {
     for (const target of this.targets.values()) {
       if (target.serverId !== remote.serverId && !leadsTo(target.address, remote)) continue
       if (livedMs >= STABLE_LINK_MS) target.attempts = 0
-      // A way that loses its links again and again is not to replace another one each time.
+      // Back off, so that a flapping transport does not keep replacing a working link.
       if (this.host.way(target.address) === way) this.setBack(target, livedMs >= UPGRADE_MAX_MS)
       if (target.timer === undefined && !target.dialling) this.retryLater(target)
     }
@@ -135,13 +138,13 @@ export class Dialler {
     return restMs <= 0
   }
 
-  /** One timer for all: the next one that is due looks at each. */
+  /** Handles the single upgrade timer that all targets share. */
   private lookForUpgrades(): void {
     this.upgrades = undefined
     this.dialWhatIsMissing()
   }
 
-  /** Its way has failed, or has lost a link. */
+  /** Backs off upgrades to the target's transport after a failure, or resets the backoff if `isOver`. */
   private setBack(target: Target, isOver: boolean): void {
     target.setbacks = isOver ? 0 : target.setbacks + 1
     const pauseMs = Math.min(UPGRADE_MAX_MS, UPGRADE_MIN_MS * 2 ** Math.min(target.setbacks - 1, 30))
@@ -204,7 +207,7 @@ export function backoffMs(attempts: number): number {
   return Math.min(RECONNECT_MAX_MS, RECONNECT_MIN_MS * 2 ** Math.min(attempts, 30))
 }
 
-/** Only an operator can change it. */
+/** Whether the outcome will persist until an operator intervenes. */
 function isLasting(outcome: DialOutcome): boolean {
   if (outcome.kind !== 'refused') return outcome.kind === 'failed' && outcome.isLasting === true
   const { reason } = outcome

@@ -1,7 +1,7 @@
 /** One of possibly several links between two servers, as seen from here. */
 export interface LinkClaim {
   readonly initiatedHere: boolean
-  /** Place of its way among the ways: 0 is the best. */
+  /** The rank of the link's transport, where 0 is the most preferred. */
   readonly way: number
   /** The other side's process. */
   readonly instanceId: string
@@ -35,11 +35,11 @@ export function decideDuplicate(
   }
   if (old.initiatedHere === newcomer.initiatedHere) return newcomer.initiatedHere ? 'keep' : 'replace'
   if (isPreferred(newcomer, ownServerId, otherServerId)) return 'replace'
-  // The other side dials although it should have the better link: perhaps only we believe that it lives.
+  // The peer dialled although the preferred link should exist, so that link may be dead on its side.
   return newcomer.initiatedHere ? 'keep' : 'keep-if-alive'
 }
 
-/** Of two links to one server, whether the first is the one to keep whichever came first. */
+/** Whether `left` is preferred to `right`, regardless of which link came first. */
 export function isBetter(
   left: LinkClaim,
   right: LinkClaim,

@@ -24,7 +24,7 @@ export class EventQueue {
     try {
       while (tasks.length > 0) tasks.shift()!()
     } finally {
-      // A task that throws is a defect that stays visible; the others' events must still come, in order.
+      // Let a task's exception propagate, since it is a defect, but still run the remaining tasks in order.
       this.tasks.unshift(...tasks)
       if (this.tasks.length > 0) this.schedule()
     }

@@ -29,7 +29,7 @@ export interface Hello {
   readonly rotationProofs?: readonly OfGeneration[]
 }
 
-/** Why a link shall not be; `detail` is for people. */
+/** Why a link is refused. `detail` is human-readable. */
 export interface Refusal {
   readonly reason: RefusalReason
   readonly detail: string
@@ -39,7 +39,7 @@ export interface Refusal {
 export type HelloMessage =
   | { readonly kind: 'hello'; readonly hello: Uint8Array; readonly proof: Uint8Array }
   | { readonly kind: 'ready' }
-  /** `serverId`: who refuses; '' unless the other has proven that it belongs to the mesh. */
+  /** `serverId` names the refusing server. It is '' unless the peer has proven that it belongs to the mesh. */
   | ({ readonly kind: 'refusal'; readonly serverId: string } & Refusal)
 
 /** Comes instead of a hello, from a server that has a token and no secret. */
@@ -83,7 +83,10 @@ const REFUSAL_REASONS: ReadonlySet<string> = new Set<RefusalReason>([
   'old-secret',
 ])
 
-/** The bytes that the proof is over. Magic and versions come first in every version there will ever be. */
+/**
+ * Encodes the bytes that the proof covers. The magic word and the version range must come first in every protocol
+ * version.
+ */
 export function encodeHello(hello: Hello): Uint8Array {
   return encodeMessage([
     MAGIC,
@@ -193,7 +196,7 @@ function expectName(value: Parameters<typeof expectString>[0], maxLength: number
   return name
 }
 
-/** A peer's words are shown to operators; control and direction characters could draw on their terminals. */
+/** Replaces control and bidirectional characters, because a peer's text is shown on operators' terminals. */
 function printable(text: string): string {
   return text.replace(/[\p{Cc}\p{Cs}\u202a-\u202e\u2066-\u2069]/gu, '?')
 }

@@ -12,7 +12,7 @@ export const MAX_INBOUND_BYTES = 2 * 1024 * 1024
 const MAX_INBOUND_FRAMES = 4096
 /** Frames decompressed ahead of their turn: each may grow to MAX_FRAME_BYTES. */
 const MAX_DECOMPRESSED_AHEAD = 3
-/** What one peer may make us work on; beyond it its messages wait. Many times what a busy mesh sends. */
+/** The rate limit per peer, above which its messages wait. It is many times what a busy mesh sends. */
 export const MAX_MESSAGES_PER_SECOND = 200_000
 const MAX_BYTES_PER_SECOND = 128 * 1024 * 1024
 
@@ -20,7 +20,7 @@ interface InboundFrame {
   readonly bytes: Uint8Array
   readonly compressed: boolean
   decompressing: boolean
-  /** Present when it can be split. */
+  /** The uncompressed body, once it is available. */
   body: Uint8Array | undefined
   fault: unknown
 }
@@ -67,7 +67,7 @@ export class Inbound implements SlicedTask {
     try {
       compressed = isCompressedFrame(bytes)
     } catch (error) {
-      // In its turn: what came before it is still good and is delivered first.
+      // Queue the fault, so that the valid frames before it are delivered first.
       this.enqueue({ bytes, compressed: false, decompressing: false, body: undefined, fault: error })
       return
     }
@@ -191,7 +191,7 @@ export class Inbound implements SlicedTask {
     }
   }
 
-  /** What is not the peer's fault is a defect of this program and goes on up. */
+  /** Reports a protocol violation by the peer. Any other error is a local defect and is rethrown. */
   private fault(error: unknown): false {
     this.stop()
     if (!(error instanceof FrameError)) throw error

@@ -36,7 +36,10 @@ export interface LinkManagerOptions {
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
   /** Whether the server that writes as this replica was retired, as far as known. */
   readonly isRetired?: (replica: ReplicaId) => boolean
-  /** Ways to servers besides the network of the environment, the better ones first: in the same order on all servers. */
+  /**
+   * Additional transports besides the environment's network, in order of preference. The order must be the same on
+   * all servers.
+   */
   readonly relays?: readonly Relay[]
   /** Default: the mesh secret is enough, and no token is known. */
   readonly trust?: LinkTrust
@@ -99,9 +102,9 @@ export interface Relay {
   readonly status: RelayStatus
   /** @throws SiloMeshError when it cannot be used until an operator changes something */
   start(): Promise<void>
-  /** A link is lost, by whatever way: its server may have moved. */
+  /** Called when a link is lost on any transport, since its server may have moved. */
   linkLost?(): void
-  /** After the links have closed: what they sent last still leaves. */
+  /** Called after the links have closed. Their last messages are still sent. */
   stop(): Promise<void>
 }
 
@@ -133,8 +136,8 @@ export const RECONNECT_MAX_MS = 10_000
 /** Wait after a refusal that only an operator can change: wrong secret, other cluster, other version. */
 export const REFUSED_RETRY_MS = 30_000
 /**
- * While there is a link by a worse way, a better one is tried so long after it has failed; doubled each time up to the
- * maximum.
+ * While a link uses a less preferred transport, a failed upgrade is retried after this delay, which doubles up to
+ * the maximum.
  */
 export const UPGRADE_MIN_MS = 30_000
 export const UPGRADE_MAX_MS = 600_000

@@ -42,7 +42,10 @@ import { Turns } from './turns.js'
 
 /** Feature: this side can decompress frames. */
 const DEFLATE_FEATURE = 'deflate'
-/** Hello exchanges at once with who dialled us; beyond it the oldest is refused, since honest ones take milliseconds. */
+/**
+ * The limit on concurrent incoming hello exchanges. Beyond it the oldest is refused, since honest ones take
+ * milliseconds.
+ */
 export const MAX_GREETINGS = 64
 /** How long `stop` waits for the last messages to leave. */
 const STOP_TIMEOUT_MS = 1_500
@@ -103,7 +106,7 @@ export class LinkManager {
     return this.open
   }
 
-  /** How this server does with its backend and its swarm, where it has them. */
+  /** The state of this server's connections to its backends and its swarm, if it has them. */
   get relayStatus(): Readonly<Record<'backend' | 'secondBackend' | 'swarm', RelayStatus | undefined>> {
     const of = (scheme: string) => this.ways.relays.find(({ relay }) => relay.scheme === scheme)?.relay.status
     return { backend: of(BACKEND_SCHEMES[0]), secondBackend: of(BACKEND_SCHEMES[1]), swarm: of(SWARM_SCHEME) }
@@ -168,7 +171,9 @@ export class LinkManager {
     this.dialler.retryNow()
   }
 
-  /** Another process has the name of this server: its peers are to link with that one. */
+  /**
+   * Closes and refuses all links for `forMs`, so that peers link with the other process that has this server's name.
+   */
   giveWay(forMs: number): void {
     const { environment, owner, serverId } = this.options
     this.admission.hasGivenWay = true
@@ -228,7 +233,7 @@ export class LinkManager {
     report: (outcome: DialOutcome) => void,
   ): void {
     const { environment, secret, keyPair, trust } = this.options
-    // The greeting may end within its own constructor, before there is a name for it.
+    // The greeting may finish inside its own constructor, before `greeting` is assigned.
     const pending: { greeting?: Greeting; over: boolean } = { over: false }
     const claim = { initiatedHere: channel.initiator, way: way.place, instanceId: '' }
     const greeting = new Greeting({
@@ -287,7 +292,7 @@ export class LinkManager {
     return { kind: 'refused', reason, serverId }
   }
 
-  /** Both sides have agreed. Last look at what has come up meanwhile, then the link is one. */
+  /** Opens the link after a successful hello exchange, with a final admission check. */
   private install(
     channel: Channel,
     { place }: Transport,
@@ -335,7 +340,7 @@ export class LinkManager {
 
   private onDown(link: OpenLink, reason: LinkDownReason): void {
     const { serverId } = link.remote
-    // One that was refused at its opening never was a link to anybody else.
+    // A link that was refused as it opened was never announced to the owner.
     if (this.open.get(serverId) !== link) return
     this.open.delete(serverId)
     const { logger, owner, environment } = this.options
@@ -359,7 +364,7 @@ export class LinkManager {
   }
 }
 
-/** What no peer would accept is refused before the first one sees it. */
+/** Rejects an invalid hello at construction, instead of letting every peer refuse it. */
 function requireValidHello(hello: Hello): void {
   try {
     decodeHello(encodeHello(hello))

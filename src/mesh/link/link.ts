@@ -13,7 +13,7 @@ export interface RemoteFacts {
    * its own.
    */
   readonly instanceId: string
-  /** Names it listed, bounded; those not known here are kept and mean nothing. */
+  /** The features that the peer listed. Unknown ones are kept and have no effect. */
   readonly features: ReadonlySet<string>
   /** `ws://host:port` where others may dial it; '' when it only dials. */
   readonly listenAddress: string
@@ -67,7 +67,7 @@ export interface Link {
   readonly counters: Readonly<LinkCounters>
   /** Bytes accepted by `sendBulk` that the channel has not taken yet. */
   readonly bulkBufferedBytes: number
-  /** Of the largest of these messages. */
+  /** The size of the largest buffered bulk message. */
   readonly largestBulkBytes: number
   readonly closed: boolean
   /** Monotonic milliseconds when the last bytes arrived. */

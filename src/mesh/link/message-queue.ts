@@ -60,7 +60,7 @@ export class MessageQueue {
 
   private advance(count: number): void {
     this.head += count
-    // Cut off what was taken once it is the larger part, so that each item is moved at most once.
+    // Compact the array once more than half of it is consumed, which keeps the amortised cost constant.
     if (this.head * 2 < this.items.length) return
     this.items = this.items.slice(this.head)
     this.head = 0

@@ -32,13 +32,13 @@ const MAX_PINGS_OPEN = 16
 export interface OpenLinkOptions {
   readonly channel: Channel
   readonly remote: RemoteFacts
-  /** Place of the way that carries it. */
+  /** The rank of the link's transport. */
   readonly way: number
   readonly environment: Environment
   readonly turns: Turns
-  /** Both sides can, and this one wants to. */
+  /** Both sides support compression, and it is enabled here. */
   readonly compress: boolean
-  /** Called once, at the moment when the link stops being one. */
+  /** Called once, when the link closes. */
   readonly onDown: (link: OpenLink, reason: LinkDownReason) => void
 }
 
@@ -69,7 +69,7 @@ export class OpenLink implements Link {
   private handler: LinkHandler | undefined
   private readonly inbound: Inbound
   private readonly outbound: Outbound
-  /** Of a large message whose last part has not come. */
+  /** Collects the parts of a large message until the last one arrives. */
   private readonly parts = new PartCollector()
   private readonly pings = new Map<number, () => void>()
   private nextPing = 1
@@ -92,7 +92,7 @@ export class OpenLink implements Link {
       this.counters,
       {
         bulkDrained: () => this.handler?.bulkDrained(),
-        // On a turn of its own: the owner is in the middle of a send and does not expect `linkDown` there.
+        // Deferred, because the owner is in the middle of a send and does not expect `linkDown` there.
         controlOverflow: () => queueMicrotask(() => this.onControlOverflow()),
       },
     )
@@ -111,7 +111,7 @@ export class OpenLink implements Link {
     return this.outbound.largestBulkBytes
   }
 
-  /** Who gets the messages. Set before any is delivered, because that happens on later turns only. */
+  /** Sets the message handler. Delivery happens only in later turns, so no message precedes this call. */
   setHandler(handler: LinkHandler): void {
     this.handler = handler
   }
@@ -157,7 +157,7 @@ export class OpenLink implements Link {
 
   private onChannelClosed(reason: string): void {
     this.channelEnded = true
-    // What the peer sent before it closed, its farewell among it, still counts.
+    // Still deliver what the peer sent before closing, including its BYE.
     this.inbound.endOfInput(() => this.end({ reason, by: 'transport' }, false))
     for (const resolve of this.onChannelEnded.splice(0)) resolve()
   }
@@ -237,7 +237,7 @@ export class OpenLink implements Link {
 
   private onSilenceTick(): void {
     this.silenceTimer = this.nextSilenceTick()
-    // While we do not read, the peer cannot be heard.
+    // Silence does not count while this side has paused reading.
     this.quietTicks = this.inbound.paused ? 0 : this.quietTicks + 1
     if (this.quietTicks >= TICKS_UNTIL_CLOSED) {
       const silentMs = SILENCE_TICK_MS * TICKS_UNTIL_CLOSED

@@ -14,7 +14,7 @@ import { MessageQueue } from './message-queue.js'
 const FRAME_TARGET_BYTES = 64 * 1024
 /** Bulk goes to the channel while it has less than this on its way: about 2 ms of a fast link. */
 const BULK_WINDOW_BYTES = 256 * 1024
-/** Control may go on above it for as long again. */
+/** Control messages have a larger window, so that they still pass when bulk has filled its own. */
 const CONTROL_WINDOW_BYTES = 1024 * 1024
 /** Bulk frames made ahead, so that the thread pool compresses one while another is sent. */
 const MAX_FRAMES_AHEAD = 2
@@ -25,7 +25,7 @@ interface BulkFrame {
   /** Uncompressed frame, kept until it is sent so that closing never has to wait for a thread. */
   readonly plain: Uint8Array
   readonly messages: number
-  /** What their queue counted for them. */
+  /** The bytes that these messages counted for in the bulk queue. */
   readonly queuedBytes: number
   /** What goes out; undefined while it is being compressed. */
   ready: Uint8Array | undefined
@@ -76,7 +76,7 @@ export class Outbound {
     requireSize(message, MAX_PARTED_BYTES)
     if (this.closed) return false
     const { bulkBufferedBytes } = this
-    // A message that is larger than the queue has its turn too: once the peer has taken half of what waits.
+    // Accept any message once the queue is at most half full, so that one larger than the queue can be sent too.
     if (bulkBufferedBytes > BULK_RESUME_BYTES && bulkBufferedBytes + message.length > MAX_BULK_QUEUE_BYTES) {
       this.bulkRefused = true
       return false
@@ -170,7 +170,7 @@ export class Outbound {
         this.flush()
       },
       () => {
-        // No memory or no thread for it: the frame goes as it is.
+        // Compression failed for lack of memory or threads, so send the frame uncompressed.
         frame.ready = frame.plain
         this.flush()
       },

@@ -11,11 +11,14 @@ import type {
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Relay, RelayStatus } from './link-manager-options.js'
 
-/** Time for finding a server, for the holes in two NATs, and for the handshake. */
+/** Time for the DHT lookup, NAT hole punching and the handshake. */
 const SWARM_HANDSHAKE_TIMEOUT_MS = 15_000
-/** First pause between two looks at the topic; doubled each time up to the maximum. */
+/** The first delay between two lookups of the topic. It doubles up to the maximum. */
 const MEET_MIN_MS = 1_000
-/** An announcement lasts for 20 minutes, and DHT nodes that restart forget all. */
+/**
+ * Stays well below the 20-minute life of an announcement, because DHT nodes also forget announcements when they
+ * restart.
+ */
 const MEET_MAX_MS = 120_000
 /** A server that is found under the topic answers within this time, or is not there any more. */
 const ANSWER_MS = 30_000
@@ -31,7 +34,7 @@ export interface SwarmRelayOptions {
   readonly keyPair: KeyPair
   readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
   readonly logger: Logger
-  /** The topic has been looked at. */
+  /** Called after each successful lookup of the topic. */
   readonly onMet: () => void
 }
 
@@ -40,7 +43,7 @@ export class SwarmRelay implements Relay {
   readonly scheme = SWARM_SCHEME
   readonly handshakeTimeoutMs = SWARM_HANDSHAKE_TIMEOUT_MS
   readonly network: Network
-  /** By address: when it was first found. Those that are not announced any more go at the next look. */
+  /** When each address was first found. Addresses that are no longer announced are dropped at the next lookup. */
   private found = new Map<string, number>()
   private hasMet = false
   private pauseMs = MEET_MIN_MS
@@ -58,12 +61,12 @@ export class SwarmRelay implements Relay {
     }
   }
 
-  /** Of the servers announced under the topic when it was last looked at. */
+  /** The addresses announced under the topic at the last lookup. */
   get addresses(): readonly string[] {
     return [...this.found.keys()]
   }
 
-  /** Servers that may be there and have not had the time to answer: who is to found something waits for them. */
+  /** Servers that may exist but have not had time to answer. A prospective founder waits for them. */
   get awaited(): readonly string[] {
     if (!this.hasMet) return [SWARM_SCHEME]
     const nowMs = this.options.environment.clock.monotonicMs()
@@ -91,10 +94,10 @@ export class SwarmRelay implements Relay {
     if (!this.isMeeting) this.meetLater()
   }
 
-  /** Goes on in the background: a server starts at once, also when no DHT node answers. */
+  /** Listens in the background, so that the server starts at once even if no DHT node answers. */
   private async listen(options: ListenOptions): ReturnType<Network['listen']> {
     const listening = this.options.swarm.network.listen(options)
-    // Others that find this server can reach it from now on.
+    // Look up the topic again soon, now that servers that find this one can reach it.
     listening.then(
       () => this.linkLost(),
       (error: Error) => this.failed(error),
@@ -155,7 +158,7 @@ export class SwarmRelay implements Relay {
   }
 }
 
-/** What the DHT is asked for. It does not show the mesh, and it stays when the mesh secret changes. */
+/** The DHT topic of a mesh. It is a hash that does not reveal the mesh, and it is unaffected by secret rotation. */
 export function swarmTopic(clusterId: string, topic: string): Uint8Array {
   const text = JSON.stringify(['silo-mesh topic 1', clusterId, topic])
   return Uint8Array.from(Buffer.from(contentHash(Buffer.from(text)), 'hex'))

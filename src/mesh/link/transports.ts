@@ -4,14 +4,17 @@ import { serverAtBackend } from './backend-address.js'
 import type { RemoteFacts } from './link.js'
 import { HANDSHAKE_TIMEOUT_MS, type Relay } from './link-manager-options.js'
 
-/** What carries links to some addresses. Of two ways to one server, the one with the lower `place` is the better. */
+/**
+ * A way to carry links to some addresses. Of two transports to one server, the one with the lower `place` is
+ * preferred.
+ */
 export interface Transport {
   readonly place: number
   readonly network: Network
   readonly handshakeTimeoutMs: number
 }
 
-/** The ways from this server to others: the network of its environment first, then the relays in their order. */
+/** This server's transports in order of preference: the environment's network, then the relays. */
 export class Transports {
   /** The network of the environment. */
   readonly first: Transport

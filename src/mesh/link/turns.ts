@@ -5,7 +5,7 @@ export const SLICE_BUDGET_MS = 4
 /** Share of one link before the next one has its turn. */
 const LINK_SLICE_MS = 1
 
-/** Somebody with work that can be done bit by bit. */
+/** A task whose work can be done in slices. */
 export interface SlicedTask {
   /** Works until nothing is left or the monotonic clock has reached `untilMs`; true when more is left. */
   workUntil(untilMs: number): boolean
@@ -52,7 +52,7 @@ export class Turns {
         if (task.workUntil(lastOfAll ? endMs : Math.min(endMs, nowMs + LINK_SLICE_MS))) this.request(task)
       }
     } finally {
-      // Also when a task threw: that is its own defect, the others still have work.
+      // Reschedule even if a task threw, because the other tasks still have work.
       if (this.ready.length > 0) this.schedule()
     }
   }

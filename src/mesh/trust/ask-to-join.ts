@@ -32,7 +32,7 @@ export async function askToJoin(targets: readonly JoinTarget[], options: AskOpti
       const refused =
         error instanceof JoinRefusedError ? error : new JoinRefusedError('unreachable', { cause: error })
       if (!refused.retryable && refused.reason !== 'other-mesh') throw refused
-      // What a server has answered says more than silence.
+      // A server's refusal is more informative than being unreachable.
       if (failure.reason === 'unreachable' || refused.reason === 'no-quorum') failure = refused
     }
   }

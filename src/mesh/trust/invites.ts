@@ -18,12 +18,15 @@ export interface InviteTerms {
   readonly ttlMs: number
 }
 
-/** Names an invite for people. Nobody can join with it. */
+/** A public id for an invite, which cannot be used to join. */
 export function inviteIdOf(fingerprint: Uint8Array): string {
   return Buffer.from(fingerprint.subarray(0, ID_BYTES)).toString('hex')
 }
 
-/** The proof goes into the token, and nowhere else. @throws OverloadedError, and as each strong write */
+/**
+ * Creates an invite. The returned proof belongs in the token and is stored nowhere else.
+ * @throws OverloadedError, and the errors of any strong write
+ */
 export async function createInvite(
   parts: TrustParts,
   { role, ttlMs, uses: usesLeft }: InviteTerms,
@@ -55,7 +58,10 @@ export async function createInvite(
   return { entry, proof }
 }
 
-/** Idempotent. @throws NotFoundError, and as each strong write */
+/**
+ * Idempotent.
+ * @throws NotFoundError, and the errors of any strong write
+ */
 export async function revokeInvite(parts: TrustParts, id: string, options: StrongOptions): Promise<void> {
   const { entries } = parts
   const key = INVITE_PREFIX + id

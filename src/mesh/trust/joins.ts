@@ -15,7 +15,10 @@ const MAX_JOINS = 8
 /** Below the time that a hello may take. */
 const JOIN_TIMEOUT_MS = 4_000
 
-/** Answers servers that bring a token. A strong write spends the token before a secret leaves (invariant Y2). */
+/**
+ * Answers servers that present a token. The token is spent in a strong write before any secret is sent (invariant
+ * Y2).
+ */
 export class Joins {
   private underWay = 0
 
@@ -68,10 +71,10 @@ export class Joins {
   private welcome(serverId: string, publicKey: Uint8Array): Welcome {
     const { entries, exchange, ring } = this.parts
     const bound = entries.binding(serverId)
-    // An operator may have removed it since the write.
+    // An operator may have removed the server since the write.
     if (!bound || !sameBytes(bound.publicKey, publicKey) || !exchange.hasSecret)
       throw new JoinRefusedError('busy')
-    // With a rotated secret an observer could come back under another name, and write.
+    // An observer gets no rotated secret, with which it could rejoin under another name and write.
     const rotated = bound.role === 'observer' ? [] : ring.secrets.rotated
     return { role: bound.role, secrets: { first: ring.secrets.first, rotated } }
   }

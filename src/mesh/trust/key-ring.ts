@@ -6,7 +6,10 @@ import type { Rotation } from './core/entries.js'
 import { type MeshSecrets, mergeRotated, type OfGeneration } from './core/secrets.js'
 import { findSecrets, ROTATED_NAME, writeSecrets } from './key-files.js'
 
-/** Who proves a secret, and on which channel: the proof is worthless for anybody else, and elsewhere. */
+/**
+ * The key and the channel to which a proof is bound, so that it cannot be replayed by another server or on another
+ * channel.
+ */
 export interface Prover {
   readonly handshakeHash: Uint8Array
   readonly publicKey: Uint8Array
@@ -33,7 +36,7 @@ export function isSecretOf(rotation: Rotation, secrets: readonly OfGeneration[])
 
 /** The mesh secrets that this server has. */
 export class KeyRing {
-  /** Resolves when the file has what was added. Never rejects. */
+  /** Resolves when all added secrets have been written to the file. Never rejects. */
   saved: Promise<void> = Promise.resolve()
 
   private constructor(
@@ -41,14 +44,17 @@ export class KeyRing {
     public secrets: MeshSecrets,
   ) {}
 
-  /** Adds what earlier starts have received. @throws ConfigError, DiskError */
+  /**
+   * Opens the ring, adding the secrets that earlier runs received.
+   * @throws ConfigError, DiskError
+   */
   static async open(options: KeyRingOptions, { first, rotated }: MeshSecrets): Promise<KeyRing> {
     const { dataDir, disk } = options
     const kept = dataDir === undefined ? undefined : await findSecrets(disk, `${dataDir}/${ROTATED_NAME}`)
     return new KeyRing(options, { first, rotated: mergeRotated(kept?.rotated ?? [], rotated) })
   }
 
-  /** Of the latest secret; 0 for the first. */
+  /** The generation of the latest secret, or 0 for the founding secret. */
   get generation(): number {
     return this.secrets.rotated.at(-1)?.generation ?? 0
   }

@@ -29,15 +29,15 @@ export function planRotation(parts: TrustParts, without: readonly string[] = [])
   exchange.propose({ generation, bytes })
   const rotation = { generation, fingerprint: fingerprintOf(bytes), unbound: unboundKeys(parts, without) }
   return {
-    // A group that has grown meanwhile has members whose keys are not listed.
+    // Fail if the group has grown in the meantime, because the new members' keys are not listed.
     comparisons: [ROTATION_KEY, GROUP_MEMBERS_KEY].map((key) => entries.unchanged(key)),
     operations: [put(ROTATION_KEY, encodeRotation(rotation))],
   }
 }
 
 /**
- * Members whose key has no binding. After the first rotation a member cell proves nothing. A server with an old secret may
- * have given one to a peer that was cut off.
+ * The keys of trusted members that have no binding. After the first rotation a member cell alone proves nothing,
+ * because a server with an old secret may have given one to a peer that was cut off.
  */
 function unboundKeys(parts: TrustParts, without: readonly string[]): Uint8Array[] {
   const { directory, entries, exchange, ring, serverId } = parts
@@ -64,8 +64,9 @@ function lockedOut(parts: TrustParts, members: readonly ReplicaId[]): ReplicaId[
 }
 
 /**
- * A server that has just joined binds its key within a second, and may become a voter meanwhile. So learners are waited for,
- * too. The wait is bounded: one that has died never binds its key.
+ * Waits briefly until the keys of all group members are known. A new server binds its key within a second and may
+ * become a voter meanwhile, so learners are awaited too. The wait is bounded, because a server that has died never
+ * binds its key.
  */
 async function awaitKeys(parts: TrustParts, options: StrongOptions): Promise<StrongOptions> {
   const { clock, scheduler } = parts.environment
@@ -84,7 +85,10 @@ async function awaitKeys(parts: TrustParts, options: StrongOptions): Promise<Str
   return { ...options, timeoutMs: Math.max(1, Math.floor(timeoutMs - spentMs())) }
 }
 
-/** Without a majority the group could not even invite the others again. @throws TrustChangeRefusedError */
+/**
+ * Refuses a rotation that would lock out a majority, after which the group could not even invite those voters again.
+ * @throws TrustChangeRefusedError
+ */
 function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void {
   const { voters } = parts.configuration()
   const unknown = lockedOut(parts, voters)
@@ -96,8 +100,8 @@ function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void
 }
 
 /**
- * Resolves when the rotation is in the strong store, and its secret on this server's disk.
- * @throws TrustChangeRefusedError, and as each strong write
+ * Resolves when the rotation is in the strong store and its secret is on this server's disk.
+ * @throws TrustChangeRefusedError, and the errors of any strong write
  */
 export async function rotate(parts: TrustParts, options: StrongOptions): Promise<void> {
   return commit(parts, 'rotation of the mesh secret', await awaitKeys(parts, options), () => {
@@ -107,8 +111,9 @@ export async function rotate(parts: TrustParts, options: StrongOptions): Promise
 }
 
 /**
- * One strong write retires the servers, unbinds their keys and rotates the secret. It deletes all invites, since they may
- * know the tokens. @throws RetirementRefusedError, and as each strong write
+ * Retires the servers, unbinds their keys and rotates the secret in one strong write. It also deletes all invites,
+ * since the removed servers may know the tokens.
+ * @throws RetirementRefusedError, and the errors of any strong write
  */
 export async function remove(
   parts: TrustParts,

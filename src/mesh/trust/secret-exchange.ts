@@ -13,7 +13,7 @@ import type { TrustStore } from './trust-store.js'
 
 export interface SecretExchangeOptions {
   readonly entries: TrustStore
-  /** The entries as the whole log here has them, also its end that is not known to be committed. */
+  /** The trust entries after applying the whole local log, including entries not known to be committed. */
   readonly logged: () => TrustStore | undefined
   readonly ring: KeyRing
   readonly logger: Logger
@@ -29,14 +29,14 @@ export class SecretExchange {
   /** The rotation by which the open links were judged. */
   private applied: Rotation | undefined
   private hasApplied = false
-  /** What each peer has sent. It may be ahead of the strong store here. */
+  /** The secrets that each peer has sent, which may be newer than the local strong store. */
   private readonly offered = new WeakMap<Link, readonly OfGeneration[]>()
   /** Secrets of rotations that this server has proposed, until one has happened. */
   private proposed: OfGeneration[] = []
 
   constructor(private readonly options: SecretExchangeOptions) {}
 
-  /** The latest secret of this server is the one that its strong store names. */
+  /** Whether this server's latest secret is the one that its strong store names. */
   get hasSecret(): boolean {
     this.refresh()
     return this.applied ? this.hasApplied : this.options.ring.generation === 0
@@ -55,8 +55,9 @@ export class SecretExchange {
   }
 
   /**
-   * A crash may keep the secret of a rotation and lose the commit index. The secret proves that the rotation committed. Without
-   * its keys this server could admit no peer, and so would never learn that again.
+   * Checks the key against the whole local log. A crash may keep a rotation's secret but lose the commit index.
+   * Having the secret proves that the rotation committed, and without the rotation's keys this server could admit no
+   * peer and so would never learn the commit index again.
    */
   private isKnownInLog(serverId: string, { publicKey }: Prover): boolean {
     const logged = this.options.logged()
@@ -123,11 +124,13 @@ export class SecretExchange {
     const { entries, ring } = this.options
     const { remoteAddress, serverId } = link.remote
     if (ring.generation === 0 || entries.binding(serverId)?.role === 'observer') return
-    // A backend could read it.
+    // Never send secrets over a link through a backend, which could read them.
     if (serverAtBackend(remoteAddress) !== undefined) return
     link.sendControl(encodeMessage([MessageType.secrets, generationsToWire(ring.secrets.rotated)]))
   }
 }
 
-/** When the secret of a rotation is dropped, the mesh rotates again. */
+/**
+ * Older proposals are dropped. If one of them commits after all, its secret is missing and the mesh rotates again.
+ */
 const MAX_PROPOSED_SECRETS = 8

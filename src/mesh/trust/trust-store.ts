@@ -14,7 +14,10 @@ import {
 
 /** Bindings, the rotation and invites, as this server's copy of the strong store has them. */
 export class TrustStore {
-  /** By the stored value: an unchanged entry gives the same object, and costs no decoding for each message. */
+  /**
+   * A cache keyed by the stored value, so that an unchanged entry yields the same object and is not decoded for
+   * every message.
+   */
   private readonly decoded = new WeakMap<Uint8Array, unknown>()
 
   constructor(private readonly store: () => Pick<StrongStore, 'get' | 'list'>) {}
@@ -37,7 +40,7 @@ export class TrustStore {
     return invites
   }
 
-  /** Holds while that key is as it is now. */
+  /** A comparison that succeeds only while the key keeps its current revision. */
   unchanged(key: string): Comparison {
     return { key, target: 'mod-revision', operator: '=', operand: this.store().get(key)?.modRevision ?? 0 }
   }

@@ -20,12 +20,12 @@ export interface TrustUpkeepOptions {
   /** It belongs to a strong group, and may write there. */
   readonly canWrite: () => boolean
   readonly canRotate: boolean
-  /** Roles may be other ones now. */
+  /** Called when the roles of servers may have changed. */
   readonly onChanged: () => void
 }
 
 const LOOK_EVERY_MS = 1_000
-/** A server that lacks the secret at so many looks in a row assumes that nobody has it. */
+/** A server that lacks the secret in this many consecutive checks assumes that no server has it. */
 const LOOKS_WITHOUT_SECRET = 10
 
 /**

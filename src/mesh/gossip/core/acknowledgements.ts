@@ -1,7 +1,10 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { MAX_SERVERS, type PartitionRows } from './messages.js'
 
-/** What the journal of each server holds, this one included: per replica, the numbers that QUORUM counts. */
+/**
+ * For each server, including this one, the sequence number of each replica that is durable in its journal. QUORUM
+ * writes are counted against this table.
+ */
 export class Acknowledgements {
   private readonly byServer = new Map<string, Map<string, number>>()
 
@@ -17,8 +20,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Returns whether the number rose. In a full table a new server takes the place of one that has left the mesh. So
-   * only members beyond `MAX_SERVERS` are not counted.
+   * Raises a server's number and returns whether it rose. When the table is full, a new server replaces one that has
+   * left the mesh, so only members beyond `MAX_SERVERS` go uncounted.
    */
   raise(server: string, partition: string, replica: ReplicaId, number: number): boolean {
     let held = this.byServer.get(server)
@@ -34,8 +37,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Drops what is no longer counted: servers that have left the mesh, and replicas that are gone. `exists`: whether a
-   * replica is still here. A server whose member cell is still on its way acknowledges again by itself.
+   * Drops servers that have left the mesh, and replicas for which `exists` is false. Dropping a server whose member
+   * cell has not arrived yet is harmless, because it repeats its acknowledgements.
    */
   prune(exists: (partition: string, replica: ReplicaId) => boolean): void {
     for (const [server, held] of this.byServer) {
@@ -60,7 +63,7 @@ export class Acknowledgements {
     return this.byServer.get(server)?.get(topicKey(partition, replica)) ?? 0
   }
 
-  /** A replica is gone with all its cells: nobody asks who holds them. */
+  /** Drops the rows of a replica whose cells have all been removed. */
   forget(partition: string, replica: ReplicaId): void {
     const topic = topicKey(partition, replica)
     for (const held of this.byServer.values()) held.delete(topic)

@@ -21,7 +21,7 @@ export class Acknowledger {
   readonly table: Acknowledgements
   /** Merged but not yet durable here, in order of journal position; bounded by what the journal takes. */
   private readonly undurable: Stored[] = []
-  /** Replicas that are being loaded, each with the acknowledgement that waits for the end of that. */
+  /** The replicas that are being loaded, each with the acknowledgement that is held back until the load ends. */
   private readonly deferred = new Map<string, PartitionRows | undefined>()
 
   constructor(
@@ -42,8 +42,8 @@ export class Acknowledger {
   }
 
   /**
-   * Many deltas of a replica follow: one acknowledgement at the end says the same as one for each. The caller must call
-   * the returned function at that end. Reminders go on meanwhile.
+   * Holds back a replica's acknowledgements while many of its deltas arrive, since one cumulative acknowledgement
+   * covers them all. The caller must call the returned function afterwards. Periodic reminders continue meanwhile.
    */
   defer(partition: string, replica: ReplicaId): () => void {
     const topic = topicKey(partition, replica)
@@ -55,7 +55,9 @@ export class Acknowledger {
     }
   }
 
-  /** A new link: its server may wait for what was lost with an earlier one, or what it forgot in a crash. */
+  /**
+   * Resends acknowledgements over a new link, since the peer may have lost them with an earlier link or in a crash.
+   */
   introduce(peer: Peer): void {
     for (const holder of this.table.servers()) {
       if (holder === peer.server) continue
@@ -64,13 +66,15 @@ export class Acknowledger {
     }
   }
 
-  /** Now and then: drops what belongs to replicas that are gone. */
+  /** Drops the rows of replicas that no longer exist. Called periodically. */
   prune(): void {
     const { partitions } = this.ports
     this.table.prune((partition, replica) => partitions.get(partition)?.replica(replica) !== undefined)
   }
 
-  /** Now and then: all that this server holds of writers to whom that peer is the way. */
+  /**
+   * Repeats this server's acknowledgements for all writers that are reached through the peer. Called periodically.
+   */
   remind(peer: Peer): void {
     const { serverId } = this.ports
     this.sendRows(
@@ -102,8 +106,7 @@ export class Acknowledger {
     for (const { partition, rows } of message.partitions) {
       for (const row of rows) {
         const hosted = this.ports.partitions.get(partition)
-        // Rows of a replica that is unknown here are dropped, since its holders send them again. So the table has known
-        // replicas only.
+        // Drop rows of unknown replicas, which keeps the table bounded. Their holders will send them again.
         if (!hosted?.replica(row.replica)) continue
         if (row.replica === hosted.ownReplica.replica && row.first > hosted.ownReplica.known) {
           if (!peer.isObserver) this.ports.ownWritesLost(row.replica, row.first, partition)
@@ -133,12 +136,12 @@ export class Acknowledger {
   /** Sends the rows to their writer when it is linked, and to all linked servers otherwise. */
   private acknowledge(rows: PartitionRows): void {
     const origin = serverOfReplica(rows.rows[0]!.replica)
-    // Own writes of an earlier incarnation: nobody waits for them.
+    // Nobody is waiting for the writes of this server's earlier incarnations.
     if (origin === this.ports.serverId) return
     this.passOn(undefined, origin, { server: this.ports.serverId, partitions: [rows] })
   }
 
-  /** Forwards rows that raised a number here. Each row does so only once, so forwarding ends. */
+  /** Forwards rows that raised a number here. A row can do so only once, so forwarding terminates. */
   private relay(source: Peer, origin: string, server: string, rows: PartitionRows): void {
     if (origin !== source.server && origin !== server) {
       this.passOn(source, origin, { server, partitions: [rows] })

@@ -10,19 +10,24 @@ import type { ReplicatorPorts } from './ports.js'
 export const MAX_CATCH_UP_BYTES = 16 * 1024 * 1024
 /** The same after so many rounds of anti-entropy in which pieces came: links that are slow, or break often, must get on. */
 export const MAX_CATCH_UP_ROUNDS = 20
-/** After so many rounds without a piece, those that wait are dropped. Their sender begins again at the next digest. */
+/**
+ * Buffered pieces are dropped after this many rounds without a new one. The sender starts again at the next digest.
+ */
 export const IDLE_ROUNDS = 10
-/** After so many rounds without a piece, the count of rounds is dropped as well. */
+/** A topic's round count is dropped after this many rounds without a piece. */
 const FORGET_ROUNDS = 600
-/** No further piece is merged in one call after so many bytes. The first pieces are small, for code that is not compiled yet. */
+/**
+ * One call stops merging after this many bytes. The limit is low because the first merges run before the JIT has
+ * compiled the code.
+ */
 const BYTES_AT_ONCE = 4 * 1024
 
 /** Consecutive pieces of one replica from one peer. */
 interface CatchUp extends Topic {
   readonly peer: Peer
-  /** Encoded: decoded cells take ten times the memory. */
+  /** The pieces stay encoded, because decoded cells take ten times the memory. */
   readonly pieces: Uint8Array[]
-  /** So many of the first pieces may be merged. */
+  /** How many leading pieces may be merged. */
   ready: number
   to: number
   horizon: number
@@ -41,14 +46,15 @@ export interface CatchUpActions {
 }
 
 /**
- * Keeps the pieces of a catch-up back until the last one is here (invariant D7, docs/internals/replication.md). A piece lacks the cells that
- * later writes have overwritten, so it may hold half of a batch. If its sender were lost for good, that half would stay.
- * Pieces that wait are not journalled, acknowledged or sent on. Message and tick in, merges out; no time, no IO.
+ * Buffers the pieces of a catch-up until the last one has arrived (invariant D7, docs/internals/replication.md). A
+ * piece omits cells that later writes have overwritten, so it may contain only half of a batch. If the sender were
+ * then lost permanently, the batch would stay half applied. Buffered pieces are not journalled, acknowledged or
+ * forwarded. Pure: no time and no IO.
  */
 export class CatchUps {
-  /** By peer and topic. An entry goes with its last piece. */
+  /** By peer and topic. An entry is removed with its last piece. */
   private readonly byPeer = new Map<Peer, Map<string, CatchUp>>()
-  /** By topic. An entry goes when a delta reaches its horizon, or after `FORGET_ROUNDS`. */
+  /** By topic. An entry is removed when a delta reaches its horizon, or after `FORGET_ROUNDS`. */
   private readonly waits = new Map<string, Wait>()
   private bytes = 0
   private round = 0
@@ -70,13 +76,16 @@ export class CatchUps {
     return count
   }
 
-  /** Whether the delta waits, or was refused. If not, the caller merges it now, or finds a gap before it. */
+  /**
+   * Returns true if the delta was buffered or refused. Otherwise the caller merges it now, or detects a gap before
+   * it.
+   */
   holds(peer: Peer, delta: Delta, bytes: Uint8Array): boolean {
     if (delta.repair || (this.isEmpty && this.waits.size === 0 && delta.to === delta.horizon)) return false
     const topic = topicKey(delta.partition, delta.replica)
     const catchUp = this.continued(peer, topic, delta) ?? this.begin(peer, topic, delta)
     if (!catchUp) return false
-    // Pieces come faster than the journal takes them.
+    // Pieces are arriving faster than the journal accepts them, so refuse this one and resynchronise later.
     if (this.bytes > 2 * MAX_CATCH_UP_BYTES) {
       peer.needsReset = true
       return true
@@ -90,7 +99,10 @@ export class CatchUps {
     return true
   }
 
-  /** A peer that is below the horizon itself cannot send the rest. What it has is merged, and compared (invariant D5). */
+  /**
+   * A peer that is itself below the horizon cannot send the rest, so its pieces are merged now and compared later
+   * (invariant D5).
+   */
   onDigest(peer: Peer, { partitions }: DigestMessage): void {
     const catchUps = this.byPeer.get(peer)
     if (!catchUps) return
@@ -122,7 +134,10 @@ export class CatchUps {
     this.resume()
   }
 
-  /** A sender that begins again, or skips something, will not complete what waits. */
+  /**
+   * Returns the catch-up that the delta continues. If the sender has restarted or skipped a range, the incomplete
+   * pieces are dropped.
+   */
   private continued(peer: Peer, topic: string, { from }: Delta): CatchUp | undefined {
     const catchUp = this.byPeer.get(peer)?.get(topic)
     if (!catchUp || from === catchUp.to) return catchUp
@@ -141,7 +156,7 @@ export class CatchUps {
     return catchUp
   }
 
-  /** Counts the round, if so. */
+  /** Whether the piece must be buffered. If so, the current round counts towards the topic's limit. */
   private mustWait(topic: string, span: Topic & Pick<Delta, 'to' | 'horizon'>): boolean {
     if (span.horizon <= span.to) this.waits.delete(topic)
     if (span.horizon <= Math.max(span.to, this.positionOf(span).horizon)) return false
@@ -193,7 +208,7 @@ export class CatchUps {
 
   private dropUnready(catchUp: CatchUp): void {
     const dropped = catchUp.pieces.splice(catchUp.ready)
-    // No later piece continues the dropped ones.
+    // Make sure that no later piece is taken as a continuation of the dropped ones.
     if (dropped.length > 0) catchUp.to = -1
     this.removed(catchUp, dropped)
   }

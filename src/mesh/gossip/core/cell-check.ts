@@ -2,7 +2,7 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import { CellSums } from '../../../state/partition/cell-sums.js'
 import type { Partition } from '../../../state/partition/partition.js'
 
-/** Cells of a replica that do not add up to the checksum kept of them. */
+/** A replica whose cell hashes do not add up to its running checksum. */
 export interface AlteredCells {
   readonly partition: Partition
   readonly replica: ReplicaId
@@ -11,8 +11,8 @@ export interface AlteredCells {
 }
 
 /**
- * One scan of all cells of this server: adds up their hashes and compares the sums with the checksums that are kept
- * while cells change. Memory that flips a bit, or a defect, alters a cell without its checksum.
+ * One scan of all local cells, which recomputes each replica's checksum and compares it with the running one. A bit
+ * flip or a defect changes a cell without updating the running checksum.
  */
 export class CellCheck {
   private readonly waiting: CellSums[]
@@ -25,7 +25,7 @@ export class CellCheck {
     return this.waiting.length === 0
   }
 
-  /** Scans so many rows. Returns what is altered in a partition when its last row has been scanned. */
+  /** Scans up to `rows` rows. Returns a partition's altered replicas once its last row has been scanned. */
   work(rows: number): readonly AlteredCells[] {
     const sums = this.waiting.at(-1)
     sums?.walk(rows)

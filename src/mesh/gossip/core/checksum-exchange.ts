@@ -16,9 +16,9 @@ import type { ReplicatorPorts } from './ports.js'
 import { Repairs } from './repairs.js'
 
 /**
- * Finds state that is unequal although the vectors are equal, and repairs it from the copy that is right
- * (invariant S1). Servers compare the checksum of each replica's cells. Each also scans its own cells, since
- * memory can alter a cell without its checksum. Message and tick in, messages out; no time, no IO.
+ * Detects servers whose version vectors are equal but whose cells differ, and repairs them from the correct copy
+ * (invariant S1). Servers compare a checksum of each replica's cells. Each server also scans its own cells, since
+ * memory corruption can change a cell without updating the checksum. Pure: no time and no IO.
  */
 export class ChecksumExchange {
   private readonly repairs = new Repairs()
@@ -60,8 +60,8 @@ export class ChecksumExchange {
   }
 
   /**
-   * A scan found cells that do not add up to the checksum kept of them. From now on the checksum is that of the cells
-   * as they are, so that it stays true while they change and are repaired.
+   * Handles cells that a scan found inconsistent with their running checksum. The checksum is reset to match the
+   * actual cells, so that it stays correct while they change and are repaired.
    */
   cellsAltered(altered: readonly AlteredCells[]): void {
     for (const { partition, replica, sum } of altered) {
@@ -127,7 +127,7 @@ export class ChecksumExchange {
     this.pump(peer)
   }
 
-  /** Whether this delta of a repair was requested from that peer: nothing else may overwrite what is known. */
+  /** Whether this repair delta was requested from that peer. No other delta may overwrite known writes. */
   accepts(peer: Peer, { partition, replica }: Delta): boolean {
     return this.repairs.accepts(peer.server, partition, replica)
   }
@@ -137,7 +137,10 @@ export class ChecksumExchange {
     if (this.repairs.merged(partition, replica, to)) this.ports.reports?.repaired?.(partition, replica)
   }
 
-  /** Cells of this server itself were altered in memory. Its journal holds them as they were written. */
+  /**
+   * Restores this server's own cells from a repair delta. They were corrupted only in memory, and the journal still
+   * holds them as written.
+   */
   restoreOwn(partition: Partition, delta: Delta): void {
     partition.restoreOwn(delta)
     this.repaired(delta)

@@ -22,7 +22,7 @@ export const MAX_DEFINITIONS_WANTED = 128 * 1024
 /** Waiting deltas that are merged in one turn; the rest follows on later turns. */
 const DELTAS_PER_TURN = 2
 
-/** A delta that names definitions which are not here, or that came behind such a one. */
+/** A delta that refers to missing definitions, or that is queued behind one that does. */
 export interface WaitingDelta {
   readonly delta: Delta
   readonly bytes: Uint8Array
@@ -31,15 +31,15 @@ export interface WaitingDelta {
 }
 
 /**
- * Brings the definitions of large items to this server before the cells that name them (invariant D6). A delta that
- * names an unknown one waits, and its sender is asked for the text. Each text is asked of one server at a time, so it
- * comes once, whatever number of peers send cells of the item.
+ * Fetches the definitions of large items before the cells that refer to them are merged (invariant D6). A delta with
+ * an unknown definition is buffered, and its sender is asked for the text. Each text is requested from one server at
+ * a time, so it is transferred once however many peers send cells of the item.
  *
- * A peer that has removed the item since has no definition any more. Its delta is merged then, and the item is not shown:
- * the removal arrives later, or the definition comes from another peer.
+ * A peer that has since removed the item no longer has the definition. Its delta is then merged, but the item stays
+ * hidden until the removal arrives or another peer supplies the definition.
  */
 export class DefinitionExchange {
-  /** Hash → the server that was asked for it and has not answered. A lost link removes its own. */
+  /** By hash, the server with an unanswered request for it. Losing a link removes that server's entries. */
   private readonly asked = new Map<string, string>()
 
   constructor(
@@ -50,7 +50,7 @@ export class DefinitionExchange {
     private readonly merge: (peer: Peer, delta: Delta, bytes: Uint8Array) => void,
   ) {}
 
-  /** Whether the delta has to wait, or was refused. If not, it can be merged now. */
+  /** Returns true if the delta was buffered or refused. Otherwise it can be merged now. */
   holds(peer: Peer, delta: Delta, bytes: Uint8Array): boolean {
     const missing = this.isOfUse(peer, delta) ? this.missingIn(peer, delta) : []
     if (missing.length === 0 && peer.waiting.length === 0) return false
@@ -64,7 +64,10 @@ export class DefinitionExchange {
     return true
   }
 
-  /** A delta that does not fit here needs no definitions. Behind others that wait, nobody knows yet. */
+  /**
+   * Whether the delta may be mergeable, since otherwise it needs no definitions. Behind other buffered deltas that
+   * cannot be known yet, so it is assumed.
+   */
   private isOfUse(peer: Peer, { partition: name, replica, from, to, repair }: Delta): boolean {
     const partition = this.ports.partitions.get(name)
     if (!partition) return false
@@ -98,7 +101,7 @@ export class DefinitionExchange {
       this.askOthers()
       return
     }
-    // While the journal takes no more, nothing can be merged either. It is requested again later.
+    // Nothing can be merged while the journal is full, so drop the definition and request it again later.
     if (this.ports.store(bytes) === undefined) return
     for (const key of this.ports.definitions.take(hash, text))
       for (const partition of this.ports.partitions.values()) partition.nowShown(key)
@@ -110,7 +113,7 @@ export class DefinitionExchange {
     this.resume(peer)
   }
 
-  /** Merges what need not wait any more, in the order in which it came. */
+  /** Merges the deltas that are no longer blocked, in arrival order. */
   private resume(peer: Peer): void {
     for (let merged = 0; this.peers.get(peer.server) === peer; merged++) {
       const next = peer.waiting[0]
@@ -132,7 +135,10 @@ export class DefinitionExchange {
     }
   }
 
-  /** Now and then, and when a server cannot answer any more: what is still missing is asked of those who may have it. */
+  /**
+   * Requests the missing definitions from peers that may have them. Called periodically, and when a server can no
+   * longer answer.
+   */
   askOthers(): void {
     for (const peer of this.peers.values()) {
       for (const { missing } of peer.waiting) if (missing.size > 0) this.ask(peer, missing)
@@ -154,12 +160,12 @@ export class DefinitionExchange {
       this.ports.definitions.dropUnnamed()
   }
 
-  /** From time to time: a peer that lacked a definition may have it by now. */
+  /** Forgets which definitions peers lacked, since they may have them by now. Called periodically. */
   forgetLacks(): void {
     for (const { lacks } of this.peers.values()) lacks.clear()
   }
 
-  /** A link to that server has come or gone: what was asked of it before will not be answered. */
+  /** Reissues the requests sent to a server whose link has opened or closed, since they will not be answered. */
   linkChanged(server: string): void {
     for (const [hash, asked] of this.asked) if (asked === server) this.asked.delete(hash)
     this.askOthers()

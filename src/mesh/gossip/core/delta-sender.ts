@@ -32,7 +32,10 @@ export class DeltaSender {
     })
   }
 
-  /** Definitions first: the peer has deltas that wait for them. Returns false when the link took nothing. */
+  /**
+   * Sends definitions first, because the peer has deltas waiting for them. Returns false if the link accepted
+   * nothing.
+   */
   private sendNext(peer: Peer): boolean {
     if (peer.wanted.size === 0) return peer.behind.size > 0 ? this.sendNews(peer) : this.sendRepair(peer)
     peer.blocked = !this.definitions.send(peer)
@@ -44,7 +47,7 @@ export class DeltaSender {
     const [key, { partition: name, replica }] = peer.behind.entries().next().value!
     const partition = this.ports.partitions.get(name)
     peer.behind.delete(key)
-    // Dropped since, here or there.
+    // This server or the peer has dropped the partition in the meantime.
     if (!partition || !peer.hosts(name)) return true
     if (this.ports.observes && serverOfReplica(replica) !== this.ports.serverId) return true
     const from = peer.position(name, replica)

@@ -16,9 +16,9 @@ export function knownRows(partitions: ReadonlyMap<string, Partition>): KnownRows
 }
 
 /**
- * Joins the parts of a list that is sent in several messages. Of a replica that is known here every row is kept, so
- * what is kept is bounded by what is here; of unknown ones at most `MAX_DIGEST_ROWS`, and `isCut` then says that rows
- * are missing. A list that is too long closes no link: what is known grows with each exchange.
+ * Reassembles a list of rows that was sent in several messages. Rows of locally known replicas are all kept, which
+ * local state bounds. At most `MAX_DIGEST_ROWS` rows of unknown replicas are kept, and `isCut` reports any that were
+ * dropped. An overlong list does not close the link, because each exchange makes more replicas known.
  */
 export class RowParts {
   isCut = false

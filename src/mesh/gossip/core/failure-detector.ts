@@ -14,7 +14,10 @@ export interface FailureDetectorOptions {
 
 /** Heartbeats remembered for mean and deviation. */
 const WINDOW = 64
-/** Floor of the deviation, as a share of the expected interval: perfect regularity must not mean impatience. */
+/**
+ * The minimum standard deviation, as a fraction of the expected interval. Without it, perfectly regular heartbeats
+ * would make the slightest delay look fatal.
+ */
 const MIN_DEVIATION_SHARE = 0.25
 
 export class ArrivalHistory {
@@ -34,17 +37,23 @@ export class ArrivalHistory {
     this.lastMs = nowMs
     this.hastened = false
     if (gap <= 0) return
-    // A long silence that ended says nothing about the rhythm; it would only make the detector blind.
+    // Cap the sample, because one long silence would inflate the mean and make the detector slow.
     this.gaps.push(Math.min(gap, this.options.intervalMs + this.options.acceptablePauseMs))
     if (this.gaps.length > WINDOW) this.gaps.shift()
   }
 
-  /** This server itself was not running for so long: the silence in that time was its own (Lifeguard's idea). */
+  /**
+   * Discounts a period in which this server itself was stalled, so that it does not count as the peer's silence (as
+   * in Lifeguard).
+   */
   forgive(lagMs: number, nowMs: number): void {
     this.lastMs = Math.min(nowMs, this.lastMs + lagMs)
   }
 
-  /** Something speaks against the server: its silence counts as so much longer, once until it is heard again. */
+  /**
+   * Adds `byMs` to the server's silence because of other evidence of failure. It applies once until the server is
+   * heard again.
+   */
   hasten(byMs: number): void {
     if (this.hastened) return
     this.hastened = true

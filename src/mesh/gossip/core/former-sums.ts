@@ -35,11 +35,11 @@ export interface FormerSumsPorts {
   readonly peers: ReadonlyMap<string, Peer>
   /** All servers that host the partition, this one included, whether alive or not. */
   knownServers(partition: string): readonly string[]
-  /** Nobody writes as this replica any more, as far as known. */
+  /** Whether the replica is known to write no more. */
   isFormer(replica: ReplicaId): boolean
   /** Requests all cells of a replica from a linked server. */
   requestCopy(peer: Peer, partition: string, replica: ReplicaId): void
-  /** All known servers hold the same of the replica. */
+  /** Called when all known servers hold the same cells of the replica. */
   agreed(partition: string, replica: ReplicaId): void
 }
 
@@ -52,16 +52,18 @@ interface Comparison {
 }
 
 /**
- * What is left of a former replica whose last holder died in the middle of a catch-up (invariant D5).
+ * Reconciles a former replica whose last complete holder died in the middle of a catch-up (invariant D5).
  *
- * The others know its writes up to a number below the horizon. Each of them may lack cells that were overwritten by
- * writes which nobody has any more. Another server, which had been further behind, may still hold these cells. So the
- * servers compare what they hold, and take copies from each other, until all known servers hold the same. Then nothing
- * more can come, and the state counts as complete.
+ * The remaining servers know its writes only up to a number below the horizon. Each may lack cells that were
+ * overwritten by writes that are now lost, while a server that was further behind may still hold those cells. The
+ * servers therefore compare checksums and copy cells from each other until all known servers agree. Nothing more can
+ * arrive then, so the state counts as complete.
  *
- * The agreement decides nothing for good. A server that nobody knew may come with more of the replica: then the state
- * is incomplete again, and all compare again. For this reason the horizon stays as it is. The agreement is not
- * journalled either: after a restart a server compares again. Call and message in, message out; no time, no IO.
+ * The agreement is provisional. A previously unknown server may appear with more of the replica's writes, which
+ * makes the state incomplete again and restarts the comparison. For that reason the horizon is left unchanged. The
+ * agreement is not journalled either, so a server compares again after a restart.
+ *
+ * Pure: no time and no IO.
  */
 export class FormerSums {
   /** One for each former replica that is incomplete here. */
@@ -69,7 +71,10 @@ export class FormerSums {
 
   constructor(private readonly ports: FormerSumsPorts) {}
 
-  /** Asks the linked servers whose last report differs. With `all` also about what has been agreed on: others may have come. */
+  /**
+   * Queries the linked servers whose last report differs. With `all`, replicas that were already agreed on are
+   * included, since new servers may have joined.
+   */
   ask(all: boolean): void {
     const open = new Map<string, { readonly partition: Partition; readonly state: ReplicaState }>()
     for (const partition of this.ports.partitions.values()) {
@@ -108,8 +113,8 @@ export class FormerSums {
   }
 
   /**
-   * Servers that are not known to hold the same of a former replica as this one. A linked server counts before it is
-   * known as a member: one that has just started knows nobody.
+   * The servers not yet known to hold the same cells of a former replica as this one. Linked servers count even
+   * before they are known as members, because a server that has just started knows no members.
    */
   awaited(partition: Partition, state: ReplicaState): string[] {
     const reports = this.comparisons.get(topicKey(partition.name, state.replica))?.reports
@@ -161,7 +166,7 @@ function isEqual({ first, second }: ReplicaRow, state: ReplicaState): boolean {
   return first === state.known && second === sumOf(state)
 }
 
-/** Over all cells that a later write of the replica may have overwritten. */
+/** A checksum over all cells that a later write of the replica may have overwritten. */
 function sumOf({ checksum, provisionals }: ReplicaState): number {
   return (checksum + provisionals) | 0
 }

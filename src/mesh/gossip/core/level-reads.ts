@@ -13,13 +13,13 @@ import {
   positionsToTuple,
 } from './position-messages.js'
 
-/** How fresh a read is to be, beyond what is here. */
+/** The read levels that need more than the local state. */
 export type FreshLevel = 'QUORUM' | 'STRONG'
 
 export interface LevelRead {
   readonly partition: Partition
   readonly level: FreshLevel
-  /** The state is fresh enough at this very moment: read it now. */
+  /** Called when the state is fresh enough. Read it synchronously in this call. */
   ready(): void
 }
 
@@ -29,7 +29,7 @@ export interface LevelReadPorts {
   readonly acknowledgements: Acknowledgements
   /** All servers that host the partition, this one included, whether alive or not. */
   knownServers(partition: string): readonly string[]
-  /** Whether this server has met its mesh: before, it cannot know how many servers a majority takes. */
+  /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
   /** Continues on a later turn of the event loop. */
   soon(task: () => void): void
@@ -44,18 +44,18 @@ export interface ReadProgress {
 /** Rounds of one partition and level that wait for answers or for the state; later reads gather in one behind them. */
 export const MAX_ROUNDS = 16
 
-/** Reads that are answered together: all began before the requests of their round went out. */
+/** A batch of reads that are answered together. All of them began before the round's requests were sent. */
 interface Round {
-  /** 0 until it is asked for. */
+  /** 0 until the round's requests are sent. */
   number: number
   readonly partition: Partition
   readonly level: FreshLevel
   readonly reads: Set<LevelRead>
   /** Other servers that have answered. */
   readonly answered: Set<string>
-  /** What they hold together, per replica. */
+  /** The highest sequence number of each replica in their answers. */
   readonly points: Map<ReplicaId, number>
-  /** Where this server was found behind last. */
+  /** The replica on which this server was last found to be behind, which is checked first. */
   behind: ReplicaId | undefined
 }
 
@@ -80,7 +80,7 @@ interface Asking {
 export class LevelReads {
   private readonly asking = new Map<string, Asking>()
   private readonly rounds = new Set<Round>()
-  /** Rounds that nobody has been asked for yet: the reads that begin now join them. */
+  /** The rounds whose requests have not been sent yet. New reads join these. */
   private readonly open = new Map<string, Round>()
   private readonly flying = new Map<string, number>()
   private readonly roundOf = new Map<LevelRead, Round>()
@@ -116,7 +116,7 @@ export class LevelReads {
     this.checkRound(round)
   }
 
-  /** Nobody waits for it any more. */
+  /** Cancels a read whose caller is no longer waiting. */
   cancel(read: LevelRead): void {
     const round = this.roundOf.get(read)
     if (!round) return
@@ -160,7 +160,8 @@ export class LevelReads {
     const { isCut, partitions: parts } = asking.parts
     asking.parts = new RowParts(this.known)
     asking.requested = undefined
-    // What it holds of replicas unknown here is not all there: no answer. They are known here soon (invariant L1).
+    // A truncated answer does not count (invariant L1). Ask again, since the unknown replicas will soon be known
+    // here.
     if (isCut) {
       this.sendSoon()
       return
@@ -189,7 +190,7 @@ export class LevelReads {
     })
   }
 
-  /** Open rounds are asked for as soon as a server can be asked. */
+  /** Closes the open rounds to new reads as soon as some server is free to take a request. */
   private closeOpen(): void {
     const all = [...this.asking.values()]
     if (all.every(({ requested }) => requested !== undefined)) return
@@ -272,14 +273,14 @@ function takeAnswer(round: Round, server: string, parts: readonly PartitionRows[
 }
 
 /**
- * Whether the own state shows all of it. To have reached the number is not enough: what was overwritten since may be
- * missing until the horizon has been reached, too (invariant D3).
+ * Whether the local state includes every write that the answers reported. Reaching the sequence numbers is not
+ * enough, because overwritten cells may be missing until the horizon is reached too (invariant D3).
  */
 function hasReached(round: Round): boolean {
   const { partition, points } = round
   const isThere = (replica: ReplicaId) => {
     const state = partition.replica(replica)
-    // Its cells are in those of its successor, and who released it had them all.
+    // A released replica's cells are included in those of its successor, which held them all.
     if (state === undefined && partition.folds.isReleased(replica)) return true
     return state !== undefined && state.known >= points.get(replica)! && isComplete(state)
   }

@@ -34,7 +34,7 @@ interface ServerRecord {
   history: ArrivalHistory
   /** When the sign or the status last changed. The record of a dead server is dropped some time after. */
   changedMs: number
-  /** It was gone, and a new link to it has come up since. */
+  /** The server was dead or had left, and a new link to it has opened since. */
   isLinkedAgain: boolean
   sinceMs: number
   heardMs: number
@@ -51,22 +51,22 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
   unknown: 'no heartbeat since this server started',
 }
 
-/** A tick this much later than planned was this server's own stall. */
+/** A tick that is later than planned by more than this counts as a local stall. */
 const LAG_TOLERANCE_MS = 50
 /** Dead and departed servers are forgotten after this; their member cells remain until they are retired. */
 export const FORGET_AFTER_MS = 24 * 60 * 60 * 1000
-/** A link that just broke says more than silence: the pause that is otherwise forgiven is cut short by this share. */
+/** A broken link is stronger evidence than silence, so it shortens the acceptable pause by this fraction. */
 const BROKEN_LINK_HEAD_START = 0.5
 
 /**
- * Who is alive, from heartbeats that grow: (incarnation, starts, beat). Only a strictly greater sign counts. So the
- * last sign of a dead server, forwarded by another server, never revives it (memberlist 311, 312). Pure: monotonic time
- * comes in.
+ * Tracks which servers are alive, from monotonic heartbeats of the form (incarnation, starts, beat). Only a strictly
+ * greater heartbeat counts, so a dead server's last heartbeat never revives it when another server forwards it
+ * (memberlist 311, 312). Pure: the caller supplies monotonic time.
  */
 export class Membership {
   private readonly records = new Map<string, ServerRecord>()
   private own: Heartbeat
-  /** The newest sign of a later incarnation of this server. */
+  /** The newest heartbeat of a later incarnation of this server. */
   rival: Heartbeat | undefined
   private plannedTickMs: number | undefined
 
@@ -79,12 +79,14 @@ export class Membership {
     this.own = { server: serverOfReplica(replica), replica, starts, beat: 1 }
   }
 
-  /** `starts` as in the journal, or the signs after the next restart would look older than today's. */
+  /**
+   * `starts` must match the journal, or heartbeats after the next restart would look older than the current ones.
+   */
   changeIncarnation(replica: ReplicaId, starts: number): void {
     this.own = { ...this.own, replica, starts, beat: this.own.beat + 1 }
   }
 
-  /** One more beat of this server, with everything it knows of the others. */
+  /** Advances this server's heartbeat, and returns it with the latest heartbeats of all alive or suspect servers. */
   beat(): Heartbeat[] {
     this.own = { ...this.own, beat: this.own.beat + 1 }
     const signs = [this.own]
@@ -107,7 +109,7 @@ export class Membership {
     return { reason: REASONS[status] + link, forMs: nowMs - sinceMs, silentMs: nowMs - heardMs, flaps }
   }
 
-  /** A server has missed a heartbeat, and is not dead yet. */
+  /** Whether some server has missed a heartbeat but is not yet declared dead. */
   isAnyLate(nowMs: number): boolean {
     for (const { history, status } of this.records.values()) {
       const isJudged = status === 'alive' || status === 'suspect'
@@ -131,15 +133,15 @@ export class Membership {
   }
 
   /**
-   * A link to a server has come up. If that was gone, its process is another one. Its start may have the number of the one
-   * before: a full disk does not keep the count.
+   * Records a new link. If the server was dead or had left, this may be a new process with the same start count,
+   * because a full disk cannot persist the count.
    */
   linked(server: string): void {
     const record = this.records.get(server)
     if (record?.status === 'left' || record?.status === 'dead') record.isLinkedAgain = true
   }
 
-  /** `isDirect`: the server itself has sent it. */
+  /** `isDirect` means that the heartbeat came from its own server and was not forwarded. */
   hear(sign: Heartbeat, nowMs: number, isDirect = false): void {
     if (serverOfReplica(sign.replica) !== sign.server) return
     if (sign.server === this.own.server) {
@@ -149,7 +151,8 @@ export class Membership {
     }
     const record = this.records.get(sign.server)
     if (!record) {
-      // One place is for this server's own sign: peers refuse a heartbeat with more than `MAX_SERVERS` signs.
+      // Reserve one slot for this server's own heartbeat, because peers refuse a message with more than
+      // `MAX_SERVERS`.
       if (this.records.size >= MAX_SERVERS - 1 && !this.forgetOldest()) return
       const history = new ArrivalHistory(nowMs, this.options)
       const added: ServerRecord = {
@@ -171,7 +174,7 @@ export class Membership {
     const isSameStart = sign.replica === record.sign.replica && sign.starts === record.sign.starts
     const isBack = isDirect && record.isLinkedAgain && isSameStart && (!isNews || record.status === 'left')
     if (!isNews && !isBack) return
-    // The same start of the same replica said goodbye: what still arrives was under way before.
+    // If this same process has announced that it left, its later heartbeats were merely still in flight.
     const restarted = !isSameStart || isBack
     if (record.status === 'left' && !restarted) return
     record.isLinkedAgain = false
@@ -186,7 +189,7 @@ export class Membership {
     this.move(record, 'alive', nowMs, silentMs)
   }
 
-  /** The link to a server broke: that says more than mere silence. */
+  /** Records a broken link, which makes the detector suspect the server sooner. */
   linkBroken(server: string, reason?: string): void {
     const record = this.records.get(server)
     if (!record) return
@@ -200,7 +203,7 @@ export class Membership {
     if (record) this.move(record, 'left', nowMs)
   }
 
-  /** Judges everyone. `nextTickMs`: when the caller plans to come again. */
+  /** Re-evaluates every server's status. `nextTickMs` is when the caller plans to call again. */
   tick(nowMs: number, nextTickMs: number): void {
     const lagMs = this.plannedTickMs === undefined ? 0 : nowMs - this.plannedTickMs
     this.plannedTickMs = nextTickMs
@@ -241,7 +244,7 @@ export class Membership {
   }
 }
 
-/** Whether `sign` is strictly later than `than`, for signs of one server. */
+/** Whether `sign` is strictly later than `than`, for two heartbeats of the same server. */
 export function isNewer(sign: Heartbeat, than: Heartbeat): boolean {
   const incarnation = incarnationOfReplica(sign.replica)
   const other = incarnationOfReplica(than.replica)

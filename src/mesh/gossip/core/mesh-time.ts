@@ -2,28 +2,28 @@
 export const LEAST_TIME_MS = 1_735_689_600_000
 /** Most by which the time of a server may differ from that of the servers that it is linked with. */
 export const MAX_CLOCK_OFFSET_MS = 2_000
-/** A message that waited shows an earlier time than its sender has now. Of this many samples the latest time counts. */
+/** A delayed message understates its sender's time, so the estimate is the maximum of this many samples. */
 const SAMPLES = 8
-/** No message waits for this long: a greater difference comes from a clock. */
+/** No message is delayed this long, so a greater difference must be clock error. */
 const LONGEST_WAIT_MS = 60_000
 
-/** The time of this server was wrong by `byMs`, from when it showed `sinceMs`. */
+/** Reports that this server's time was wrong by `byMs`, starting from the moment when it read `sinceMs`. */
 export type ClockShift = (byMs: number, sinceMs: number) => void
 
 /**
- * The wall time that shared state uses. It begins with the wall clock of this server and goes on by the monotonic one. A
- * server that has met others follows the time in the middle of theirs and its own, and its wall clock no more. So a wall
- * clock that jumps, or that was never set, makes no value vanish and keeps none. What matters is that servers agree: they
- * may all be wrong together.
+ * The wall time used for shared state. It starts from this server's wall clock and advances with the monotonic
+ * clock. Once the server has met peers, it follows the median of their times and its own, and ignores its wall
+ * clock. A wall clock that jumps or was never set therefore neither expires values early nor keeps them too long.
+ * Servers only need to agree with each other, not with real time.
  */
 export class MeshTime {
   private atMs: number
   private baseMs: number
   private sinceMs: number
-  /** The last comparison found it too far away. */
+  /** The last comparison found this server's time too far from the median. */
   private isDoubtful = false
   private hasMetOthers = false
-  /** Wall clock less monotonic clock when the time was last right. */
+  /** The wall clock minus the monotonic clock, when the time was last correct. */
   private gapMs: number
   private readonly others = new Map<string, number[]>()
   private readonly listeners: ClockShift[] = []
@@ -66,8 +66,8 @@ export class MeshTime {
   }
 
   /**
-   * Called about once a second. Follows the time in the middle when this server's time is too far from it twice in a
-   * row. Once is not enough: after a pause of this process, the messages that waited come first.
+   * Called about once a second. Steps to the median when this server's time is too far from it twice in a row. Once
+   * is not enough, because after a pause of this process the stale queued messages arrive first.
    */
   compare(): void {
     const wasDoubtful = this.isDoubtful
@@ -94,8 +94,8 @@ export class MeshTime {
   }
 
   /**
-   * The machine was suspended: the monotonic clock stood still, and the wall clock says so too. Then the time was right before,
-   * and so is what was set by it.
+   * Whether the machine was suspended, so that the monotonic clock stopped while the wall clock advanced by the same
+   * error. The time was then correct before the suspension, and so are the timestamps taken from it.
    */
   private hasSlept(byMs: number): boolean {
     if (this.others.size === 0 || !this.isSet()) return false
@@ -103,7 +103,9 @@ export class MeshTime {
     return Math.abs(leaptMs - byMs) <= MAX_CLOCK_OFFSET_MS
   }
 
-  /** Of two the earlier one, so that both servers choose the same. */
+  /**
+   * The median time. With an even count it takes the earlier of the middle two, so that all servers choose the same.
+   */
   private middle(): number {
     const monotonicMs = this.readMonotonicMs()
     const times = [this.hasMetOthers ? this.nowMs() : this.readWallMs()]

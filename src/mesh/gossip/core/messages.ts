@@ -53,7 +53,7 @@ export interface PartitionRows {
 export interface DigestMessage {
   readonly partitions: readonly PartitionRows[]
   readonly received: number
-  /** The sender refused a delta because of a gap: believe the digest even where it is lower. */
+  /** The sender refused a delta because of a gap, so this digest overrides higher positions assumed for it. */
   readonly afterGap: boolean
   /** The other side should answer with its own digest. */
   readonly wantsReply: boolean
@@ -80,7 +80,7 @@ export interface HeartbeatMessage {
   readonly signs: readonly Heartbeat[]
   /** Servers that the sender is linked with. */
   readonly linked: readonly string[]
-  /** What the sender takes for the wall time: see mesh-time.ts. */
+  /** The sender's mesh time: see mesh-time.ts. */
   readonly timeMs: number
   /** The strong group of the sender. */
   readonly group?: GroupAdvertisement | undefined

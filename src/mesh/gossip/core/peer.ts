@@ -7,7 +7,10 @@ import type { ReplicaRow } from './messages.js'
 /** The part of a link that gossip needs. */
 export interface PeerLink {
   sendControl(message: Uint8Array): void
-  /** False: not queued, wait until drained. `span`: what is in a delta, for a backend that stores it by that. */
+  /**
+   * Returns false if the message was not queued, in which case wait until the link drains. `span` describes a delta,
+   * for a backend that indexes deltas by range.
+   */
   sendBulk(message: Uint8Array, span?: DeltaSpan): boolean
 }
 
@@ -37,21 +40,21 @@ export interface Repair extends Topic {
 }
 
 /**
- * What is known of a linked server. There is no queue of operations per peer: only how far it is, per replica. What it
- * lacks is read from the state when its link has space, so a slow peer costs no memory.
+ * The replication state of a linked server. There is no per-peer queue of operations, only the peer's version
+ * vector. Missing writes are read from the state when the link has room, so a slow peer costs no memory.
  */
 export class Peer {
-  /** Its first digest has come: before that nothing is sent, since nothing is known. */
+  /** The peer's first digest has arrived. Nothing is sent before that, since its position is unknown. */
   ready = false
-  /** It only reads: nothing that it says of other servers counts. */
+  /** The peer is read-only, and its reports about other servers are ignored. */
   isObserver = false
-  /** Its protocol version has signed sums. A backend has none. */
+  /** The peer's protocol version supports signed checksums. A backend does not. */
   signs = false
   /** The link is full; `drained` clears it. */
   blocked = false
-  /** This turn's share is used up; it goes on on a later one. */
+  /** The peer has used up this turn's share, and sending resumes in a later turn. */
   resuming = false
-  /** A delta from it could not be taken. It gets a digest at the next tick at which the journal takes more. */
+  /** A delta from the peer was refused. The peer is sent a digest at the next tick at which the journal has room. */
   needsReset = false
   /**
    * Topics in which a delta was missing. The peer has been sent a digest that shows the gap, or gets one at the reset.
@@ -66,15 +69,15 @@ export class Peer {
   deltaBytes = FIRST_DELTA_BYTES
   /** Servers that it says it is linked with. */
   linked: ReadonlySet<string> = new Set()
-  /** Partition → replica → number up to which it has, or was sent, everything. */
+  /** By partition and replica, the sequence number up to which the peer holds or has been sent every write. */
   private readonly vectors = new Map<string, Map<ReplicaId, number>>()
-  /** Topics it may lack something of; a queue in insertion order. */
+  /** The topics in which the peer may be behind, as a queue in insertion order. */
   readonly behind = new Map<string, Topic>()
   readonly repairs: Repair[] = []
   /** Its deltas that wait for definitions, in the order in which they came; at most MAX_WAITING_BYTES, or one. */
   readonly waiting: WaitingDelta[] = []
   waitingBytes = 0
-  /** Hashes of definitions that it waits for; at most MAX_DEFINITIONS_WANTED. */
+  /** Hashes of the definitions that the peer has requested; at most MAX_DEFINITIONS_WANTED. */
   readonly wanted = new Set<string>()
   /** Hashes of definitions that it was asked for and does not have. */
   readonly lacks = new Set<string>()
@@ -82,11 +85,11 @@ export class Peer {
   constructor(
     readonly server: string,
     readonly link: PeerLink,
-    /** It gets new writes from a backend, as this server does. The link carries everything else. */
+    /** The peer gets new writes from a backend, as this server does. The link carries everything else. */
     private readonly readsBackend = false,
   ) {}
 
-  /** A delta is on its way to it. */
+  /** Records that a delta was sent to the peer. */
   sent(bytes: number): void {
     this.deltasSent += 1
     this.deltaBytes = Math.min(DELTA_BYTES, this.deltaBytes + DELTA_GROWTH * bytes)
@@ -96,12 +99,12 @@ export class Peer {
     return this.vectors.has(partition)
   }
 
-  /** Its digest names all partitions that it hosts. */
+  /** Forgets the partitions that the peer's digest no longer names. */
   hostsOnly(partitions: ReadonlySet<string>): void {
     for (const name of this.vectors.keys()) if (!partitions.has(name)) this.vectors.delete(name)
   }
 
-  /** It is exactly there in this partition, whatever was believed before. */
+  /** Replaces the peer's version vector for the partition, even where that lowers it. */
   setVector(partition: string, rows: readonly ReplicaRow[]): void {
     this.vectors.set(partition, new Map(rows.map(({ replica, first }) => [replica, first])))
   }

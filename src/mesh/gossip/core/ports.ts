@@ -11,7 +11,7 @@ export interface ReplicatorPorts {
   readonly observes?: boolean
   /** The partitions hosted here, by name. */
   readonly partitions: ReadonlyMap<string, Partition>
-  /** Those of all partitions. */
+  /** The item definitions of all partitions. */
   readonly definitions: Definitions
   /** Whether a server belongs to the mesh: its acknowledgements count. */
   isMember(server: string): boolean
@@ -20,7 +20,7 @@ export interface ReplicatorPorts {
    * undefined when the journal can take no more just now.
    */
   store(message: Uint8Array): number | undefined
-  /** Whether a write of a replica with that number is taken in: not when its server is gone for good. */
+  /** Whether the replica's writes up to `to` may be merged. They are refused if its server has been retired. */
   takes(partition: string, replica: ReplicaId, to: number): boolean
   /** Whether the journal takes more: a peer whose delta could not be stored is asked again only then. */
   canStore(): boolean
@@ -28,16 +28,16 @@ export interface ReplicatorPorts {
   ownWritesLost(replica: ReplicaId, number: number, partition: string): void
   /** The digest of a peer has arrived, and its version vector has been compared. */
   digestHeard(server: string, digest: DigestMessage): void
-  /** A delta of another replica, of this one, has been merged. */
+  /** A delta of `replica`, which is not this server's own, has been merged. */
   merged(replica: ReplicaId): void
   /** A server's journal holds more of this server's own writes. */
   acknowledged(): void
   /**
-   * Equal vectors, unequal state: a defect somewhere, or bad memory. `server` is this server when its own cells do
-   * not add up to the checksum kept of them.
+   * Reports equal version vectors with unequal cells, which indicates a defect or memory corruption. `server` is
+   * this server when its own cells do not match their running checksum.
    */
   mismatch(server: string, partition: string, replica: ReplicaId): void
-  /** A mismatch of which nobody can know which copy is right: nothing is merged. */
+  /** Reports a mismatch in which the correct copy cannot be determined, so nothing is merged. */
   undecidedMismatch(server: string, partition: string, replica: ReplicaId): void
   /** Continues on a later turn of the event loop. */
   soon(task: () => void): void

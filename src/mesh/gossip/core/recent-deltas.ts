@@ -29,7 +29,7 @@ export class RecentDeltas {
     return this.kept
   }
 
-  /** `bytes` is kept: it must be nobody else's to change. */
+  /** Keeps a reference to `bytes`, so the caller must not modify them afterwards. */
   add(delta: Delta, bytes: Uint8Array): void {
     if (delta.repair) return
     const key = keyOf(delta.partition, delta.replica, delta.from)
@@ -42,7 +42,10 @@ export class RecentDeltas {
     }
   }
 
-  /** The kept delta that begins exactly at `from`, if a few more like it lead up to `known`. */
+  /**
+   * Returns the cached delta that begins exactly at `from`, provided that a short chain of cached deltas leads from
+   * it to `known`.
+   */
   find(partition: string, replica: ReplicaId, from: number, known: number): EncodedDelta | undefined {
     const first = this.deltas.get(keyOf(partition, replica, from))
     let last = first

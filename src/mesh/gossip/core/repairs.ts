@@ -6,7 +6,7 @@ import { MAX_REPAIRS_WAITING } from './peer.js'
 export interface Mismatch {
   readonly partition: string
   readonly replica: ReplicaId
-  /** The checksum that is kept here is that of the peer. */
+  /** The peer's checksum equals the one that the local cells had before any corruption. */
   readonly isEqual: boolean
   readonly peer: string
   /** This server writes as the replica. */
@@ -21,7 +21,7 @@ interface AwaitedRepair {
 }
 
 export type RepairVerdict =
-  /** Both copies are fit to be right. They are reported, and neither is changed. */
+  /** Either copy could be correct. The mismatch is reported, and neither copy is changed. */
   | { readonly type: 'undecided' }
   /** The copy here is right; the peer requests it. */
   | { readonly type: 'keep' }
@@ -29,22 +29,24 @@ export type RepairVerdict =
   | { readonly type: 'request'; readonly from: string }
 
 /**
- * Which of two unequal copies of a replica's cells is right (invariant S1). The copy of the server that writes the
- * replica wins. Without that server, a copy whose cells do not add up to the checksum kept of them is wrong. When
- * both copies add up, nobody can know, and nothing is merged.
- *
- * A repair is accepted only from the server that it was requested from.
+ * Decides which of two unequal copies of a replica's cells is correct (invariant S1). The copy on the server that
+ * writes the replica wins. Without that server, a copy that does not match its own running checksum is wrong. If
+ * both match theirs, the mismatch is undecidable and nothing is merged. A repair is accepted only from the server
+ * that was asked for it.
  */
 export class Repairs {
   /**
-   * Topic whose cells here did not add up to the checksum kept of them → the checksum less what they added up to.
-   * One row a replica at most; a repair removes it.
+   * For each topic with corrupted local cells, the running checksum minus the recomputed one. There is at most one
+   * row per replica, and a repair removes it.
    */
   private readonly altered = new Map<string, number>()
-  /** Topic → whose copy is awaited. At most MAX_REPAIRS_WAITING; a lost link removes its own. */
+  /**
+   * The outstanding repair requests by topic, at most MAX_REPAIRS_WAITING. Losing a link removes that server's
+   * entries.
+   */
   private readonly awaited = new Map<string, AwaitedRepair>()
 
-  /** A scan found that cells were altered. `difference`: the checksum that was kept, less what they add up to. */
+  /** Records corrupted cells. `difference` is the running checksum minus the recomputed one. */
   found(partition: string, replica: ReplicaId, difference: number): void {
     const topic = topicKey(partition, replica)
     this.altered.set(topic, ((this.altered.get(topic) ?? 0) + difference) | 0)
@@ -60,7 +62,7 @@ export class Repairs {
   }
 
   judge({ partition, replica, isEqual, peer, isOwn, writer }: Mismatch): RepairVerdict {
-    // Equal checksums say that the peer's cells are what the cells here were once.
+    // Equal checksums show that the peer holds the cells as they were before the local corruption.
     if (this.isAltered(partition, replica)) {
       return isEqual || writer === peer ? { type: 'request', from: peer } : { type: 'undecided' }
     }
@@ -68,7 +70,10 @@ export class Repairs {
     return writer === undefined ? { type: 'undecided' } : { type: 'request', from: writer }
   }
 
-  /** `known`: up to which number the replica is known here. Returns false when it is awaited already, or too many are. */
+  /**
+   * Registers a repair request up to sequence number `known`. Returns false if it is already outstanding, or too
+   * many are.
+   */
   request(server: string, partition: string, replica: ReplicaId, known: number): boolean {
     return !this.accepts(server, partition, replica) && this.expect(server, partition, replica, known)
   }
@@ -86,8 +91,8 @@ export class Repairs {
   }
 
   /**
-   * A delta of a repair has been merged, up to this number. Returns whether it was the last one: what the scan said of
-   * the replica holds no more then. Writes that came after the request are not awaited, since they came unaltered.
+   * Records that a repair has been merged up to `to`, and returns whether it is complete, which clears the scan's
+   * finding. Writes that arrived after the request need no repair, since they arrived intact.
    */
   merged(partition: string, replica: ReplicaId, to: number): boolean {
     const topic = topicKey(partition, replica)

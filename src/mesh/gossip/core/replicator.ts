@@ -28,7 +28,7 @@ export type { ReplicatorPorts } from './ports.js'
 export class Replicator {
   /** Linked servers. */
   readonly peers = new Map<string, Peer>()
-  /** Backends that are there: peers that store. They get what is new, and are asked for nothing else. */
+  /** The connected backends. They act as passive peers, which receive new deltas and get no other requests. */
   private readonly backends = new Map<string, Peer>()
   private readonly recent = new RecentDeltas()
   private readonly acknowledger: Acknowledger
@@ -38,7 +38,7 @@ export class Replicator {
   private readonly catchUps: CatchUps
   private readonly sender: DeltaSender
 
-  /** The partitions' content must be durable: it is what a replay has found. */
+  /** The partitions must contain only durable state, as they do after replay. */
   constructor(
     private readonly ports: ReplicatorPorts,
     private readonly onMerged?: (peer: Peer, delta: Delta) => void,
@@ -86,7 +86,7 @@ export class Replicator {
     this.definitions.linkChanged(server)
   }
 
-  /** A backend is there. It gets nothing before it has shown, as any peer in a digest, what it has. */
+  /** Registers a connected backend. Like any peer, it is sent nothing until a digest has shown what it holds. */
   backendUp(name: string, link: PeerLink): Peer {
     const peer = new Peer(name, link)
     this.backends.set(name, peer)
@@ -134,7 +134,7 @@ export class Replicator {
   onLinked(peer: Peer, servers: readonly string[]): void {
     const before = peer.linked
     peer.linked = new Set(servers)
-    // What it used to get from the server it lost may have been under way: ask what it lacks.
+    // The peer may have lost in-flight deltas when its link to that server closed, so ask what it lacks.
     for (const server of before) {
       if (peer.linked.has(server) || server === this.ports.serverId) continue
       this.sendDigest(peer, { afterGap: false, wantsReply: true })
@@ -185,7 +185,7 @@ export class Replicator {
     const digest = collectParts(peer, message, this.known)
     if (!digest) return
     const inFlight = digest.received < peer.deltasSent && !digest.afterGap
-    // A backend stores every partition, and shows one at a time.
+    // A backend stores every partition, but each of its digests covers only one.
     const hosted = this.isBackend(peer)
       ? this.ports.partitions.keys()
       : digest.partitions.map(({ partition }) => partition)
@@ -228,14 +228,19 @@ export class Replicator {
     if (!source || !this.definitions.holds(source, delta, bytes)) this.takeDelta(peer, delta, bytes)
   }
 
-  /** With a backend no piece waits: the backend keeps the pieces that it has got, and they are read by what is merged. */
+  /**
+   * Pieces are not buffered when there is a backend, because the backend retains them and is read from the merged
+   * position.
+   */
   private takeDelta(peer: Peer, delta: Delta, bytes: Uint8Array): void {
     if (!this.accepts(peer, delta)) return
     if (this.backends.size > 0 || !this.catchUps.holds(peer, delta, bytes)) this.merge(peer, delta, bytes)
     else peer.gaps.delete(topicKey(delta.partition, delta.replica))
   }
 
-  /** Whether this server merges deltas of that replica. One of its own replica shows writes that it has lost. */
+  /**
+   * Whether this server merges the delta. A delta of its own replica is never merged, but may reveal lost writes.
+   */
   private accepts(peer: Peer, delta: Delta): boolean {
     const partition = this.ports.partitions.get(delta.partition)
     if (!partition) this.ports.reports?.unhosted?.(peer.server, delta)
@@ -285,7 +290,7 @@ export class Replicator {
       replica: delta.replica,
       to: state.known,
     })
-    // Without another peer there is nobody to send it on to.
+    // Cache the delta only if there is another peer to forward it to.
     if (delta.from === known && this.peers.size + this.backends.size > 1)
       this.recent.add(delta, Uint8Array.prototype.slice.call(bytes))
     this.advanced(partition, state, peer)
@@ -296,7 +301,7 @@ export class Replicator {
   private advanced(partition: Partition, state: ReplicaState, source: Peer | undefined): void {
     const origin = serverOfReplica(state.replica)
     for (const peer of [...this.peers.values(), ...this.backends.values()]) {
-      // A peer that the writer itself is linked with gets it from there; digests mend what goes missing.
+      // A peer that is linked to the writer gets the delta directly, and anti-entropy repairs any loss.
       if (peer === source || !peer.ready || !peer.hosts(partition.name) || peer.server === origin) continue
       if (origin !== this.ports.serverId && peer.linked.has(origin)) continue
       if (peer.position(partition.name, state.replica) >= state.known) continue
@@ -306,8 +311,8 @@ export class Replicator {
   }
 
   /**
-   * Something is missing before this delta. The peer gets one digest about it: what it sent before that arrives does
-   * not fit either.
+   * Handles a gap before a delta. The peer is sent only one digest for it, although the deltas already in flight
+   * will hit the same gap.
    */
   private foundGap(peer: Peer, topic: string): void {
     if (peer.gaps.has(topic)) return

@@ -7,7 +7,7 @@ import { isReplicaId } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import type { Topic } from './peer.js'
 
-/** What the live cells of a replica add up to when it has written up to a number. */
+/** The checksum of a replica's live cells at a sequence number. */
 export interface Sum extends Topic {
   readonly number: number
   /** Unsigned, 32 bits. */
@@ -33,11 +33,11 @@ export const FORGERY_TEXTS: Readonly<Record<ForgeryState, string>> = {
   unsigned: 'relayed cells have not been signed by their writer',
 }
 
-/** Cells that came by way of others, and that their writer does not vouch for. */
+/** Relayed cells that their writer's signature does not vouch for. */
 export interface ForgeryFinding extends Topic {
   readonly number: number
   readonly state: ForgeryState
-  /** Servers and backends that have brought cells of the replica since its last right checksum. */
+  /** The servers and backends that delivered cells of the replica since its last matching checksum. */
   readonly carriers: readonly string[]
 }
 

@@ -30,9 +30,9 @@ export interface SignedSumsPorts extends Signatures {
 
 interface Watched extends Topic {
   latest?: SignedSum
-  /** Others than the writer that have brought cells since the last right checksum. */
+  /** The senders other than the writer that delivered cells since the last matching checksum. */
   readonly carriers: Set<string>
-  /** The first number that another server has brought and that no signature covers. */
+  /** The first relayed sequence number that no signature covers yet. */
   unsigned?: { readonly number: number; ticks: number } | undefined
   /** Ticks until the next refetch; undefined while nothing differs. */
   refetchIn?: number | undefined
@@ -40,18 +40,21 @@ interface Watched extends Topic {
 }
 
 export const SIGN_EVERY_MS = 1_000
-/** Peers get all signatures again after so many ticks: one that lacked a key or a partition has dropped some. */
+/**
+ * All signatures are resent after this many ticks, because a peer drops those for which it lacks the key or the
+ * partition.
+ */
 const REPEAT_TICKS = 20
 const UNSIGNED_TICKS = 3 * REPEAT_TICKS
 export const MAX_FINDINGS = 20
 export const MAX_CARRIERS = 8
 
 /**
- * Finds cells that a server or a backend has altered on their way (invariant Y4). Each replica signs its number and checksum.
- * A server that reaches that number compares. Message and tick in, messages out; no time, no IO.
+ * Detects cells that a server or a backend altered in transit (invariant Y4). Each replica signs its sequence number
+ * and checksum, and every server that reaches that number compares its own checksum. Pure: no time and no IO.
  */
 export class SignedSums {
-  /** A row goes with its replica or its partition. */
+  /** A row is removed with its replica or its partition. */
   private readonly watched = new Map<string, Watched>()
   /** By topic, the latest MAX_FINDINGS. */
   private readonly found = new Map<string, ForgeryFinding>()
@@ -88,7 +91,8 @@ export class SignedSums {
     const row = this.rowOf(delta)
     if (peer.server !== writer && !delta.repair) {
       if (row.carriers.size < MAX_CARRIERS) row.carriers.add(peer.server)
-      // A writer that is gone signs no more, and a backend keeps no signatures.
+      // Expect a signature only if the writer is alive and a server relayed the cells, since backends store no
+      // signatures.
       const isOwed =
         peers.get(peer.server) === peer &&
         peers.get(writer)?.signs !== false &&
@@ -104,7 +108,7 @@ export class SignedSums {
     const row = this.rowOf(sum)
     if (sum.number <= (row.latest?.number ?? 0)) return
     const writer = serverOfReplica(sum.replica)
-    // The link itself proves what the writer says.
+    // A sum that comes directly from its writer is already authenticated by the link.
     if (peer.server !== writer && !this.ports.verify(signedBytes(sum), writer, sum.signature)) return
     row.latest = sum
     if (row.unsigned && sum.number >= row.unsigned.number) this.signed(row)
@@ -121,7 +125,10 @@ export class SignedSums {
     this.send(row.latest)
   }
 
-  /** The way that deltas take: from the writer to its peers, and from there to servers that it has no link to. */
+  /**
+   * Sends a signed sum along the same route as deltas: from the writer to its peers, and on to servers that have no
+   * link to the writer.
+   */
   private send(sum: SignedSum, source?: Peer): void {
     const writer = serverOfReplica(sum.replica)
     const isOwn = this.ports.partitions.get(sum.partition)?.ownReplica.replica === sum.replica
@@ -149,7 +156,10 @@ export class SignedSums {
     }
   }
 
-  /** From the writer, or else from the servers that have brought none of it, in turn. Each pause is twice the last. */
+  /**
+   * Fetches the cells again from the writer, or else in rotation from servers that did not carry them, with
+   * exponential backoff.
+   */
   private refetch(row: Watched): void {
     const { checksums, peers } = this.ports
     const others = [...peers.values()].filter(

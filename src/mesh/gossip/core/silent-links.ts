@@ -1,8 +1,7 @@
 /**
- * Notices links on which nothing arrives, as when the other machine has vanished. TCP takes far longer. It counts this
- * server's own heartbeats and not time, so a stall of this process counts against nobody.
- *
- * Such a link stays open: a large frame on a slow line looks the same.
+ * Detects links on which nothing arrives, as when the other machine has vanished, much sooner than TCP does. It
+ * counts this server's own heartbeats instead of time, so a local stall is not blamed on a peer. A silent link stays
+ * open, because a large frame on a slow connection looks the same.
  */
 export class SilentLinks {
   /** By server; the end of a link removes its row. */
@@ -25,7 +24,7 @@ export class SilentLinks {
     return (this.links.get(server)?.quietBeats ?? 0) >= this.beatsUntilSilent
   }
 
-  /** At each heartbeat of this server. Returns the servers whose link has become silent, or is so no more. */
+  /** Call at each local heartbeat. Returns the servers whose link has become silent or has recovered. */
   beat(): string[] {
     const changed: string[] = []
     for (const [server, row] of this.links) {

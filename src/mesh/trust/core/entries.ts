@@ -26,7 +26,7 @@ export interface Binding {
 
 /** The last rotation of the mesh secret. The secret itself is never in the strong store. */
 export interface Rotation {
-  /** From 1 on. */
+  /** Counts rotations, starting at 1. */
   readonly generation: number
   /** A hash of the secret. */
   readonly fingerprint: Uint8Array
@@ -44,7 +44,7 @@ export interface InviteEntry {
   readonly isRevoked: boolean
 }
 
-/** Of public keys, hashes, proofs and rotated secrets. */
+/** The length of public keys, hashes, proofs and rotated secrets. */
 export const KEY_BYTES = 32
 export const MAX_UNBOUND_KEYS = 1_024
 

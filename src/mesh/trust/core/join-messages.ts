@@ -20,7 +20,7 @@ export interface Welcome {
 
 export type JoinAnswer = Welcome | { readonly refusal: JoinRefusal }
 
-/** They continue the kinds of the hello exchange. */
+/** These values continue the message kinds of the hello exchange. */
 export const KIND_JOIN = 3
 const KIND_WELCOME = 4
 const KIND_JOIN_REFUSED = 5
@@ -35,7 +35,7 @@ export function joinRequestFromTuple([, serverId, proof]: WireTuple): JoinReques
   try {
     return { serverId: checkServerId(serverId), proof: expectBytesOf(proof, KEY_BYTES, 'join.proof') }
   } catch {
-    // The cause would repeat the words of a stranger.
+    // Omit the cause, which would echo text from an unauthenticated peer.
     throw new FrameError('join: a server id and a proof expected')
   }
 }

@@ -4,7 +4,10 @@ import { serverOfReplica } from '../../../base/model/identity.js'
 import { CellKind, type Delta } from '../../../state/model/cell.js'
 import { messageFromTuple } from '../../../structure/raft/message-codec.js'
 
-/** Questions, and what a reader says of itself. Replication checks deltas, heartbeats and acknowledgements further. */
+/**
+ * The message types that an observer may send: queries, and reports about itself. Replication checks its deltas,
+ * heartbeats and acknowledgements further.
+ */
 const HARMLESS: ReadonlySet<number> = new Set([
   MessageType.delta,
   MessageType.digest,
@@ -20,7 +23,7 @@ const HARMLESS: ReadonlySet<number> = new Set([
   MessageType.definitionRequest,
 ])
 
-/** What a learner sends that proposes nothing. */
+/** The Raft messages of a learner that proposes nothing. */
 const OF_A_READER: ReadonlySet<string> = new Set([
   'append-response',
   'heartbeat-response',
@@ -43,7 +46,10 @@ export function judgeObserver(
   return serverOfReplica(message.from) === server && OF_A_READER.has(message.type) ? 'take' : 'refuse'
 }
 
-/** Marks of writes without a number go with the member cell that a server writes at its start. */
+/**
+ * Whether the delta holds only the server's own member cell. The markers of unnumbered writes are allowed too, since
+ * they accompany the member cell written at startup.
+ */
 export function isOwnMemberCell(server: string, { cells, repair, replica }: Delta): boolean {
   if (repair || serverOfReplica(replica) !== server) return false
   return cells.every(({ key, kind }) =>

@@ -21,7 +21,8 @@ export function isKnownKey(
 }
 
 /**
- * A removed server loses its links at once. The other voters must be a majority, or they could not take its vote away.
+ * Whether the remaining voters form a majority. They must, because a removed server loses its links at once and
+ * cannot vote for its own removal.
  */
 export function keepsMajority(voters: readonly string[], removed: readonly string[]): boolean {
   return 2 * voters.filter((voter) => !removed.includes(voter)).length > voters.length
