@@ -91,7 +91,7 @@ export type {
 // Item keys and amounts
 
 export { formatDecimal, parseDecimal } from './base/model/decimal.js'
-export { gameText, type ItemNotation } from './base/model/items/game-text.js'
+export { gameText } from './base/model/items/game-text.js'
 export {
   type ItemTypes,
   type ItemTypesByName,
@@ -100,6 +100,8 @@ export {
 } from './base/model/items/item-from-json.js'
 export { itemFromNbt, type NbtTag } from './base/model/items/item-from-nbt.js'
 export { canonicalItemKey, type ItemKey, PreparedItem, parseItemKey } from './base/model/items/item-key.js'
+export { itemToJson, type JsonStack } from './base/model/items/item-to-json.js'
+export { itemToNbt, type NbtStack } from './base/model/items/item-to-nbt.js'
 export {
   type ItemCompound,
   ItemNumber,
@@ -107,6 +109,7 @@ export {
   type ItemValue,
 } from './base/model/items/item-value.js'
 export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
+export type { ItemNotation, StackOptions } from './base/model/items/saved-stack.js'
 export type { Renames } from './node/api/renames.js'
 export type { ItemRename, RenameOptions } from './structure/registry/renames.js'
 

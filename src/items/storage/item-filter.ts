@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { withShortNames } from '../../base/model/items/component-names.js'
 import { type DefinitionLookup, MAX_ITEM_KEY_LENGTH, parseItemKey } from '../../base/model/items/item-key.js'
 import { type ItemNames, RenamedIds } from '../../base/model/items/item-names.js'
-import { withShortNames } from '../../base/model/items/item-notation.js'
 import { printCompound } from '../../base/model/items/item-printer.js'
 import type { ItemCompound } from '../../base/model/items/item-value.js'
 import { definitionHash } from '../../base/model/items/large-item.js'

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import {
   canonicalItemKey,
-  formerItemKey,
+  formerItemKeys,
   type ItemKey,
   MAX_ITEM_KEY_LENGTH,
   PreparedItem,
@@ -25,9 +25,15 @@ export function storedKey(
     throw new InvalidArgumentError('item: an item key is needed, a text like "minecraft:diamond"')
   if (typeof item === 'string' && entries?.has(item)) return item
   const key = canonicalItemKey(item, namespace)
-  if (entries === undefined || !key.endsWith('}') || entries.has(key)) return key
-  const former = formerItemKey(key)
-  return former !== undefined && entries.has(former) ? former : key
+  if (entries === undefined || entries.has(key)) return key
+  // A hashed key can be traced to its former spellings only if the caller gave the item's text.
+  const hasData = definitionHash(key) === undefined ? key.endsWith('}') : !isHashedKey(item)
+  if (!hasData) return key
+  return formerItemKeys(item, namespace).find((former) => entries.has(former)) ?? key
+}
+
+function isHashedKey(item: string | ItemKey): boolean {
+  return typeof item === 'string' && definitionHash(item) !== undefined
 }
 
 /**

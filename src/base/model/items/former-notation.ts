@@ -1,28 +1,38 @@
-import { canonicalItemKey, formerItemKey } from './item-key.js'
+import { canonicalItemKey, formerItemKeys, mayNeedNormalising } from './item-key.js'
+import { definitionHash } from './large-item.js'
 
-/** In a key of an earlier version, the game's own components are named in full: `{"minecraft:damage":5}`. */
+/** The first version named the game's own components in full: `{"minecraft:damage":5}`. */
 const FULL_NAME = /"minecraft:[^"\\]*":/
 
-/** Whether that may be a key of an earlier version. It may also be today's key of an item with such names in its data. */
+/** A cheap test for keys that an earlier version may have written. It is also true for some current keys. */
 export function isInFormerNotation(key: string): boolean {
-  return key.endsWith('}') && key.includes('"minecraft:') && FULL_NAME.test(key)
+  if (!key.endsWith('}')) return false
+  return (key.includes('"minecraft:') && FULL_NAME.test(key)) || mayNeedNormalising(key)
 }
 
-/** The key that an item has today, by one of an earlier version. Any other key stays as it is. */
+/**
+ * Converts a key of an earlier version to the current notation. Any other key is returned unchanged, and so is one that
+ * would become a hash, because no server holds the definition behind that hash.
+ */
 export function inPresentNotation(key: string): string {
-  return isInFormerNotation(key) ? readable(() => canonicalItemKey(key), key) : key
+  if (!isInFormerNotation(key)) return key
+  const present = readable(() => canonicalItemKey(key), key)
+  return definitionHash(present) === undefined ? present : key
 }
 
-/** The key that an item had in an earlier version; the same when it has not changed. */
-export function inFormerNotation(key: string): string {
-  return key.endsWith('}') ? readable(() => formerItemKey(key) ?? key, key) : key
+/** Returns the other keys that `inPresentNotation` maps to this one, as far as they can be derived from it. */
+export function inFormerNotations(key: string): readonly string[] {
+  if (!key.endsWith('}')) return []
+  return readable(() => formerItemKeys(key), []).filter(
+    (former) => former !== key && inPresentNotation(former) === key,
+  )
 }
 
-/** A later version may have written what this one cannot read. */
-function readable(read: () => string, key: string): string {
+/** A later version may have written a key that this one cannot parse. */
+function readable<T>(read: () => T, otherwise: T): T {
   try {
     return read()
   } catch {
-    return key
+    return otherwise
   }
 }

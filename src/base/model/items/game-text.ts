@@ -1,51 +1,50 @@
-import { type ItemKey, parseItemKey, prepareItem } from './item-key.js'
+import { InvalidArgumentError } from '../errors.js'
+import { type ItemKey, partsOfItem } from './item-key.js'
 import { type ItemStyle, printValue } from './item-printer.js'
+import type { ItemValue } from './item-value.js'
 import { printTyped } from './number-text.js'
+import {
+  canBeComponent,
+  type ItemNotation,
+  needsStack,
+  notationOf,
+  requireNotation,
+  stackOfParts,
+} from './saved-stack.js'
 
-/** 'components': `id[damage=5]`, since 1.20.5. 'tag': `id{Damage:5}`, up to 1.20.4. */
-export type ItemNotation = 'components' | 'tag'
-
-/** What every version of the game reads: escapes other than these two came with 1.21.5. */
+/** Escapes only quotes and backslashes, because versions before 1.21.5 know no other escapes. */
 const GAME: ItemStyle = {
   string: (value) => `"${value.replace(/["\\]/g, '\\$&')}"`,
-  number: (value) => (value.type === 'double' ? `${printTyped(value)}d` : printTyped(value)),
+  number: (value) => printTyped(value) + (value.type === 'double' && Number.isFinite(value.value) ? 'd' : ''),
 }
 
-const COMPONENT = /^!?(?:[a-z0-9_.-]+:)?[a-z0-9_./-]+$/
-/** Parts of tags up to 1.20.4 that could be names of components, and are none. */
-const TAG_ONLY = new Set([
-  'author',
-  'custom_potion_effects',
-  'display',
-  'effects',
-  'filtered_pages',
-  'filtered_title',
-  'generation',
-  'map',
-  'map_scale_direction',
-  'map_to_lock',
-  'pages',
-  'resolved',
-  'title',
-])
-
 /**
- * An item as the game's own commands take it, `/give` for one. The key does not say which version of the game wrote it:
- * without `notation`, the names of its data decide. The key of a large item has no data: pass `node.item(key)`.
- * @throws InvalidArgumentError
+ * Writes an item as the argument of commands such as `/give`. A key does not record the version of the game, so the names
+ * in the item's data decide unless you pass `notation`. An item with data that such an argument cannot express, such as
+ * Forge's capabilities, is written as a saved stack. For a large item, pass `node.item(key)`.
+ * @throws InvalidArgumentError if the data does not fit the notation; DefinitionMissingError
  */
 export function gameText(item: string | ItemKey, notation?: ItemNotation): string {
-  const { id, components } = parseItemKey(prepareItem(item).text)
+  const { id, components } = partsOfItem(item)
+  const chosen = notation ?? notationOf(components)
+  requireNotation(chosen)
   const names = Object.keys(components).sort()
   if (names.length === 0) return id
-  const isTag = notation === undefined ? names.some(isNoComponent) : notation === 'tag'
-  if (isTag) return id + printValue(components, GAME)
-  const parts = names.map((name) =>
-    name.startsWith('!') ? name : `${name}=${printValue(components[name]!, GAME)}`,
-  )
+  if (needsStack(components))
+    return printValue(stackOfParts({ id, components }, { notation: chosen }), GAME, 0)
+  if (chosen === 'tag') return id + snbtOf(components)
+  const parts = names.map((name) => {
+    const value = components[name]!
+    if (!canBeComponent([name, value]))
+      throw new InvalidArgumentError(
+        `${JSON.stringify(name.slice(0, 64))} cannot be written as a component; use the notation 'tag'`,
+      )
+    return name.startsWith('!') ? name : `${name}=${snbtOf(value)}`
+  })
   return `${id}[${parts.join(',')}]`
 }
 
-function isNoComponent(name: string): boolean {
-  return TAG_ONLY.has(name) || !COMPONENT.test(name)
+/** Writes a value as SNBT for the game. */
+export function snbtOf(value: ItemValue): string {
+  return printValue(value, GAME)
 }

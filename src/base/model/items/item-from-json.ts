@@ -1,10 +1,13 @@
 import { InvalidArgumentError } from '../errors.js'
+import { shortName, withShortNames } from './component-names.js'
+import { foreignStack } from './foreign-forms.js'
 import { longOf } from './item-from-nbt.js'
 import { DEFAULT_NAMESPACE } from './item-id.js'
 import type { ItemKey } from './item-key.js'
-import { partsOfStack, withShortNames } from './item-notation.js'
 import { ItemScanner, MAX_ITEM_DEPTH } from './item-scanner.js'
 import { ItemNumber, type ItemNumberType, type ItemValue } from './item-value.js'
+import { compoundOf } from './nbt-type.js'
+import { partsOfStack } from './saved-stack.js'
 
 /**
  * Which types the numbers of plain JSON had. A name of a type holds for all numbers below it, an object for the fields
@@ -36,20 +39,28 @@ export function itemFromJson(
   types: ItemTypesByName = {},
   namespace = DEFAULT_NAMESPACE,
 ): Required<ItemKey> {
-  const { components, tag, ...rest } = fieldsOf(stack)
+  const fields = fieldsOf(stack)
+  // The components in these maps are SNBT, which must not be mistaken for strings.
+  if (fields.schema_version !== undefined || typeof fields.type === 'string')
+    return itemFromPaper(stack, namespace)
+  const foreign = foreignStack(fields)
+  if (foreign !== undefined) throw new InvalidArgumentError(foreign)
   const byName = withShortNames(types)
-  const read = (data: unknown) => {
-    const named = Object.entries(withShortNames(fieldsOf(data)))
-    return compound(named.map(([name, value]) => [name, typed(value, byName[name], [name])]))
-  }
-  return partsOfStack(
-    compound([
-      ...Object.entries(rest as Record<string, ItemValue>),
-      ...(components === undefined ? [] : ([['components', read(components)]] as const)),
-      ...(tag === undefined ? [] : ([['tag', read(tag)]] as const)),
-    ]),
-    namespace,
-  )
+  const read = (data: unknown) =>
+    compoundOf(
+      Object.entries(fieldsOf(data)).map(([name, value]) => [
+        name,
+        typed(value, typeOfField(byName, name), [shortName(name)]),
+      ]),
+    )
+  const values = Object.entries(fields).flatMap(([name, value]): [string, ItemValue][] => {
+    if (value === undefined) return []
+    if (name === 'components' || name === 'tag') return [[name, read(value)]]
+    return [
+      [name, name === 'ForgeCaps' ? typed(value, typeOfField(byName, name), [name]) : (value as ItemValue)],
+    ]
+  })
+  return partsOfStack(compoundOf(values), namespace)
 }
 
 /**
@@ -58,7 +69,9 @@ export function itemFromJson(
  * @throws InvalidArgumentError
  */
 export function itemFromPaper(stack: unknown, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
-  const { components = {}, DataVersion: _data, schema_version: _schema, ...rest } = fieldsOf(stack)
+  const { '==': _class, ...fields } = fieldsOf(stack)
+  if (typeof fields.type === 'string') return itemOfMaterial(fields)
+  const { components = {}, schema_version: _schema, ...rest } = fields
   const values = Object.entries(fieldsOf(components)).map(([name, text]): [string, ItemValue] => {
     if (typeof text !== 'string') {
       throw new InvalidArgumentError(`${name}: text expected; itemFromJson takes plain values`)
@@ -70,8 +83,26 @@ export function itemFromPaper(stack: unknown, namespace = DEFAULT_NAMESPACE): Re
     return [name, value]
   })
   return partsOfStack(
-    compound([...Object.entries(rest as Record<string, ItemValue>), ['components', compound(values)]]),
+    compoundOf([...Object.entries(rest as Record<string, ItemValue>), ['components', compoundOf(values)]]),
     namespace,
+  )
+}
+
+/** Reads Bukkit's `{ v, type, amount }`. Since 1.13, which added `v`, a material is the vanilla id in upper case. */
+function itemOfMaterial(fields: Readonly<Record<string, unknown>>): Required<ItemKey> {
+  const { v: version, type, amount: _amount, meta, ...rest } = fields
+  if (version === undefined || String(type).startsWith('LEGACY_'))
+    throw new InvalidArgumentError(
+      "Bukkit's material names from before 1.13 differ from the game's ids; pass the stack's NBT instead",
+    )
+  if (meta !== undefined)
+    throw new InvalidArgumentError(
+      "Bukkit's serialized ItemMeta is not the game's data; pass the id and ItemMeta.getAsComponentString() or getAsString()",
+    )
+  const id = String(type).toLowerCase()
+  return partsOfStack(
+    compoundOf([...Object.entries(rest as Record<string, ItemValue>), ['id', id]]),
+    DEFAULT_NAMESPACE,
   )
 }
 
@@ -84,6 +115,7 @@ function typed(value: unknown, types: ItemTypes | undefined, path: readonly stri
   if (typeof value === 'boolean') return value
   if (typeof value === 'number' || typeof value === 'bigint') {
     if (typeof types !== 'string') return fail(`${value} has lost its type in JSON; say it in the types`)
+    if (!Number.isFinite(Number(value))) return fail(`${value} is not a number of JSON`)
     if (types in ARRAYS) return fail(`a list expected for ${types}`)
     return attempt(() => new ItemNumber(types as ItemNumberType, value), fail)
   }
@@ -98,7 +130,7 @@ function typed(value: unknown, types: ItemTypes | undefined, path: readonly stri
     return value.map((each, position) => typed(each, types, [...path, String(position)]))
   }
   if (typeof value !== 'object' || value === null) return fail(`${value} is no item data`)
-  return compound(
+  return compoundOf(
     Object.entries(value).map(([name, each]) => [
       name,
       typed(each, typeOfField(types, name), [...path, name]),
@@ -107,9 +139,9 @@ function typed(value: unknown, types: ItemTypes | undefined, path: readonly stri
 }
 
 /** Fields may be components of an item within the item. */
-function typeOfField(types: ItemTypes | undefined, name: string): ItemTypes | undefined {
+export function typeOfField(types: ItemTypes | undefined, name: string): ItemTypes | undefined {
   if (typeof types !== 'object') return types
-  const known = [name, name.replace(/^minecraft:/, ''), '*'].find((each) => Object.hasOwn(types, each))
+  const known = [name, shortName(name), '*'].find((each) => Object.hasOwn(types, each))
   return known === undefined ? undefined : types[known]
 }
 
@@ -124,12 +156,6 @@ function attempt<T>(read: () => T, fail: (reason: string) => never): T {
 /** Two halves of a long. A list of two longs has bigints or comes as a 'longArray'. */
 function isPair(value: readonly unknown[]): boolean {
   return value.length === 2 && value.every(Number.isInteger)
-}
-
-function compound(fields: readonly (readonly [string, ItemValue])[]): Readonly<Record<string, ItemValue>> {
-  const made: Record<string, ItemValue> = Object.create(null)
-  for (const [name, value] of fields) made[name] = value
-  return made
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

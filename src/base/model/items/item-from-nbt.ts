@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from '../errors.js'
 import { DEFAULT_NAMESPACE } from './item-id.js'
 import type { ItemKey } from './item-key.js'
-import { partsOfStack } from './item-notation.js'
 import { MAX_ITEM_DEPTH } from './item-scanner.js'
 import { type ItemCompound, ItemNumber, type ItemValue } from './item-value.js'
+import { partsOfStack } from './saved-stack.js'
 
 /** A value with its type, as prismarine-nbt reads it: `{ type: 'int', value: 5 }`. */
 export interface NbtTag {
@@ -20,13 +20,13 @@ export interface NbtTag {
  */
 export function itemFromNbt(tag: NbtTag, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
   if (tag?.type !== 'compound') throw new InvalidArgumentError('item from NBT: a compound expected')
-  return partsOfStack(valueOfTag(tag.type, tag.value, 1) as ItemCompound, namespace)
+  return partsOfStack(valueOfTag(tag.type, tag.value, 0) as ItemCompound, namespace)
 }
 
 const NUMBERS = new Set(['byte', 'short', 'int', 'float', 'double'] as const)
 
 function valueOfTag(type: string, value: unknown, depth: number): ItemValue {
-  if (depth > MAX_ITEM_DEPTH)
+  if (depth > MAX_ITEM_DEPTH && (type === 'list' || type === 'compound'))
     throw new InvalidArgumentError(`item from NBT: nested deeper than ${MAX_ITEM_DEPTH}`)
   if (NUMBERS.has(type as 'byte')) return new ItemNumber(type as 'byte', value as number)
   switch (type) {

@@ -10,6 +10,7 @@ export const DEFAULT_NAMESPACE = 'minecraft'
 export const PLAIN_ITEM_ID = /^[a-z0-9_.-]+:[a-z0-9_./-]+$/
 const NAMESPACE = /^[a-z0-9_.-]+$/
 const PATH = /^[a-z0-9_./-]+$/
+const PATH_WITH_CAPITALS = /^[A-Za-z0-9_./-]+$/
 /** Characters up to the data of an item. */
 const BARE = /[^"{[]*/y
 
@@ -35,10 +36,11 @@ function itemId(text: string, namespace: string, scanner: ItemScanner, start: nu
   const colon = text.indexOf(':')
   const [own, path] = colon < 0 ? [namespace, text] : [text.slice(0, colon), text.slice(colon + 1)]
   if (NAMESPACE.test(own) && PATH.test(path)) return `${own}:${path}`
+  if (NAMESPACE.test(own) && PATH_WITH_CAPITALS.test(path)) return `${own}:"${path}"`
   if (text === '') scanner.fail('an item id expected, like minecraft:diamond', start)
   const shown = JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}…` : text)
   return scanner.fail(
-    `item id ${shown} has characters other than a-z 0-9 _ . - / or an empty part. ` +
+    `item id ${shown} has characters other than letters, digits and _ . - /, an empty part, or capitals in its namespace. ` +
       'Write the name of another game in quotes, like rust:"Metal Pipe"',
     start,
   )
@@ -60,6 +62,11 @@ export function canonicalItemId(text: unknown, namespace: string): string {
   const id = readItemId(scanner, namespace)
   if (scanner.offset < text.length) scanner.fail('text after the end of the id')
   return id
+}
+
+/** Drops the quotes that a canonical id has only because of its capitals, to spell the id as its game does. */
+export function unquotedItemId(id: string): string {
+  return id.replace(/^([^"]*)"([A-Za-z0-9_./-]+)"$/, '$1$2')
 }
 
 /** Where the data of an item, or its hash, begins in its key; the length of the key when it has none. */

@@ -1,10 +1,13 @@
 import { DefinitionMissingError, InvalidArgumentError } from '../errors.js'
+import { withLongNames, withShortNames } from './component-names.js'
+import { withParsedSnbt } from './embedded-snbt.js'
 import { canonicalItemId, DEFAULT_NAMESPACE, endOfItemId, PLAIN_ITEM_ID } from './item-id.js'
-import { readItem, withLongNames, withShortNames } from './item-notation.js'
+import { readItem } from './item-notation.js'
 import { MAX_ITEM_TEXT_LENGTH, printCompound } from './item-printer.js'
 import { ItemScanner } from './item-scanner.js'
 import type { ItemCompound } from './item-value.js'
 import { definitionHash, hashOfDefinition, LARGE_KEY_ENDING, MAX_ITEM_BYTES } from './large-item.js'
+import { withUnwrappedLists, withWrappedLists } from './mixed-lists.js'
 
 /**
  * A kind of item that can be counted: an id and its data. The data separates items that are not interchangeable, by
@@ -92,6 +95,20 @@ export function prepareItem(
  * @throws InvalidArgumentError, DefinitionMissingError
  */
 export function parseItemKey(text: string, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
+  const { id, components } = parseLiterally(text, namespace)
+  return { id, components: normalised(components) }
+}
+
+/** Returns the id and the canonical data of an item in any form. @throws InvalidArgumentError, DefinitionMissingError */
+export function partsOfItem(item: string | ItemKey): Required<ItemKey> {
+  return parseItemKey(prepareItem(item).text)
+}
+
+function normalised(data: ItemCompound): ItemCompound {
+  return withUnwrappedLists(withParsedSnbt(data))
+}
+
+function parseLiterally(text: string, namespace: string): Required<ItemKey> {
   if (typeof text !== 'string') throw new InvalidArgumentError('item key: text expected')
   if (text.length > MAX_ITEM_TEXT_LENGTH) {
     throw new InvalidArgumentError(
@@ -124,20 +141,40 @@ function missing(key: string): DefinitionMissingError {
 }
 
 /**
- * The key under which older data directories hold an item whose components were named in full, like
- * `minecraft:bow{"minecraft:damage":5}`. Undefined when it is the same, or too long.
+ * Returns the keys under which earlier versions may have stored the item: with the game's components named in full, with
+ * mixed lists wrapped as in binary NBT, or with the data exactly as it is given here.
  */
-export function formerItemKey(key: string): string | undefined {
-  const { id, components } = parseItemKey(key)
-  const former = id + printCompound(withLongNames(components))
-  return former === key || former.length > MAX_ITEM_KEY_LENGTH ? undefined : former
+export function formerItemKeys(item: string | ItemKey, namespace = DEFAULT_NAMESPACE): string[] {
+  const literal = item instanceof PreparedItem ? item.text : literalText(item, namespace)
+  const { id, components } = parseItemKey(literal)
+  const present = textOf(id, components)
+  const former = new Set([literal, textOf(id, withLongNames(components))])
+  if (present.includes('[')) former.add(textOf(id, withWrappedLists(components)))
+  former.delete(present)
+  return [...former].filter((text) => Buffer.byteLength(text) <= MAX_ITEM_BYTES).map(keyOfItemText)
 }
 
-/** The canonical text, however long. It identifies the item; a key is made of it. */
+/** Whether a printed text may contain a wrapped list element or a string of SNBT, which canonical texts do not have. */
+export function mayNeedNormalising(text: string): boolean {
+  return text.includes('{"":') || (text.includes('_data') && /_data"?:"/.test(text))
+}
+
+/** Returns the canonical text, however long it is. Printing first validates the data and bounds its size and depth. */
 function itemText(input: string | ItemKey, namespace: string): string {
+  const literal = literalText(input, namespace)
+  if (!mayNeedNormalising(literal)) return literal
+  const { id, components } = parseItemKey(literal)
+  return textOf(id, components)
+}
+
+function literalText(input: string | ItemKey, namespace: string): string {
   const { id, components } =
-    typeof input === 'string' ? parseItemKey(input, namespace) : checked(input, namespace)
-  const data = components === undefined ? '{}' : printCompound(components)
+    typeof input === 'string' ? parseLiterally(input, namespace) : checked(input, namespace)
+  return textOf(id, components)
+}
+
+function textOf(id: string, components: ItemCompound = {}): string {
+  const data = printCompound(components)
   return data === '{}' ? id : id + data
 }
 

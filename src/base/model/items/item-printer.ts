@@ -31,9 +31,9 @@ export function printCompound(compound: ItemCompound): string {
 }
 
 /** The text of any value. @throws InvalidArgumentError */
-export function printValue(value: ItemValue, style: ItemStyle): string {
+export function printValue(value: ItemValue, style: ItemStyle, depth = 1): string {
   const printer = new Printer(style)
-  printer.value(value, 1)
+  printer.value(value, depth)
   return printer.text
 }
 

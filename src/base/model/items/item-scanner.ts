@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../errors.js'
 import { type ItemCompound, ItemNumber, type ItemValue } from './item-value.js'
 import { valueOfWord } from './number-text.js'
 import { quoted, readEscape } from './quoted-text.js'
+import { applyOperation } from './snbt-operations.js'
 
 /** Deepest nesting of lists and compounds: that of the game's own data. */
 export const MAX_ITEM_DEPTH = 512
@@ -10,6 +11,8 @@ const SPACE = ' \t\r\n'
 const WORD = /[A-Za-z0-9._+-]*/y
 const PLAIN_TEXT = { '"': /[^"\\]*/y, "'": /[^'\\]*/y }
 
+const LIST_INDEX = /\d+:/y
+const ELIDED_BYTES = /\[\d+ bytes\]/y
 const ARRAY_START = /^\[[A-Za-z];/
 
 const ARRAYS = {
@@ -76,7 +79,18 @@ export class ItemScanner {
     }
     const word = this.take(WORD)
     if (word === '') this.fail('a value expected')
+    if (this.text[this.offset] === '(') return this.operation(word, start, depth)
     return this.explained(start, () => valueOfWord(word))
+  }
+
+  /** Reads the argument of `bool(…)` or `uuid(…)`, which the game has had since 1.21.5. */
+  private operation(name: string, start: number, depth: number): ItemValue {
+    this.requireDepth(depth)
+    this.offset += 1
+    const argument = this.value(depth + 1)
+    this.accept(',')
+    this.require(')', `after the argument of ${name.slice(0, 64)}`)
+    return this.explained(start, () => applyOperation(name, argument))
   }
 
   compound(depth: number): ItemCompound {
@@ -109,14 +123,24 @@ export class ItemScanner {
   private list(depth: number): readonly ItemValue[] {
     this.requireDepth(depth)
     const start = this.offset
+    if (this.take(ELIDED_BYTES) !== '')
+      this.fail('up to 1.11 the game prints only the length of a byte array; use itemFromNbt', start)
     this.require('[', 'before a list')
     const values: ItemValue[] = []
     while (!this.accept(']')) {
+      this.skipIndex(values.length)
       values.push(this.value(depth + 1))
       if (this.accept(']')) break
       this.requireNext(']', 'list', start)
     }
     return values
+  }
+
+  /** Up to 1.11 the game prints each element of a list with its index: `[0:"a",1:"b"]`. */
+  private skipIndex(expected: number): void {
+    const start = this.offset
+    const index = this.take(LIST_INDEX)
+    if (index !== '' && index !== `${expected}:`) this.fail(`the index ${expected} expected`, start)
   }
 
   private array(): ItemValue {
@@ -142,7 +166,7 @@ export class ItemScanner {
     const word = this.take(WORD)
     if (word === '') this.fail(`a ${type} expected`)
     return this.explained(start, () => {
-      const value = valueOfWord(word)
+      const value = valueOfWord(word, type)
       const number = value instanceof ItemNumber ? value.value : value
       const isWhole = typeof number === 'boolean' || typeof number === 'bigint' || Number.isInteger(number)
       const isFraction = value instanceof ItemNumber && (value.type === 'float' || value.type === 'double')

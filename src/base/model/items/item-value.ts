@@ -34,7 +34,9 @@ export interface ItemCompound {
 /** The types of numbers in the game's data format. */
 export type ItemNumberType = 'byte' | 'short' | 'int' | 'long' | 'float' | 'double'
 
-const BITS = { byte: 8, short: 16, int: 32, long: 64 } as const
+export const INTEGER_BITS = { byte: 8, short: 16, int: 32, long: 64 } as const
+
+export type IntegerType = keyof typeof INTEGER_BITS
 
 /**
  * A number of a stated type, where a plain JavaScript number would mean another one: `new ItemNumber('float', 0.5)`.
@@ -56,20 +58,22 @@ export class ItemNumber {
 function fraction(type: 'float' | 'double', value: unknown): number {
   if (typeof value !== 'number') throw new InvalidArgumentError(`item ${type}: a number expected`)
   const held = type === 'float' ? Math.fround(value) : value
-  if (Number.isNaN(held)) throw new InvalidArgumentError(`item ${type}: NaN equals nothing, not even itself`)
-  if (!Number.isFinite(held)) throw new InvalidArgumentError(`item ${type}: ${value} is beyond its range`)
-  if (Object.is(held, -0)) throw new InvalidArgumentError(`item ${type}: -0.0 is refused; 0.0 is meant`)
+  if (Number.isFinite(value) && !Number.isFinite(held))
+    throw new InvalidArgumentError(`item ${type}: ${value} is beyond its range`)
   return held
 }
 
-function whole(type: keyof typeof BITS, value: unknown): number | bigint {
+function whole(type: IntegerType, value: unknown): number | bigint {
   if (typeof value !== 'bigint' && !Number.isSafeInteger(value)) {
     throw new InvalidArgumentError(`item ${type}: a whole number expected, a safe one or a bigint`)
   }
   const exact = BigInt(value as number | bigint)
-  if (BITS[type] === undefined) throw new InvalidArgumentError(`item number: unknown type ${String(type)}`)
-  if (BigInt.asIntN(BITS[type], exact) !== exact) {
-    throw new InvalidArgumentError(`item ${type}: ${shortened(exact)} does not fit ${BITS[type]} bits`)
+  if (INTEGER_BITS[type] === undefined)
+    throw new InvalidArgumentError(`item number: unknown type ${String(type)}`)
+  if (BigInt.asIntN(INTEGER_BITS[type], exact) !== exact) {
+    throw new InvalidArgumentError(
+      `item ${type}: ${shortened(exact)} does not fit ${INTEGER_BITS[type]} bits`,
+    )
   }
   return type === 'long' ? exact : Number(exact)
 }

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../errors.js'
 import { floatOfText, shortestOfFloat } from './float-text.js'
-import { ItemNumber, type ItemNumberType, type ItemValue } from './item-value.js'
+import { INTEGER_BITS, type IntegerType, ItemNumber, type ItemValue } from './item-value.js'
 
 /** Whole numbers lie strictly between plus and minus this. */
 const WHOLE_LIMIT = 2n ** 1024n
@@ -8,53 +8,68 @@ const WHOLE_LIMIT = 2n ** 1024n
 const MAX_DIGITS = 400
 /** Most numbers. */
 const SMALL = /^(?:0|[1-9]\d{0,8})$/
-const WHOLE = /^([+-]?(?:0|[1-9]\d*))([bsl]?)$/i
-/** With a dot, an exponent or a suffix; otherwise it is a whole number. */
+/** A sign, digits in base 16, 2 or 10, and a suffix of signedness and type. `0b` alone is the byte 0. */
+const WHOLE = /^([+-]?)(0x[\da-f]+|0b[01]+|0|[1-9]\d*)(?:([su]?)([bsil]))?$/i
+/** A number with a dot, an exponent or a suffix; without any of these it is an integer. */
 const FRACTION = /^(?=.*[.efd])([+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)([fd]?)$/i
+/** Underscores may stand between two digits. */
+const DECIMAL_SEPARATORS = /(?<=\d)_+(?=\d)/g
+const HEX_SEPARATORS = /(?<=[\da-f])_+(?=[\da-f])/gi
+/** How the game prints floats and doubles that are not finite. */
+const NOT_FINITE = /^(NaN|-?Infinity)([fd])$/
 const NO_NUMBER = /^[+-]?(nan|infinity)[fd]?$/i
-/** Words that other programs write for something else than the text. */
-const SPECIAL = /^(null|undefined|true|false)$/i
+const BOOLEAN = /^(?:true|false)$/i
+/** Words that usually come from a bug in the program that wrote the text. */
+const ABSENT = /^(?:null|undefined)$/i
 
-const TYPE_OF: Readonly<Record<string, ItemNumberType>> = {
-  b: 'byte',
-  s: 'short',
-  l: 'long',
-  f: 'float',
-  d: 'double',
-}
+const INTEGER_TYPES: Readonly<Record<string, IntegerType>> = { b: 'byte', s: 'short', i: 'int', l: 'long' }
 
 /**
- * What a word without quotes means. Words that versions of the game read differently are refused, so nothing is guessed:
- * `007`, `0x1F` and `1_000` are text up to 1.21.4, and numbers or errors since.
- * @throws InvalidArgumentError that says why
+ * Interprets an unquoted word by the rules of 1.21.5. Earlier versions read `0x1F` and `1_000` as strings, but they
+ * always print strings in quotes. `arrayType` is the element type if the word stands in an array.
+ * @throws InvalidArgumentError
  */
-export function valueOfWord(word: string): ItemValue {
+export function valueOfWord(word: string, arrayType?: IntegerType): ItemValue {
   if (SMALL.test(word)) return Number(word)
-  if (word === 'true') return true
-  if (word === 'false') return false
+  if (BOOLEAN.test(word)) return word.toLowerCase() === 'true'
+  const special = NOT_FINITE.exec(word)
+  if (special) return new ItemNumber(special[2] === 'f' ? 'float' : 'double', Number(special[1]))
   if (NO_NUMBER.test(word)) throw new InvalidArgumentError(`${word} is no number; text needs quotes`)
-  if (SPECIAL.test(word)) throw new InvalidArgumentError(`${word} has no meaning; text needs quotes`)
+  if (ABSENT.test(word)) throw new InvalidArgumentError(`${word} has no meaning; text needs quotes`)
   if (!/^[\d.+-]/.test(word)) return word
   if (word.length > MAX_DIGITS) throw new InvalidArgumentError(`a number of ${word.length} characters`)
-  const whole = WHOLE.exec(word)
-  if (whole) return wholeNumber(whole[1]!, whole[2]!.toLowerCase())
-  const fraction = FRACTION.exec(word)
-  if (fraction) return fractionNumber(fraction[1]!, fraction[2]!.toLowerCase())
+  const compact = word.replace(/x/i.test(word) ? HEX_SEPARATORS : DECIMAL_SEPARATORS, '').toLowerCase()
+  const whole = WHOLE.exec(compact)
+  if (whole) return wholeNumber(whole, arrayType)
+  const fraction = FRACTION.exec(compact)
+  if (fraction) return fractionNumber(fraction[1]!, fraction[2]!)
   throw new InvalidArgumentError(
-    `${word} is no number; text that begins with a digit, sign or dot needs quotes`,
+    `${word} is no number; write a number without leading zeros, or put quotes around a text`,
   )
 }
 
-function wholeNumber(digits: string, suffix: string): ItemValue {
-  const value = BigInt(digits.replace('+', ''))
-  if (suffix !== '') return new ItemNumber(TYPE_OF[suffix]!, value)
-  return Number.isSafeInteger(Number(value)) ? Number(value) : value
+function wholeNumber(match: RegExpExecArray, arrayType: IntegerType | undefined): ItemValue {
+  const [word, sign, digits = '', signedness, suffix] = match
+  const isDecimal = !/^0[xb]/.test(digits)
+  let value = sign === '-' ? -BigInt(digits) : BigInt(digits)
+  if (isDecimal && suffix === undefined) return Number.isSafeInteger(Number(value)) ? Number(value) : value
+  const type = suffix === undefined ? (arrayType ?? 'int') : INTEGER_TYPES[suffix]!
+  // Hexadecimal and binary numbers are unsigned by default, so that 0xFFFFFFFF is the int -1.
+  if (signedness === 'u' || (!isDecimal && signedness !== 's')) {
+    const bits = INTEGER_BITS[type]
+    if (BigInt.asUintN(bits, value) !== value)
+      throw new InvalidArgumentError(`${word} does not fit an unsigned ${type} of ${bits} bits`)
+    value = BigInt.asIntN(bits, value)
+  }
+  const number = new ItemNumber(type, value)
+  return type === 'int' ? number.value : number
 }
 
 function fractionNumber(digits: string, suffix: string): ItemValue {
-  if (suffix === 'f') return new ItemNumber('float', floatOfText(digits))
-  const double = new ItemNumber('double', Number(digits))
-  return Number.isInteger(double.value) ? double : (double.value as number)
+  const type = suffix === 'f' ? 'float' : 'double'
+  const value = type === 'float' ? floatOfText(digits) : Number(digits)
+  if (!Number.isFinite(value)) throw new InvalidArgumentError(`item ${type}: ${digits} is beyond its range`)
+  return type === 'float' || Number.isInteger(value) ? new ItemNumber(type, value) : value
 }
 
 /** The one text of a plain number. @throws InvalidArgumentError */
@@ -87,14 +102,14 @@ export function printTyped({ type, value }: ItemNumber): string {
     case 'long':
       return `${value}L`
     case 'float':
-      return `${printDouble(shortestOfFloat(Number(value)))}f`
+      return `${printDouble(value === 0 ? value : shortestOfFloat(Number(value)))}f`
     case 'double':
-      return printDouble(Number(value))
+      return Number.isFinite(value) ? printDouble(Number(value)) : `${value}d`
   }
 }
 
 /** JavaScript's shortest text that reads back as the same double. */
 function printDouble(value: number): string {
-  const text = String(value)
-  return /[.e]/.test(text) ? text : `${text}.0`
+  const text = Object.is(value, -0) ? '-0' : String(value)
+  return /[.e]/.test(text) || !Number.isFinite(value) ? text : `${text}.0`
 }

@@ -36,6 +36,8 @@ export function readEscape(text: string, at: number): { readonly character: stri
   const letter = text[at] ?? ''
   const character = Object.hasOwn(ESCAPES, letter) ? ESCAPES[letter] : undefined
   if (character !== undefined) return { character, next: at + 1 }
+  if (letter === 'N')
+    throw new InvalidArgumentError('\\N{name} is not read; write the character itself, or \\u and its number')
   const digits = Object.hasOwn(HEX, letter) ? HEX[letter]! : 0
   const hex = text.slice(at + 1, at + 1 + digits)
   if (digits === 0 || hex.length < digits || !/^[0-9a-f]+$/i.test(hex)) {

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import {
-  inFormerNotation,
+  inFormerNotations,
   inPresentNotation,
   isInFormerNotation,
 } from '../../../base/model/items/former-notation.js'
@@ -84,7 +84,7 @@ export class ItemEntries {
   private formerKeys(key: string): readonly string[] {
     const renamed = this.names.former(key)
     if (!this.hasFormerNotation) return renamed
-    const all = [key, ...renamed].flatMap((each) => [each, inFormerNotation(each)])
+    const all = [key, ...renamed].flatMap((each) => [each, ...inFormerNotations(each)])
     return [...new Set(all)].slice(1)
   }
 

@@ -203,7 +203,6 @@ t.test('what is no item is refused, with the cause and the place', async (t) => 
     ['minecraft:', /empty part/],
     [':diamond', /empty part/],
     ['Minecraft:diamond', /quotes/],
-    ['minecraft:Diamond', /quotes/],
     ['a:b:c', /characters other than/],
     ['a:b c', /characters other than/],
     ['a:b\n', /characters other than/],
@@ -225,13 +224,9 @@ t.test('what is no item is refused, with the cause and the place', async (t) => 
     ['a:b{x:1,"minecraft:x":2}', /same name/],
     ['a:b[x:1]', /the component x:1|'=' expected/],
     ['a:b[1]', /'=' expected/],
-    ['a:b{x:007}', /character 6: 007 is no number; text that begins with a digit/],
-    ['a:b{x:0x1F}', /quotes/],
-    ['a:b{x:1_000}', /quotes/],
+    ['a:b{x:007}', /character 6: 007 is no number; write a number without leading zeros/],
     ['a:b{x:NaN}', /NaN is no number/],
-    ['a:b{x:-Infinityd}', /no number/],
-    ['a:b{x:-0.0}', /-0.0 is refused/],
-    ['a:b{x:-0.0f}', /-0.0 is refused/],
+    ['a:b{x:-Infinity}', /no number/],
     ['a:b{x:null}', /quotes/],
     ['a:b{x:200b}', /character 6: item byte: 200 does not fit 8 bits/],
     ['a:b{x:99999999999999999999L}', /64 bits/],
@@ -247,7 +242,7 @@ t.test('what is no item is refused, with the cause and the place', async (t) => 
     ['a:b{x:[S;1]}', /begins with \[B; \[I; or \[L;/],
     [deep(MAX_ITEM_DEPTH + 1), /nested deeper than 512/],
     ['{count:1}', /item id: text expected/],
-    ['{id:stone,schema_version:1}', /no field "schema_version"/],
+    ['{id:stone,schema_version:1}', /pass it to itemFromPaper/],
     ['{id:stone,tag:{},components:{}}', /not both/],
     [undefined, /text or an object/],
     [null, /text or an object/],
@@ -277,7 +272,7 @@ t.test('what is no item is refused, with the cause and the place', async (t) => 
     t.throws(() => canonicalItemKey(input as string), { message }, shown)
   }
   t.throws(() => parseItemKey(5 as never), InvalidArgumentError)
-  t.throws(() => new ItemNumber('double', Number.POSITIVE_INFINITY), InvalidArgumentError)
+  t.throws(() => new ItemNumber('float', 1e39), InvalidArgumentError)
   t.throws(() => new ItemNumber('byte', 1.5), InvalidArgumentError)
   t.throws(() => new ItemNumber('nibble' as never, 1), InvalidArgumentError)
 })

@@ -106,7 +106,7 @@ t.test('a number of plain JSON without a type is refused', async (t) => {
       /unknown type number/,
     ],
     [() => itemFromJson('bow'), /an object with id/],
-    [() => itemFromJson({ id: 'bow', DataVersion: 5 }), /no field "DataVersion"/],
+    [() => itemFromJson({ id: 'bow', colour: 5 }), /no field "colour"/],
     [() => itemFromPaper({ id: 'bow', components: { damage: 5 } }), /damage: text expected/],
     [
       () => itemFromPaper({ id: 'bow', components: { damage: '5 5' } }),
