@@ -66,7 +66,7 @@ export interface LedgerGap {
 /** One entry of the ledger: a line, or a gap where lines are missing. */
 export type LedgerEntry = LedgerLine | LedgerGap
 
-/** What to show. Gaps are shown whatever is asked for: nobody knows what is in them. */
+/** Selects ledger entries. Gaps match any item, storage or actor, because their contents are unknown. */
 export interface LedgerFilter {
   readonly item?: string | undefined
   readonly storage?: string | undefined

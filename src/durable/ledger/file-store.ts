@@ -11,8 +11,8 @@ export interface FileStoreOptions {
   readonly clock: Clock
   readonly directory: string
   /**
-   * Files whose entries are all older are removed. Only time in which the server runs counts, so it is a minimum, and
-   * a wall clock that jumps removes nothing.
+   * A file is removed once all its entries are older than this. Only the server's running time counts, so this is a
+   * minimum, and a jump of the wall clock removes nothing.
    */
   readonly retentionMs: number
   /** About the most bytes of all files; the oldest are removed. */
@@ -23,12 +23,12 @@ export interface FileStoreOptions {
 export const MAX_SEGMENT_BYTES = 4 * 1024 * 1024
 /** Files at once, whatever their size: each start begins a new one. */
 export const MAX_SEGMENTS = 1_000
-/** So many files share `maxBytes`, so that removing one removes little. */
+/** `maxBytes` is spread over at least this many files, so that removing one loses little. */
 const SEGMENTS_IN_MAX_BYTES = 8
 
 interface Written {
   readonly number: number
-  /** Running time of all starts at its beginning. */
+  /** The server's running time when the file was started. */
   readonly beganRunningMs: number
   bytes: number
 }
@@ -37,11 +37,11 @@ interface Written {
 export class FileStore implements LedgerStore {
   private current: AppendFile | undefined
   private hasWritten = false
-  /** By number: of what this process has written or read to its end. */
+  /** Digests by file number, for the files that this process has written or fully read. */
   private readonly digests = new Map<number, SegmentDigest>()
 
   private readonly segments: Written[]
-  /** The process before this one did not close it. */
+  /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
   /** Names of files in the format before NDJSON: kept, and not read. */
   readonly former: readonly string[]
@@ -84,14 +84,14 @@ export class FileStore implements LedgerStore {
     const { directory, disk } = this.options
     const cursor = SegmentCursor.atEnd(disk, directory, this.all)
     const entries = await newestEntries(disk, directory, this.segments, limit, filter, this.digests)
-    // Meanwhile some may have been removed.
+    // Drop the digests of files that were removed during the read.
     const oldest = this.segments[0]?.number ?? 0
     for (const number of this.digests.keys()) if (number < oldest) this.digests.delete(number)
     return { entries, cursor }
   }
 
   async close(): Promise<void> {
-    // What an earlier process has closed stays closed.
+    // With nothing written, the previous process's end marker is still the last line.
     if (!this.hasWritten) return
     const end = { type: 'end', runningMs: this.runningMs } as const
     await this.write(encodeMark(end, this.options.clock.wallMs()), true, [])
@@ -112,7 +112,7 @@ export class FileStore implements LedgerStore {
   private async write(lines: Uint8Array, durable: boolean, entries: readonly LedgerEntry[]): Promise<void> {
     const file = this.current ?? (await this.begin())
     const segment = this.segments.at(-1)!
-    // The digest comes first: otherwise a reader of the new lines could learn from it that they do not exist.
+    // Update the digest first, or a concurrent reader could skip a file that already holds matching lines.
     const digest = this.digests.get(segment.number)
     for (const entry of entries) digest?.add(entry)
     try {
@@ -130,12 +130,12 @@ export class FileStore implements LedgerStore {
     await this.removeOld()
   }
 
-  /** What has been written of some lines must not stay: the next ones follow the last good one. */
+  /** Truncates a partial write, so that the next lines follow the last complete one. */
   private async takeBack(file: AppendFile, bytes: number): Promise<void> {
     try {
       await file.truncate(bytes)
     } catch {
-      // Then the next entries go into a file of their own.
+      // If truncation fails, the next entries start a new file.
       this.current = undefined
       await file.close().catch(() => undefined)
     }
@@ -147,7 +147,7 @@ export class FileStore implements LedgerStore {
     const beganRunningMs = this.runningMs
     const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs())
     const file = await disk.openAppend(segmentPath(directory, number))
-    // What an earlier try has left there.
+    // Discard what a failed earlier attempt left in the file.
     if (file.size > 0) await file.truncate(0)
     try {
       await file.append([header], { durable: true })
@@ -172,7 +172,7 @@ export class FileStore implements LedgerStore {
     const beforeMs = this.runningMs - retentionMs
     while (this.segments.length > 1) {
       const [oldest, following] = this.segments as [Written, Written]
-      // All in it is older than the beginning of the one that follows.
+      // Every entry of a file is older than the start of the next file.
       const isOld = following.beganRunningMs < beforeMs
       if (!isOld && total <= maxBytes && this.segments.length <= MAX_SEGMENTS) return
       await disk.remove(segmentPath(directory, oldest.number))
@@ -196,8 +196,8 @@ export async function readLedger(
 }
 
 /**
- * The last entries that pass, oldest first; reads no further back than it must, and no file of which a digest says
- * that it holds none. A file that is read to its end has a digest from then on.
+ * Returns the last `limit` matching entries, oldest first. It reads back only as far as needed, and skips files
+ * whose digest rules out a match. Each file that it reads gets a digest.
  */
 async function newestEntries(
   disk: Disk,
@@ -221,7 +221,7 @@ async function newestEntries(
       found.push(entry)
       if (found.length > 2 * limit) found = found.slice(-limit)
     }
-    // One without a digest is from an earlier process: it grows no more.
+    // A file without a digest was written by an earlier process, so it no longer grows.
     digests.set(number, digest)
     newest = [...found, ...newest].slice(-limit)
   }

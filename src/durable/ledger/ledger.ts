@@ -22,22 +22,22 @@ export interface LedgerHome extends LedgerSettings {
 
 /** Bytes of entries that may wait to be written, about; what comes beyond is counted and not kept. */
 export const MAX_WAITING_BYTES = 8 * 1024 * 1024
-/** Entries wait for company so long. */
+/** How long entries are collected before they are written as one batch. */
 const WRITE_AFTER_MS = 50
 /** Entries that are written at once. */
 export const MAX_BLOCK_ENTRIES = 512
 /** About the most bytes that are written at once. */
 const BLOCK_BYTES = 128 * 1024
-/** What was written is on the disk for sure after so long. */
+/** Written entries are synced within this time. */
 const SYNC_EVERY_MS = 1_000
-/** A disk that takes nothing is tried again after this. */
+/** The delay before a failed write is retried. */
 const RETRY_MS = 1_000
 
 type Reason = Extract<LedgerGap['reason'], 'overload' | 'disk' | 'journal'>
 
 /**
- * What was done on this server, for people: written in the background, bounded, in nobody's way. Lines that could
- * not be kept are counted, and a gap says so where they would be.
+ * The audit log of this server's operations. It is written in the background from a bounded queue, so it never
+ * delays an operation. Lines that cannot be kept are counted, and a gap entry marks their place.
  */
 export class Ledger {
   private waiting: LedgerEntry[] = []
@@ -46,7 +46,7 @@ export class Ledger {
   private writing: Promise<void> | undefined
   private timer: Timer | undefined
   private isFailing = false
-  /** Set while something is written that a power cut would take. */
+  /** Set while written entries are not synced yet. */
   private syncTimer: Timer | undefined
   /** Counts appends: a follower reads again when it has grown. */
   private appends = 0
@@ -73,14 +73,14 @@ export class Ledger {
     return ledger
   }
 
-  /** Keeps a line. Costs the caller no more than a place in a queue. */
+  /** Queues a line for writing and returns at once. */
   record(line: LedgerLine): void {
     if (this.closed) return
     if (this.waitingBytes >= MAX_WAITING_BYTES) this.miss(this.isFailing ? 'disk' : 'overload', 1)
     else this.add(line)
   }
 
-  /** So many lines are not known or could not be kept. */
+  /** Counts lines that were lost or whose outcome is unknown, for the next gap entry. */
   miss(reason: Reason, lines: number): void {
     this.missed.set(reason, (this.missed.get(reason) ?? 0) + lines)
     this.writeLater(WRITE_AFTER_MS)
@@ -111,7 +111,7 @@ export class Ledger {
     }
   }
 
-  /** Writes what waits, unless the disk takes nothing. */
+  /** Writes the queued entries, unless the disk refuses them. */
   async flush(): Promise<void> {
     await this.writing
     if (this.waiting.length === 0 && this.missed.size === 0) return
@@ -120,7 +120,10 @@ export class Ledger {
     await this.write()
   }
 
-  /** Writes what waits and marks a proper end; what the disk does not take is lost, and the next start says so. */
+  /**
+   * Writes the queued entries and the end marker. Entries that the disk refuses are lost, and the next start records
+   * a gap.
+   */
   async close(): Promise<void> {
     if (this.closed) return
     await this.flush()
@@ -160,7 +163,7 @@ export class Ledger {
   }
 
   private async writeAll(): Promise<void> {
-    // What comes meanwhile is written by the next round: a flood does not keep this one going for ever.
+    // Leave entries that arrive meanwhile to the next round, so that a flood cannot keep this one running forever.
     let left = this.waiting.length
     while (left > 0 || this.missed.size > 0) {
       const { block, bytes } = this.nextBlock(left)
@@ -192,7 +195,7 @@ export class Ledger {
     })
   }
 
-  /** Between two appends: one at a time. */
+  /** Syncs between appends, since the store allows only one operation at a time. */
   private async sync(): Promise<void> {
     while (this.writing) await this.writing
     if (this.closed || this.isFailing) return
@@ -206,7 +209,7 @@ export class Ledger {
     await this.writing
   }
 
-  /** The oldest of the first `count` entries that wait, as many as go together. */
+  /** The next batch to write, taken from the first `count` queued entries. */
   private nextBlock(count: number): { block: LedgerEntry[]; bytes: number } {
     const block: LedgerEntry[] = []
     let bytes = 0

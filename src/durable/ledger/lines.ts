@@ -15,7 +15,7 @@ const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed'])
 const LINE_FEED = 0x0a
 
-/** What the header and the end of a segment say. Running time: of all starts, as far as they were recorded. */
+/** The header or end marker of a segment, with the server's recorded running time. */
 export interface SegmentMark {
   readonly type: 'header' | 'end'
   readonly runningMs: number
@@ -47,7 +47,7 @@ export function decodeLine(bytes: Uint8Array): ReadLine {
   }
 }
 
-/** The lines that begin in some bytes, and where the first line that does not end in them begins. */
+/** Yields each complete line in the bytes, with the offset just after it. */
 export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Array; readonly end: number }> {
   let start = 0
   for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
@@ -56,7 +56,7 @@ export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Arr
   }
 }
 
-/** At most about the bytes that an entry takes. */
+/** An approximate upper bound on an entry's encoded size. */
 export function entryBytes(entry: LedgerEntry): number {
   if (entry.type === 'gap') return 96
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
@@ -70,7 +70,7 @@ function sealed(fields: object): string {
   return `${content},"crc":${crc32(content)}}\n`
 }
 
-/** In the names of the wire; what is undefined is not there. */
+/** Converts an entry to the file format's field names. Undefined fields are omitted. */
 function entryToJson(entry: LedgerEntry): object {
   const time_ms = Math.max(0, Math.floor(entry.timeMs))
   if (entry.type === 'gap') return { type: 'gap', time_ms, reason: entry.reason, missing: entry.missing }

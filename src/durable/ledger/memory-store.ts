@@ -8,12 +8,12 @@ const ENTRIES_A_READ = 256
 /** The last entries, in memory. */
 export class MemoryStore implements LedgerStore {
   private entries: LedgerEntry[] = []
-  /** Entries that were here and are no more. */
+  /** The number of entries that have been dropped from the front. */
   private dropped = 0
 
   async append(entries: readonly LedgerEntry[]): Promise<void> {
     this.entries.push(...entries)
-    // Now and then and not each time: an array is cut at its beginning by copying it.
+    // Trim in batches, because dropping the front of an array copies the rest.
     if (this.entries.length <= 2 * MAX_ENTRIES_IN_MEMORY) return
     const excess = this.entries.length - MAX_ENTRIES_IN_MEMORY
     this.entries = this.entries.slice(excess)

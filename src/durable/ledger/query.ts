@@ -26,7 +26,7 @@ export interface LedgerOptions {
   readonly signal?: AbortSignal
 }
 
-/** The same, checked. */
+/** Validated `LedgerOptions`. */
 export interface LedgerQuery extends LedgerFilter {
   readonly limit: number | undefined
   readonly follow: boolean

@@ -15,7 +15,7 @@ export class SegmentCursor implements LedgerCursor {
   private isAtEnd = false
   /** Damaged lines that follow each other are one gap. */
   private isInDamage = false
-  /** Of the last entry that was read: about when a gap is. */
+  /** The time of the last entry read, which approximates the time of a gap. */
   private timeMs = 0
 
   /** `segments`: what there is now, ascending, with the bytes that may be read. */
@@ -40,7 +40,7 @@ export class SegmentCursor implements LedgerCursor {
       const segment = all.find(({ number }) => number >= this.number)
       if (!segment) return undefined
       if (segment.number !== this.number) {
-        // What it stood in has been removed meanwhile, unless it had been read to its end.
+        // The cursor's segment has been removed. Entries were lost unless it had been read to its end.
         const hasLost = this.number > 0 && !this.isAtEnd
         this.begin(segment.number)
         if (hasLost) return [this.gap('removed')]
@@ -80,7 +80,8 @@ export class SegmentCursor implements LedgerCursor {
     }
     this.offset += read
     if (read > 0) return entries
-    // No line ends here. At the end of the file it is one that a crash has cut off; elsewhere it is too long to be one.
+    // The bytes contain no line feed. At the end of the file that is a line torn by a crash, and elsewhere it is
+    // damage.
     if (this.offset + bytes.length < segment.bytes) this.damaged(entries)
     this.offset += bytes.length
     return entries

@@ -1,7 +1,10 @@
 import { hashString } from '../../base/util/text-hash.js'
 import type { LedgerEntry, LedgerFilter } from './entry.js'
 
-/** Bits of the filter: 16 KiB for each file. With 5,000 names in a file about one in a hundred others passes too. */
+/**
+ * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
+ * false positive.
+ */
 const FILTER_BITS = 1 << 17
 const HASHES = 4
 
@@ -26,10 +29,10 @@ export class SegmentDigest {
     if (entry.by !== undefined) this.put('by', entry.by)
   }
 
-  /** False: certainly none passes. */
+  /** Returns false only if no entry in the file can match. */
   mayHold({ item, storage, by, sinceMs }: LedgerFilter): boolean {
     if (sinceMs !== undefined && this.latestMs < sinceMs) return false
-    // Gaps are shown whatever is asked for.
+    // Gaps match every filter.
     if (this.hasGaps) return true
     return this.has('item', item) && this.has('storage', storage) && this.has('by', by)
   }
@@ -48,7 +51,7 @@ export class SegmentDigest {
 function* bitsOf(field: string, name: string): Iterable<number> {
   const text = `${field} ${name}`
   const first = hashString(0, text)
-  // Odd, so that it passes through all of them.
+  // An odd step is coprime to the filter size, so it can reach every bit.
   const second = hashString(first, text) | 1
   for (let count = 0; count < HASHES; count++) yield ((first + Math.imul(count, second)) >>> 0) % FILTER_BITS
 }

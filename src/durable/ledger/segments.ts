@@ -39,7 +39,7 @@ export async function listSegments(disk: Disk, directory: string): Promise<Found
       const first = markIn(await file.read(0, Math.min(file.size, MAX_LINE_BYTES)), 'first')
       const tail = Math.max(0, file.size - MAX_LINE_BYTES)
       end = markIn(await file.read(tail, file.size - tail), 'last')
-      // A damaged header says nothing: then the segment counts as new, and is kept longer.
+      // A segment with a damaged header has an unknown age, so it counts as new and is kept longer.
       const beganRunningMs = first?.type === 'header' ? first.runningMs : Number.POSITIVE_INFINITY
       segments.push({ number, bytes: file.size, beganRunningMs })
     } finally {
@@ -49,7 +49,10 @@ export async function listSegments(disk: Disk, directory: string): Promise<Found
   return { segments, former, end: end?.type === 'end' ? end : undefined }
 }
 
-/** The mark that the first or the last whole line is; undefined when it is none, or when bytes follow the last line. */
+/**
+ * The marker on the first or last complete line. Undefined if that line is no marker, or if bytes follow the last
+ * line.
+ */
 function markIn(bytes: Uint8Array, which: 'first' | 'last'): SegmentMark | undefined {
   let found: SegmentMark | undefined
   let ended = 0

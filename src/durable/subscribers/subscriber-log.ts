@@ -27,7 +27,7 @@ export interface SubscriberRecord {
   readonly usedMs: number
   /** Wall time of this record: it says how long the server was down. */
   readonly wallMs: number
-  /** The server has stopped in good order, and nothing waits that is not in the state. */
+  /** The server stopped cleanly, and every pending event can be recovered from the state. */
   readonly isComplete: boolean
   readonly handled: readonly HandledEvents[]
 }
@@ -49,7 +49,7 @@ export class SubscriberLog {
     return [...this.byName.values()]
   }
 
-  /** The record as it is to be journalled; it counts from now on. */
+  /** Stores the record at once, and returns the encoded records to journal. */
   put(record: SubscriberRecord): readonly Uint8Array[] {
     this.byName.set(record.name, record)
     return encodeRecord(record)

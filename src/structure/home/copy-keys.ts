@@ -4,10 +4,16 @@ import type { StateMachine } from '../kv/state-machine.js'
 import type { SnapshotMetadata } from '../raft/types.js'
 import { epochOf, type Home, homeOfKeys } from './core/home.js'
 
-/** A forced move may copy a state that lags. The source may have restarted so often since, and still no token repeats. */
+/**
+ * A forced move may copy a stale state. Skipping this many revision epochs keeps fencing tokens unique even if the
+ * source has begun almost as many since.
+ */
 const SKIPPED_EPOCHS = 64
 
-/** The first snapshot of the next home: the same keys and leases, and revisions above all that the source gave out. */
+/**
+ * Builds the first snapshot of the next home. It has the same keys and leases, and a revision above any that the
+ * source issued.
+ */
 export async function copyKeys(
   source: StateMachine,
   to: Home,

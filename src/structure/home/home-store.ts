@@ -38,7 +38,7 @@ export class HomeStore implements StrongStore {
   private waiting = 0
   private isStopped = false
 
-  /** `whyClosed` explains to a caller whose time is up. */
+  /** `whyClosed` supplies the explanation for an operation that times out during a move. */
   constructor(
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
     first: Pick<LoggedStore, 'machine' | 'replica'>,
@@ -103,7 +103,7 @@ export class HomeStore implements StrongStore {
   barrier(options?: StrongOptions): Promise<void> {
     return this.run(options, async (store, limits) => {
       await store.barrier(limits)
-      // A frozen home confirms reads, although the next one may have later writes (B3).
+      // A frozen home still confirms reads, although the next home may have later writes (B3).
       if (this.open !== store) throw this.closed()
     })
   }
@@ -126,7 +126,10 @@ export class HomeStore implements StrongStore {
     return this.run(options, (store, limits) => store.revokeLease(lease, limits))
   }
 
-  /** An operation that the former home has certainly not executed goes to the next one, within the same time limit. */
+  /**
+   * Runs an operation, and retries it in the next home within the same time limit if the former home certainly did
+   * not execute it.
+   */
   private run<Value>(options: StrongOptions | undefined, operation: Operation<Value>): Promise<Value> {
     const { open } = this
     if (!open) return this.afterMove(options, 0, operation)

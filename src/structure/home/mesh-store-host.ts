@@ -4,7 +4,10 @@ import type { GroupEntry, StrongGroup } from '../group/strong-group.js'
 import { FIRST_HOME, type Home } from './core/home.js'
 import type { StoreHost } from './store-host.js'
 
-/** The Raft group as the home. It begins with the mover as its only voter, which takes the others in. */
+/**
+ * Hosts the strong keys in the Raft group. After a move, the group starts with the mover as its only voter, which
+ * then adds the other servers.
+ */
 export class MeshStoreHost implements StoreHost {
   private isOpen = false
   private guard: GroupGuard | undefined
@@ -14,7 +17,7 @@ export class MeshStoreHost implements StoreHost {
     private readonly replica: () => string,
   ) {}
 
-  /** From now on this server may vote. Only a move founds the group of a later home. */
+  /** Called once this server may vote. In any home but the first, only a move may found the group. */
   start(guard: GroupGuard, entry: GroupEntry): void {
     this.guard = guard
     const isBarred = entry === 'found' && this.strong.home !== FIRST_HOME

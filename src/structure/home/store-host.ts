@@ -6,7 +6,9 @@ import type { Home } from './core/home.js'
 export interface StoreHost {
   /** The group with which the mover begins a home here. Its log follows the index and term of `start`. */
   firstGroup(home: Home, start: { readonly index: number; readonly term: number }): GroupRecord
-  /** Goes on from what the journal holds. `isMover`: this server has just put the copy there. */
+  /**
+   * Opens the store from the journalled state. `isMover` means that this server has just journalled the copied keys.
+   */
   open(home: Home, isMover: boolean): LoggedStore
   /** Afterwards the site writes nothing to the journal. Pending operations reject. */
   close(): void

@@ -27,7 +27,7 @@ import type { StoreHost } from './store-host.js'
 
 /** Key of the shared state that names the home. */
 export const HOME_CELL = 'silo-mesh/strong-home'
-/** After the journal has refused a write. */
+/** The delay before retrying a write that the journal refused. */
 const RETRY_MS = 1_000
 
 export interface StoreMigratorOptions {
@@ -52,12 +52,12 @@ export interface StoreMigratorOptions {
  */
 export class StoreMigrator {
   readonly store: HomeStore
-  /** Never goes back. */
+  /** The current home, which never moves backwards. */
   home: Home
   private opened: { readonly site: StoreHost; readonly store: LoggedStore; unwatch(): void } | undefined
   private forced: Move | undefined
   private state: 'new' | 'running' | 'copying' | 'stopped' = 'new'
-  /** The value that this server has last overwritten, and by which: it does so once. */
+  /** The last correction of the home cell, as old and new value, so that the same one is not written twice. */
   private corrected = ''
   private retry: Timer | undefined
   private readonly looks: Coalesced
@@ -94,7 +94,7 @@ export class StoreMigrator {
       : `the strong keys have moved to ${place}, and this server has not loaded them yet`
   }
 
-  /** It is certain as which replica this server writes: from now on it may be the mover. */
+  /** Called once this server's replica is verified, after which it may act as the mover. */
   start(): void {
     if (this.state === 'new') this.state = 'running'
     this.changed()
@@ -107,12 +107,12 @@ export class StoreMigrator {
     this.store.stop()
   }
 
-  /** The cell or the keys may name another home. */
+  /** Schedules a check, because the home cell or the strong keys may now name another home. */
   changed(): void {
     if (this.latest() !== FIRST_HOME || this.move) this.looks.ask()
   }
 
-  /** Begins that home with what this server has, and does not ask the present one. */
+  /** Starts the given home from this server's local state, without consulting the current home. */
   force(to: Home): void {
     this.forced = { to, mover: this.options.replica() }
     this.looks.ask()
@@ -149,7 +149,8 @@ export class StoreMigrator {
     this.state = 'running'
     this.orRetry(() => {
       if (this.move?.to === to) {
-        // The journal first: when it refuses, this server is still a whole member of the source.
+        // Write the journal first, so that this server is still an intact member of the source if the write is
+        // refused.
         append(new RaftDisk().beginWith(group, bytes))
         this.leaveFor(to)
         disk.beginWith(group, bytes)
@@ -180,13 +181,19 @@ export class StoreMigrator {
     this.opened = { site, store, unwatch: store.watch(GROUP_PREFIX, () => this.changed()) }
   }
 
-  /** Until then the site shows nothing, or what it held when it was the home before. */
+  /**
+   * Attaches the store once its keys name the current home. Until then it is empty, or holds keys from an earlier
+   * time as the home.
+   */
   private attachIfThere(): void {
     const store = this.opened?.store
     if (store && this.store.attached !== store && homeOfKeys(store) === this.home) this.store.attach(store)
   }
 
-  /** Shared state keeps the last value. The highest one wins, because each server overwrites a lower one. */
+  /**
+   * Publishes the current home. The cell is last-writer-wins, but the latest home prevails because every server
+   * overwrites an earlier one.
+   */
   private announce(): void {
     const { readCell, writeCell } = this.options
     const announced = readHome(readCell())

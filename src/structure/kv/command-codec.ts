@@ -24,7 +24,7 @@ const NUMBER_OPERATORS = ['=', '!=', '<', '>'] as const
 const VALUE_OPERATORS = ['=', '!='] as const
 const OPERATIONS = ['put', 'delete', 'delete-prefix', 'delete-range'] as const
 
-/** Halves of a character that UTF-8 cannot carry: they would come back as another key. */
+/** UTF-8 cannot encode an unpaired surrogate, so such a key would decode as a different key. */
 const UNPAIRED_SURROGATE = /\p{Surrogate}/u
 
 /**

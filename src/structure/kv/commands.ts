@@ -22,7 +22,7 @@ export type Operation =
   | { readonly kind: 'put'; readonly key: string; readonly value: Uint8Array; readonly lease: number }
   | { readonly kind: 'delete'; readonly key: string }
   | { readonly kind: 'delete-prefix'; readonly prefix: string }
-  /** From `from` up to but without `to`, in the order of UTF-16 units. */
+  /** Deletes the half-open range [`from`, `to`), in the order of UTF-16 code units. */
   | { readonly kind: 'delete-range'; readonly from: string; readonly to: string }
 
 /** If every comparison holds, `success` happens as one revision, else `failure` does (etcd's shape). */
@@ -35,7 +35,10 @@ export interface Transaction {
 
 export type Command =
   | Transaction
-  /** A client's place in the table that makes retries take effect once; its id is the entry's index, above the epoch's revisions. */
+  /**
+   * Opens a client session, which deduplicates retries. Its id is the entry's index plus the first revision of the
+   * epoch.
+   */
   | { readonly kind: 'open-session'; readonly name: string }
   | { readonly kind: 'close-session'; readonly session: number }
   /** A lease's id is made like a session's. */
@@ -43,11 +46,14 @@ export type Command =
   | { readonly kind: 'keep-alive'; readonly lease: number }
   | { readonly kind: 'revoke-lease'; readonly lease: number }
   /**
-   * The leader's clock found these leases overdue. Each names how often it had been renewed then, so that a
-   * renewal that is ahead in the log saves it. No member ever looks at a clock to apply this.
+   * Expires leases that the leader's clock found overdue. Each expiry carries the renewal count at that time, so a
+   * renewal that precedes it in the log cancels it. Applying this command never reads a clock.
    */
   | { readonly kind: 'expire-leases'; readonly expiries: readonly Expiry[] }
-  /** Later revisions, and so later fencing tokens, are above this one: another group has given out tokens up to it. */
+  /**
+   * Makes later revisions, and therefore fencing tokens, greater than `revision`, up to which another group may have
+   * issued tokens.
+   */
   | { readonly kind: 'raise-revision'; readonly revision: number }
 
 export interface Expiry {
@@ -55,9 +61,9 @@ export interface Expiry {
   readonly renewals: number
 }
 
-/** A command with what makes a retry of it take effect once (Raft thesis 6.3). */
+/** A command with the session data that deduplicates retries (Raft thesis 6.3). */
 export interface Request {
-  /** Id from `open-session`, or 0: then a retry happens again. */
+  /** The id from `open-session`, or 0 for no session, in which case a retry is executed again. */
   readonly session: number
   /** Counted by the client from 1; the same for every retry. */
   readonly sequence: number

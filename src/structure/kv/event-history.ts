@@ -1,7 +1,7 @@
 import { RevisionCompactedError } from '../../base/model/errors.js'
 import { type KeyEvent, keyValueBytes } from './key-value-store.js'
 
-/** What happened to keys with the prefix, and where to go on. */
+/** A page of events for keys with a prefix, and the revision at which to continue. */
 export interface WatchPage {
   readonly events: readonly KeyEvent[]
   /** First revision that has not been looked at: the `fromRevision` of the next page. */
@@ -58,7 +58,7 @@ export class EventHistory {
     }
   }
 
-  /** A whole revision, since half of one would be a state that never was. */
+  /** Drops a whole revision, since part of one would describe a state that never existed. */
   #dropOldest(): void {
     this.#compacted = this.#events[this.#start]!.revision
     while (this.#events[this.#start]?.revision === this.#compacted) {

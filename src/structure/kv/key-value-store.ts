@@ -99,7 +99,7 @@ export class KeyValueStore {
     return { kind: 'put', revision, current, previous }
   }
 
-  /** As it is; for restoring. */
+  /** Stores a key with its revisions unchanged, as when restoring a snapshot. */
   set(current: KeyValue): void {
     const previous = this.#values.get(current.key)
     if (previous === undefined) this.#keys.add(current.key)

@@ -2,14 +2,14 @@ import type { Expiry } from './commands.js'
 import type { Lease } from './leases.js'
 
 /**
- * Finds, at the leader, leases that were not renewed within their term. The caller reports the elapsed time. This class
- * ends no lease: the leader proposes what it finds as `expire-leases`, and the log decides. A new leader starts with
- * full terms, so a lease may live longer than promised but never shorter.
+ * Finds, on the leader, the leases that were not renewed within their TTL. The caller reports the elapsed time. This
+ * class ends no lease itself: the leader proposes `expire-leases`, and the log decides. A new leader restarts every
+ * TTL, so a lease may live longer than promised but never shorter.
  */
 export class LeaseExpiry {
   readonly #watched = new Map<number, { renewals: number; remainingMs: number }>()
 
-  /** Leadership was won or lost: all terms begin again. */
+  /** Restarts every TTL after a change of leadership. */
   reset(): void {
     this.#watched.clear()
   }
@@ -38,5 +38,5 @@ export class LeaseExpiry {
   }
 }
 
-/** After which a lost expiry is proposed again. */
+/** The delay before an expiry is proposed again, in case the proposal was lost. */
 const RETRY_MS = 1000

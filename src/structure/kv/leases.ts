@@ -1,4 +1,4 @@
-/** A promise that its keys go when it is not renewed. How much time has passed is the leader's business. */
+/** A lease, whose keys are deleted unless it is renewed in time. Only the leader measures that time. */
 export interface Lease {
   readonly id: number
   readonly ttlMs: number

@@ -58,7 +58,7 @@ export const KEY_OVERHEAD_BYTES = 64
 export const MAX_SESSION_NAME_LENGTH = 160
 
 /**
- * Revisions of one epoch of the group. A recovery begins the next epoch above every revision that a lost voter may have
- * given out. So no fencing token, version, lease or session is given out twice.
+ * The number of revisions in one epoch of the group. A recovery starts the next epoch above every revision that a
+ * lost voter may have issued, so no fencing token, version, lease id or session id is issued twice.
  */
 export const EPOCH_REVISIONS = 2 ** 32

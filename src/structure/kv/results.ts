@@ -1,11 +1,11 @@
 import type { TupleReader } from '../../base/codec/tuple-reader.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 
-/** Certain: nothing has happened because of the request, and a retry of it would be refused again or be new. */
+/** A refusal is definite: the request had no effect, and a retry is either refused again or treated as new. */
 const COMMAND_REFUSALS = [
   /** The bytes are no command of this version, or break a limit. */
   'malformed',
-  /** Closed, pushed out by others, or never opened: what became of earlier commands of it is unknown. */
+  /** The session was closed, evicted or never opened, so the outcome of its earlier commands is unknown. */
   'session-unknown',
   /** The client had said that it no longer waits for this sequence. */
   'sequence-stale',
@@ -16,7 +16,7 @@ const COMMAND_REFUSALS = [
   'leases-full',
   'store-full',
   'too-many-keys',
-  /** The group has given way to another one, and executes nothing any more. */
+  /** The group has given way to another one and executes no more commands. */
   'group-ended',
 ] as const
 export type CommandRefusal = (typeof COMMAND_REFUSALS)[number]
@@ -29,7 +29,10 @@ export type Result =
       readonly succeeded: boolean
       /** Position of the first comparison that did not, or -1. */
       readonly failedComparison: number
-      /** Of the store after this command; of what was put, when something was. A fencing token. */
+      /**
+       * The store's revision after this command, which is also that of any keys it put. It serves as a fencing
+       * token.
+       */
       readonly revision: number
       readonly deleted: number
     }

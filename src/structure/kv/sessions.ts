@@ -3,9 +3,9 @@ import { type Result, refused } from './results.js'
 
 export interface Session {
   readonly id: number
-  /** Whose it is, for people. */
+  /** The client's name, for display. */
   readonly name: string
-  /** Sequences below it are over: the client waits for none of them. */
+  /** The client no longer waits for any sequence below this one. */
   readonly floor: number
   readonly results: ReadonlyMap<number, Result>
 }

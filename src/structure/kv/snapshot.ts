@@ -20,7 +20,7 @@ interface Position {
   readonly revision: number
 }
 
-/** Captures what there is at once; what the chunks are made of does not change afterwards. */
+/** Captures the state immediately and encodes it lazily, so later changes do not affect the chunks. */
 export function snapshotChunks(parts: StateMachineParts, position: Position): Iterable<WireTuple> {
   const keys = parts.store.all()
   const leases = parts.leases.all()

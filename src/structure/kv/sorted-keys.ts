@@ -1,4 +1,4 @@
-/** Keys per block: a block is moved as a whole on insertion, the list of blocks is searched by halves. */
+/** An insertion shifts keys within one block, which is found by binary search. */
 const MAX_BLOCK_KEYS = 512
 
 /**
@@ -6,7 +6,7 @@ const MAX_BLOCK_KEYS = 512
  * insertion among a million keys then moves a few hundred keys, not half a million.
  */
 export class SortedKeys {
-  /** Never an empty block, except that there is always one. */
+  /** No block is empty, except for the single block of an empty set. */
   #blocks: string[][] = [[]]
   #size = 0
 

@@ -14,7 +14,7 @@ import { snapshotChunks } from './snapshot.js'
 import { deleteKeys, execute, firstFailing, refusalOf } from './transaction.js'
 
 export interface StateMachineInput {
-  /** Tests only: in a group every member must have the same. */
+  /** For tests only, because every member of a group must use the same limits. */
   readonly limits?: StateMachineLimits
 }
 
@@ -61,7 +61,7 @@ export class StateMachine {
     return this.#store.size
   }
 
-  /** What the store's limits are about. */
+  /** The quantities to which the store's limits apply. */
   get usage(): { readonly keys: number; readonly bytes: number; readonly leases: number } {
     return { keys: this.#store.size, bytes: this.#store.bytes, leases: this.#leases.size }
   }
@@ -88,7 +88,7 @@ export class StateMachine {
     return this.#leases.all()
   }
 
-  /** Watching from here on sees nothing of what was before: asking for it throws RevisionCompactedError. */
+  /** Events up to this revision are no longer kept, and asking for them throws RevisionCompactedError. */
   get compactedRevision(): number {
     return this.#history.compactedRevision
   }
@@ -168,12 +168,18 @@ export class StateMachine {
     return { status: 'lease', lease: id, ttlMs }
   }
 
-  /** Of a lease or session: a recovery gives out indexes again that lost voters had, but no revisions. */
+  /**
+   * The id of a new lease or session. It includes the epoch, because a recovery reuses log indexes of lost voters
+   * but never their revisions.
+   */
   #idAt(index: number): number {
     return index + Math.floor(this.revision / EPOCH_REVISIONS) * EPOCH_REVISIONS
   }
 
-  /** Those not renewed since the leader decided, as many as one revision may delete the keys of. */
+  /**
+   * The leases that have not been renewed since the leader's decision, up to the limit on keys deleted in one
+   * revision.
+   */
   #overdue(expiries: readonly Expiry[]): number[] {
     let keys = 0
     const overdue = new Set<number>()
@@ -194,7 +200,9 @@ export class StateMachine {
     return this.#done(this.#commit(events))
   }
 
-  /** One revision for everything that changed, none for nothing. Returns how many keys were deleted. */
+  /**
+   * Commits the events as one revision, or creates none if there are no events. Returns the number of deleted keys.
+   */
   #commit(events: readonly KeyEvent[]): number {
     if (events.length === 0) return 0
     this.#store.revision += 1
@@ -220,7 +228,10 @@ export class StateMachine {
     return { store: this.#store, leases: this.#leases, sessions: this.#sessions }
   }
 
-  /** For a copy with which another log begins. What the former group said of itself goes, and with it the freeze. */
+  /**
+   * Prepares a copy of the keys to start a new log. It deletes the former group's metadata keys, which also lifts
+   * the freeze.
+   */
   beginHome({
     home,
     appliedIndex,

@@ -37,8 +37,8 @@ function equalBytes(left: Uint8Array | undefined, right: Uint8Array): boolean {
 }
 
 /**
- * Whether the operations can all be done; asked before the first is, since a transaction happens as a whole
- * or not at all. Counts puts without what the same transaction deletes: simple, and on the safe side.
+ * Checks in advance that all operations can be executed, since a transaction is atomic. The check is conservative:
+ * it does not credit space that the same transaction frees.
  */
 export function refusalOf(
   store: KeyValueStore,

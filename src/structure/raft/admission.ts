@@ -10,15 +10,15 @@ export type RejectionReason = keyof typeof IS_VIOLATION
  * repeated on the way. The host may then end the connection. The others happen in races and are only counted.
  */
 const IS_VIOLATION = {
-  /** A term that no group reaches: later ones could not be counted exactly. */
+  /** The term is so large that later terms could not be represented exactly. */
   'term-out-of-range': true,
   /** Entries or a snapshot of a term later than that of the leader who sends them. */
   'entries-of-a-later-term': true,
   /** A second leader in the present term. */
   'second-leader': true,
   /**
-   * A server outside the membership says that this member holds entries that it does not hold. A member may say so: it
-   * counts what this member held before its disk went back to an older copy.
+   * A non-member announces a commit index beyond this log. From a member that is no violation, because it may be
+   * counting entries that this member lost when its disk was restored.
    */
   'stranger-commits-beyond-log': true,
   'commit-beyond-log': false,
@@ -28,7 +28,7 @@ const IS_VIOLATION = {
    * present leader is silent (thesis 4.1 and 4.2.3).
    */
   'not-a-member': false,
-  /** Only the leader hands over; this one led until a moment ago. */
+  /** Only the leader may transfer leadership, and the sender may have led until a moment ago. */
   'not-the-leader': false,
 } as const
 
@@ -47,12 +47,12 @@ const FROM_LEADER: ReadonlySet<MessageType> = new Set<MessageType>([
 ])
 
 /**
- * Compares a message with the membership and the log before anything is changed by it. Undefined: it may be
- * taken, and no handler finds an invariant broken because of what it says.
+ * Validates a message against the membership and the log before it changes any state. If the result is undefined,
+ * handling the message cannot violate an invariant.
  */
 export function reasonToReject(core: RaftCore, message: Message): RejectionReason | undefined {
   if (message.term > MAX_TERM) return 'term-out-of-range'
-  // A leader that its own entry removes leads on until that is committed (thesis 4.2.2).
+  // A leader that removes itself keeps leading until that entry is committed (thesis 4.2.2).
   const isMember = message.from === core.leader || core.membership.knows(message.from)
   return reasonInContents(core, message, isMember) ?? reasonInSender(core, message, isMember)
 }
@@ -79,10 +79,12 @@ function reasonInContents(core: RaftCore, message: Message, isMember: boolean): 
 
 function reasonInSender(core: RaftCore, message: Message, isMember: boolean): RejectionReason | undefined {
   const { from, term, type } = message
-  // Answers are matched to requests that this member has sent. A member without a group waits to be taken in.
+  // Responses are matched against this member's own requests, and a member without a group must accept the leader
+  // that adds it.
   const isAnswer = type === 'propose-response' || type === 'read-response'
   if (!isMember && core.membership.current.voters.length > 0 && !isAnswer) {
-    // A leader or a candidate whose promotion has not come here yet is heard once the present leader is silent.
+    // Accept a leader or candidate whose promotion has not arrived here yet, but only once the current leader is
+    // silent.
     if (loyalToLeader(core) || !(FROM_LEADER.has(type) || isElection(type))) return 'not-a-member'
   }
   if (FROM_LEADER.has(type) && term === core.term && core.leader !== undefined && core.leader !== from)

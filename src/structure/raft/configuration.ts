@@ -13,12 +13,12 @@ export interface Configuration {
 }
 
 /**
- * Changes one server at a time. Any majority before the change then shares a server with any majority after it. So no
- * joint consensus is needed (Raft thesis 4.2). A server enters as a learner and is promoted when it has caught up.
+ * A single-server membership change. Any majority before the change overlaps any majority after it, so no joint
+ * consensus is needed (Raft thesis 4.2). A server joins as a learner and is promoted once it has caught up.
  *
- * `take-over` is the exception: `node` becomes the only voter in place of the leader, which was the only one until then.
- * Only a leader that keeps nothing on disk may do so. Once it has appended the entry, it never decides anything without
- * `node` again: a crash makes it another member. So no two servers can decide apart from each other.
+ * `take-over` is the exception: `node` replaces the leader as the only voter. Only a memory-only leader may do this.
+ * Once it has appended the entry it never decides anything without `node` again, because a crash would make it a
+ * different member. The two servers therefore cannot decide independently.
  */
 export interface MembershipChange {
   readonly kind: 'add-learner' | 'promote' | 'demote' | 'remove' | 'take-over'
@@ -49,7 +49,7 @@ export function changed(
       return { voters, learners: withNode(learners) }
     case 'promote':
       if (!isLearner) return isVoter ? 'already-a-voter' : 'not-a-member'
-      // One above the limit, while a voter that is gone gives its place to this one.
+      // Allow one voter above the limit, so that a successor is promoted before an absent voter is demoted.
       if (voters.length > maxVoters) return 'too-many-voters'
       return { voters: withNode(voters), learners: without(learners) }
     case 'demote':
@@ -96,7 +96,7 @@ export class ConfigurationHistory {
 
   /** Whether `node` is in some membership that this log still holds, the present one or one before it. */
   knows(node: NodeId): boolean {
-    // Asked for each message, and most senders are in the last one.
+    // Search from the end, because this runs for every message and most senders are in the latest membership.
     return (
       this.#steps.findLastIndex(
         ({ configuration: { voters, learners } }) => voters.includes(node) || learners.includes(node),

@@ -2,11 +2,11 @@ import type { RaftCore } from './core.js'
 import { propose } from './proposals.js'
 import type { Entry } from './types.js'
 
-/** No CBOR value begins with this byte: whatever the state machine is, such a command changes nothing in it. */
+/** No CBOR value begins with this byte, so a mark is a no-op for the state machine. */
 const MARK_BYTE = 0xff
 const MARK_LENGTH = 17
 
-/** A command that nobody else has proposed, nor this server in an earlier start. */
+/** Creates a random command that no other member, and no earlier run of this one, has proposed. */
 export function createMark(random: () => number): Uint8Array {
   return Uint8Array.from({ length: MARK_LENGTH }, (_, at) =>
     at === 0 ? MARK_BYTE : Math.floor(random() * 256),
@@ -14,27 +14,29 @@ export function createMark(random: () => number): Uint8Array {
 }
 
 /**
- * An unconfirmed member is one whose disk may be an older copy: it may have forgotten a vote, or entries that it had
- * acknowledged. Its answers say so, and the member that counts them needs one answer more than a majority
- * (`quorum.ts`). Every decision then has a majority without it, so it may take part from the start. This also holds
- * when all members are unconfirmed after a power failure.
+ * Proposes this member's mark until it is confirmed.
  *
- * It is confirmed by an entry that it has proposed itself in this start. Once that entry is committed, a majority of
- * the others holds it. The votes and acknowledgements that this member may have forgotten are older than that entry.
- * What they supported is in the log before the entry, or no majority will ever follow it.
+ * A member is unconfirmed while its disk may be an older copy, so that it may have forgotten a vote or acknowledged
+ * entries. Its responses say so, and a quorum that counts them needs one response more than a majority
+ * (`quorum.ts`). Every decision then has a majority without the forgetful member, so it can participate from the
+ * start. This also holds when all members are unconfirmed after a power failure.
+ *
+ * The member is confirmed when an entry that it proposed in this run commits, because a majority of the others then
+ * holds that entry. Any forgotten vote or acknowledgement is older than the entry, so what it supported either
+ * precedes the entry in the log or can never gain a majority.
  */
 export function seekConfirmation(core: RaftCore): void {
   const { mark, seeking, term, ticks } = core
   if (mark === undefined || core.leader === undefined) return
   const isFirst = seeking?.term !== term
   if (!isFirst && ticks < seeking.againTick) return
-  // Ever more rarely: a follower that is slow would never come to the end of a log that its own marks make longer.
+  // Back off exponentially, or a slow follower would never reach the end of a log that its own marks keep extending.
   const pauseTicks = isFirst ? core.options.electionTicks : 2 * seeking.pauseTicks
   core.seeking = { term, pauseTicks, againTick: ticks + pauseTicks }
   propose(core, { kind: 'command', data: mark })
 }
 
-/** Entries have been committed and are durable here. */
+/** Confirms this member if its mark is among the entries, which are committed and locally durable. */
 export function noteCommitted(core: RaftCore, entries: readonly Entry[]): void {
   const { mark } = core
   if (mark === undefined) return

@@ -37,7 +37,7 @@ export interface RestoredState {
 export interface CoreInput {
   readonly id: NodeId
   readonly options: RaftOptions
-  /** Uniform in [0, 1). The core's only source of chance. */
+  /** Uniform in [0, 1). The core's only source of randomness. */
   readonly random: () => number
   readonly restored: RestoredState
   /** This member keeps nothing on disk: after a crash it is another member, under another id. Default: false. */
@@ -60,9 +60,9 @@ interface ProposalBatch {
   bytes: number
 }
 
-/** What the core wants done, until the next `Ready` takes it. */
+/** Collects the core's effects until the next `Ready` takes them. */
 export class Outbox {
-  /** Among `messages`. */
+  /** The open batch of forwarded proposals, whose message is already in `messages`. */
   proposals: ProposalBatch | undefined
   messages: Message[] = []
   messagesAfterPersist: Message[] = []
@@ -111,11 +111,11 @@ export class RaftCore {
   /** Drawn again for every term and candidacy. */
   electionTimeout = 0
 
-  /** Of this candidacy; see `messages.ts`. */
+  /** The random id of the current candidacy; see `messages.ts`. */
   ballot = 0
   /** Answers to this candidacy. */
   readonly votes = new Map<NodeId, boolean>()
-  /** Those of them that unconfirmed members gave. */
+  /** The voters in `votes` that were unconfirmed when they answered. */
   readonly unconfirmedVotes = new Set<NodeId>()
   /** Leader only: one per member, itself included. */
   readonly progress = new Map<NodeId, Progress>()
@@ -127,9 +127,9 @@ export class RaftCore {
   /** Messages that were not taken, by reason. */
   readonly rejections = new Map<RejectionReason, number>()
 
-  /** Set while this member is unconfirmed: the command whose commitment ends that. */
+  /** Set while this member is unconfirmed. It is the command whose commit confirms the member. */
   mark: Uint8Array | undefined
-  /** In which term it was last proposed, and when it will be proposed again. */
+  /** The term in which the mark was last proposed, and when it will be proposed again. */
   seeking: { readonly term: number; readonly pauseTicks: number; readonly againTick: number } | undefined
 
   incoming: IncomingSnapshot | undefined
@@ -159,7 +159,7 @@ export class RaftCore {
     if (!input.restored.isConfirmed) this.mark = createMark(input.random)
   }
 
-  /** Nothing that this member has promised is forgotten. */
+  /** Whether this member is known not to have forgotten a vote or an acknowledged entry. */
   get isConfirmed(): boolean {
     return this.mark === undefined
   }
@@ -189,8 +189,8 @@ export class RaftCore {
   }
 
   /**
-   * One vote in a term, and none against a leader that is known (Raft paper 5.2). An unconfirmed candidate may have led
-   * in this very term and forgotten it: the vote that it got then does not count now.
+   * A member votes once per term, and never against a known leader (Raft paper 5.2). A vote is not repeated for an
+   * unconfirmed candidate, which may have led in this very term and forgotten it.
    */
   mayVoteFor(candidate: NodeId, isConfirmed: boolean): boolean {
     if (this.vote === undefined) return this.leader === undefined
@@ -226,7 +226,9 @@ export class RaftCore {
     this.electionTimeout = electionTicks + Math.floor(this.random() * electionTicks)
   }
 
-  /** Signs a draft and puts it into the outbox that its kind belongs to. */
+  /**
+   * Fills in the sender's fields and queues the message, either for immediate sending or for after the next sync.
+   */
   send(draft: Draft): void {
     // Nobody else uses the draft, so it is not copied: a copy of every message costs measurable time.
     const signed = draft as Draft & { from: NodeId; term: Term; isConfirmed?: boolean }

@@ -60,7 +60,7 @@ export function handleVoteRequest(core: RaftCore, message: Vote | PreVote): void
       core.vote = from
     }
   } else {
-    // A grant answers in the term that was asked for, since the asker's own is one lower.
+    // A grant carries the requested term, since the candidate's own term is one lower.
     core.send({ type: 'pre-vote-response', to: from, granted, ballot, term: granted ? term : core.term })
   }
 }
@@ -87,7 +87,7 @@ function countVote(core: RaftCore, voter: NodeId, granted: boolean, isConfirmed:
   if (!isConfirmed) core.unconfirmedVotes.add(voter)
 }
 
-/** Heartbeats that a member misses after it lost the connection to its leader, before it starts an election. */
+/** How many heartbeat intervals a member waits after losing its link to the leader before it starts an election. */
 const HEARTBEATS_AFTER_LOSS = 2
 
 /**
@@ -103,7 +103,7 @@ export function forgetLeader(core: RaftCore, node: NodeId): void {
   core.electionElapsed = Math.max(core.electionElapsed, core.electionTimeout - restTicks)
 }
 
-/** Acts once the votes suffice either way. */
+/** Acts on the election's result if it is decided, and returns whether it is. */
 function decided(core: RaftCore): boolean {
   const result = voteResult(core.membership.current.voters, core.votes, core.unconfirmedVotes)
   if (result === 'pending') return false

@@ -58,8 +58,9 @@ export function handleCommitNews(core: RaftCore, message: CommitNews): void {
 }
 
 /**
- * The leader says how much is committed of what this member has acknowledged. An unconfirmed member may have held other
- * entries then. It relies only on appends, which name the entry before theirs.
+ * Adopts a commit index that is based on this member's acknowledgements. An unconfirmed member ignores it, because
+ * it may now hold different entries than it acknowledged. It trusts only appends, which carry the log matching
+ * check.
  */
 function learnCommit(core: RaftCore, commit: number): void {
   if (core.isConfirmed) core.log.commitTo(commit)

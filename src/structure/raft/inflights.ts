@@ -23,7 +23,7 @@ export class Inflights {
     return this.#bytes
   }
 
-  /** One message may pass the byte bound, else a window smaller than an entry would never move. */
+  /** One message may exceed the byte limit, or a window smaller than one entry would never advance. */
   get full(): boolean {
     return this.count >= this.#maxMessages || this.#bytes >= this.#maxBytes
   }

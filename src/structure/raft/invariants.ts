@@ -1,4 +1,4 @@
-/** What always holds in a member, by the number under which docs/internals/invariants.md speaks of it. */
+/** The invariants of a Raft member, with their numbers in docs/internals/invariants.md. */
 export const RAFT_INVARIANTS = Object.freeze({
   /** The log holds no entry of a term that the hard state has not reached. */
   termsReached: 'RAFT-1',

@@ -109,8 +109,8 @@ export class RaftLog {
   }
 
   /**
-   * Takes entries from the leader that follow (previousIndex, previousTerm). Undefined when that place does
-   * not match; else what was added and, when a conflicting tail had to go, where it began.
+   * Appends the leader's entries after (previousIndex, previousTerm). Returns undefined if that position does not
+   * match. Otherwise it returns the added entries, and the index from which a conflicting suffix was truncated.
    */
   accept(previousIndex: LogIndex, previousTerm: Term, entries: readonly Entry[]): Accepted | undefined {
     if (!this.matches(previousIndex, previousTerm)) return undefined
@@ -212,7 +212,7 @@ export class RaftLog {
     this.#baseIndex = index
   }
 
-  /** The whole log gives way to a snapshot. */
+  /** Replaces the whole log with a snapshot. */
   restore(snapshot: SnapshotMetadata): void {
     assertInvariant(
       snapshot.index > this.#committed,

@@ -19,7 +19,7 @@ export function appendChange(core: RaftCore, change: MembershipChange): number |
   return index
 }
 
-/** What would be legal but would stop the group from committing anything. */
+/** Refuses changes that are legal but would keep the group from committing. */
 function refusalForSafety(
   core: RaftCore,
   change: MembershipChange,

@@ -34,14 +34,18 @@ interface Envelope {
   readonly term: Term
 }
 
-/** What is counted, and a request for a vote. */
+/**
+ * A message that states whether its sender is confirmed: a vote request, or a response that counts towards a quorum.
+ */
 interface Vouched extends Envelope {
   /** False while the sender's disk may be an older copy: see `confirmation.ts`. */
   readonly isConfirmed: boolean
 }
 
 interface Ballot extends Vouched {
-  /** Drawn by the candidate for each candidacy and repeated in the answer: one to an earlier start is not counted. */
+  /**
+   * A random id of the candidacy, echoed in the response, so that a response to an earlier candidacy is not counted.
+   */
   readonly ballot: number
 }
 
@@ -60,7 +64,7 @@ export interface Vote extends Ballot {
   readonly type: 'vote'
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
-  /** The leader itself asked for this election, so the voter's loyalty to it does not count. */
+  /** The leader requested this election, so voters ignore that they have recently heard from it. */
   readonly transfer: boolean
 }
 
@@ -96,7 +100,10 @@ export interface Heartbeat extends Envelope {
   readonly readSequence: number
 }
 
-/** What is committed, sent when no append is due that would say so. Nobody answers: a heartbeat says it again. */
+/**
+ * Announces the commit index when no append is due to carry it. It has no response, since heartbeats repeat the
+ * index.
+ */
 export interface CommitNews extends Envelope {
   readonly type: 'commit'
   /** Never beyond what the receiver is known to hold. */
@@ -137,7 +144,7 @@ export type Proposal =
 /** All that a member has proposed since it last sent something, in order. */
 export interface Propose extends Envelope {
   readonly type: 'propose'
-  /** Of the first of them; see `batchedId`. */
+  /** The id of the first proposal; see `batchedId`. */
   readonly requestId: string
   readonly proposals: readonly Proposal[]
 }
@@ -176,7 +183,7 @@ export interface TransferRequest extends Envelope {
 /** Longest request id that a peer may use. */
 export const MAX_REQUEST_ID_LENGTH = 64
 
-/** What is said regardless of terms. */
+/** The message types that are independent of terms. */
 const TERMLESS: ReadonlySet<MessageType> = new Set<MessageType>([
   'propose',
   'propose-response',
@@ -190,8 +197,9 @@ export function isTermless(type: MessageType): boolean {
 }
 
 /**
- * What vouches for something on disk: a vote, an acknowledged entry, a candidacy in a new term. A leader's
- * appends may leave before its own write is done, since it does not count itself before (thesis 10.2.1).
+ * The messages that promise something about the disk, and so wait for the sync: votes, acknowledgements and
+ * candidacies. A leader may send appends before its own write completes, because it counts itself only afterwards
+ * (thesis 10.2.1).
  */
 const AFTER_PERSIST: ReadonlySet<MessageType> = new Set<MessageType>([
   'vote',
@@ -209,7 +217,7 @@ const VOUCHED: ReadonlySet<MessageType> = new Set<MessageType>([
   'heartbeat-response',
 ])
 
-/** Whether `RaftCore.send` says in it that the sender is confirmed. */
+/** Whether messages of this type carry `isConfirmed`. */
 export function isVouched(type: MessageType): boolean {
   return VOUCHED.has(type)
 }
@@ -222,5 +230,5 @@ type WithoutEnvelope<M> = M extends Message
   ? Omit<M, 'from' | 'term' | 'isConfirmed'> & { readonly term?: Term }
   : never
 
-/** A message before the core has signed it; `term` defaults to the core's own. */
+/** A message without the sender's fields. `term` defaults to the core's current term. */
 export type Draft = WithoutEnvelope<Message>

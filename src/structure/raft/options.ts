@@ -9,8 +9,8 @@ export interface RaftOptions {
    */
   readonly electionTicks: number
   /**
-   * Ticks between heartbeats. Must be well below `electionTicks` (at least half), or one late heartbeat costs
-   * an election. Too low: needless traffic to every member.
+   * Ticks between heartbeats. It may be at most half of `electionTicks`, or one late heartbeat would cause an
+   * election. Too low a value causes needless traffic to every member.
    */
   readonly heartbeatTicks: number
   /**
@@ -44,8 +44,8 @@ export interface RaftOptions {
   /** How many entries a learner may be behind when it is promoted; a learner far behind would stall commits. */
   readonly promotionLagEntries: number
   /**
-   * Most voters; further members stay learners. Every voter more costs latency, every second one buys a failure.
-   * One more is allowed while it takes the place of another one.
+   * The maximum number of voters; further members stay learners. Each voter adds latency, and every second one
+   * tolerates one more failure. One extra voter is allowed during a replacement.
    */
   readonly maxVoters: number
 }

@@ -28,9 +28,9 @@ export interface SentAppend {
 export class Progress {
   /** Highest index known to be durable there. */
   match = 0
-  /** Highest index that it has acknowledged as a confirmed member. */
+  /** The highest index that the member acknowledged while confirmed. */
   confirmedMatch = 0
-  /** As it said in its last answer. */
+  /** Whether the member was confirmed in its last response. */
   isConfirmed = true
   next: LogIndex
   state: ProgressState = 'probe'
@@ -103,7 +103,10 @@ export class Progress {
     return isNews
   }
 
-  /** Its disk is an older copy: what it has acknowledged is gone, and the logs may agree up to `hintIndex`. */
+  /**
+   * Resets the progress of a member whose disk is an older copy. Its acknowledgements are void, and the logs may
+   * agree up to `hintIndex`.
+   */
   wentBack(hintIndex: number): void {
     this.match = 0
     this.becomeProbe()

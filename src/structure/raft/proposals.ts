@@ -21,7 +21,9 @@ export function propose(core: RaftCore, proposal: Proposal): ProposeResult {
   return { status: 'forwarded', requestId }
 }
 
-/** With the others that go in the same `Ready`: a message for each would cost several times as much. */
+/**
+ * Batches the proposal with the others in the same `Ready`, since one message each would cost several times as much.
+ */
 function forward(core: RaftCore, leader: NodeId, proposal: Proposal, bytes: number): string {
   const { maxAppendBytes, maxAppendEntries } = core.options
   const open = core.outbox.proposals
@@ -44,7 +46,7 @@ function forward(core: RaftCore, leader: NodeId, proposal: Proposal, bytes: numb
 /** The leader's side, for its own proposals and for forwarded ones. */
 function appendProposal(core: RaftCore, proposal: Proposal): ProposalAnswer {
   const { maxEntryBytes, maxUncommittedBytes } = core.options
-  // A leader on its way out takes nothing more (thesis 4.2.2).
+  // A leader that is removing itself accepts no more proposals (thesis 4.2.2).
   if (!core.isVoter) return { status: 'refused', reason: 'not-leader' }
   if (core.transfer !== undefined) return { status: 'refused', reason: 'transferring-leadership' }
   const { term } = core
@@ -61,7 +63,9 @@ function appendProposal(core: RaftCore, proposal: Proposal): ProposalAnswer {
   return { status: 'accepted', index: core.appendOwn([proposal]), term }
 }
 
-/** A forwarded proposal is never forwarded again: it would chase leaders round in circles. */
+/**
+ * A forwarded proposal is never forwarded again, because members with stale leaders could pass it around in a loop.
+ */
 export function handlePropose(core: RaftCore, { from, requestId, proposals }: Propose): void {
   const answers = proposals.map(
     (proposal): ProposalAnswer =>

@@ -14,15 +14,17 @@ export function quorumValue(voters: readonly NodeId[], reachedBy: (voter: NodeId
 }
 
 /**
- * How many answers are needed when some of them are those of unconfirmed members (`confirmation.ts`). At most one of
- * these has forgotten something: without it a majority is left. All of a small group are enough, since nobody is left
- * to be asked.
+ * The quorum size when unconfirmed members are counted (`confirmation.ts`). At most one of them is assumed to have
+ * forgotten something, so a majority remains without it. In a group too small for that, all voters suffice.
  */
 export function majorityAndOne(voterCount: number): number {
   return Math.max(majority(voterCount), Math.min(majority(voterCount) + 1, voterCount))
 }
 
-/** As `quorumValue`, where only `confirmed` counts for a majority, and `reachedBy` for one more than that. */
+/**
+ * Like `quorumValue`, but needs either a majority of `confirmed` values or a majority plus one of `reachedBy`
+ * values.
+ */
 export function certainValue(
   voters: readonly NodeId[],
   reachedBy: (voter: NodeId) => number,

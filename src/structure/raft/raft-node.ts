@@ -145,7 +145,10 @@ export class RaftNode {
     return message.from === this.id ? undefined : step(this.#core, message)
   }
 
-  /** Time has passed. A host that was asleep should tick once or twice, not make up for all that it missed. */
+  /**
+   * Advances time by one tick. After a stall the host should tick once or twice, instead of making up every missed
+   * tick.
+   */
   tick(): void {
     tick(this.#core)
   }
@@ -209,7 +212,10 @@ export class RaftNode {
     abandonSnapshot(this.#core, to, snapshotIndex)
   }
 
-  /** What to store a snapshot of the applied state at `index` under. @throws InvalidArgumentError if compacted or not applied. */
+  /**
+   * The metadata for a snapshot of the applied state at `index`.
+   * @throws InvalidArgumentError if that index is compacted or not applied
+   */
   snapshotMetadata(index: LogIndex): SnapshotMetadata {
     const { log, membership } = this.#core
     const term = log.termAt(index)
@@ -235,7 +241,7 @@ export class RaftNode {
     this.#core.mark = undefined
   }
 
-  /** Cheap, unlike `status`: for what is asked on every turn. */
+  /** A cheap alternative to `status`, for checks that run on every turn. */
   get isLeader(): boolean {
     return this.#core.isLeader
   }

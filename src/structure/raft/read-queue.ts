@@ -19,7 +19,7 @@ export class ReadQueue {
   #sequence = 0
   #pending: PendingRead[] = []
   readonly #echoed = new Map<NodeId, number>()
-  /** By members that were confirmed when they did. */
+  /** The rounds echoed by members that were confirmed at the time. */
   readonly #confirmed = new Map<NodeId, number>()
 
   get length(): number {

@@ -64,7 +64,10 @@ export function announceCommit(core: RaftCore): void {
   }
 }
 
-/** True when a message with entries has left. `evenIfEmpty` also passes a full window, without entries. */
+/**
+ * Returns true if a message with entries was sent. With `evenIfEmpty`, an empty append is sent even when the window
+ * is full.
+ */
 function sendAppend(core: RaftCore, to: NodeId, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.state === 'snapshot' || (progress.state === 'probe' && progress.probeSent)) return false
   if (progress.paused && !evenIfEmpty) return false
@@ -109,7 +112,7 @@ export function handleAppendResponse(core: RaftCore, message: AppendResponse): v
   if (!core.isLeader || progress === undefined) return
   progress.lastActiveTick = core.ticks
   progress.isConfirmed = message.isConfirmed
-  // Beyond the own log nobody can have acknowledged anything in this term.
+  // No member can have acknowledged an index beyond the leader's log in this term.
   if (message.index > core.log.lastIndex) return
   if (message.rejected) {
     const { index } = core.log.findConflict(message.hintIndex, message.hintTerm)
@@ -135,8 +138,8 @@ function answersWhatWasOpen(progress: Progress, index: LogIndex): boolean {
 }
 
 /**
- * A heartbeat got through, so what was sent and not answered may have been lost: ask again, without entries
- * when the window is full. The refusal of a follower that misses something starts the repair.
+ * A heartbeat got through, so unanswered appends may have been lost. The leader sends another append, which is empty
+ * if the window is full. A follower that is missing entries rejects it, which starts the repair.
  */
 export function handleHeartbeatResponse(core: RaftCore, message: HeartbeatResponse): void {
   const progress = core.progress.get(message.from)
@@ -146,7 +149,7 @@ export function handleHeartbeatResponse(core: RaftCore, message: HeartbeatRespon
   core.reads.echo(message.from, message.readSequence, message.isConfirmed)
   progress.probeSent = false
   if (progress.state === 'snapshot') resumeSnapshot(core, message.from, progress)
-  // An unconfirmed member may hold less than it is known to hold, and believes only appends.
+  // An unconfirmed member may hold less than it acknowledged, and learns the commit index only from appends.
   else if (progress.match < core.log.lastIndex || !message.isConfirmed)
     sendAppend(core, message.from, progress, true)
 }

@@ -2,8 +2,8 @@ import type { RaftCore } from './core.js'
 import type { PendingRequest } from './pending-requests.js'
 
 /**
- * Gives up requests that went to a leader. A read changes nothing, so it is refused; a proposal had left,
- * so what becomes of it is unknown.
+ * Fails requests that were forwarded to a leader. A read has no effect, so it is refused. A proposal may have
+ * arrived, so its outcome is unknown.
  */
 export function failPendingRequests(
   core: RaftCore,

@@ -37,7 +37,7 @@ function drawBallot(core: RaftCore): number {
   return Math.floor(core.random() * 2 ** 32)
 }
 
-/** Asks without touching term or vote. */
+/** Starts a pre-vote, which changes neither the term nor the vote. */
 export function becomePreCandidate(core: RaftCore): void {
   enterRole(core, 'pre-candidate', undefined)
   core.ballot = drawBallot(core)
@@ -54,7 +54,7 @@ export function becomeLeader(core: RaftCore): void {
   enterRole(core, 'leader', core.id)
 }
 
-/** The leader has spoken: a follower keeps to it and postpones its own candidacy. */
+/** Handles a message from the leader by following it and resetting the election timer. */
 export function followLeader(core: RaftCore, leader: NodeId): void {
   if (core.role !== 'follower' || core.leader !== leader) {
     becomeFollower(core, core.term, leader)

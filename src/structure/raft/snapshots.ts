@@ -79,7 +79,7 @@ export function handleSnapshotChunk(core: RaftCore, message: SnapshotChunk): voi
   followLeader(core, message.from)
   const { snapshot, offset } = message
   if (snapshot.index <= core.log.committed || core.log.matches(snapshot.index, snapshot.term)) {
-    // Everything in it is here already.
+    // The log already contains everything in the snapshot.
     core.log.commitTo(snapshot.index)
     acknowledgeLog(core, message.from, core.log.committed)
     return
@@ -92,7 +92,10 @@ export function handleSnapshotChunk(core: RaftCore, message: SnapshotChunk): voi
   takeChunk(core, message)
 }
 
-/** A snapshot is recognised by who sends it in which term: another sender's bytes may be cut differently. */
+/**
+ * A transfer is identified by its sender and term as well, because another sender may encode the same snapshot
+ * differently.
+ */
 function expectedOffset(core: RaftCore, { from, term, snapshot }: SnapshotChunk): number {
   const { incoming } = core
   const same =

@@ -21,8 +21,8 @@ import { handleSnapshotChunk, handleSnapshotResponse } from './snapshots.js'
 import { handleTransferRequest } from './transfer.js'
 
 /**
- * Takes one message, or says why not. Whatever it was, the state afterwards is consistent; effects wait in the
- * outbox.
+ * Handles one message, or returns why it was rejected. The state stays consistent either way, and effects wait in
+ * the outbox.
  */
 export function step(core: RaftCore, message: Message): RejectionReason | undefined {
   // A message for an earlier incarnation of this server is not for this one.
@@ -36,7 +36,7 @@ export function step(core: RaftCore, message: Message): RejectionReason | undefi
   return undefined
 }
 
-/** Compares terms; false when the message is thereby done with. */
+/** Applies Raft's term rules. Returns false if the message needs no further handling. */
 function settleTerm(core: RaftCore, message: Message): boolean {
   if (message.term === core.term) return true
   return message.term > core.term ? settleLaterTerm(core, message) : settleEarlierTerm(core, message)
@@ -112,7 +112,7 @@ export function tick(core: RaftCore): void {
   core.electionElapsed += 1
   if (core.electionElapsed < core.electionTimeout) return
   if (core.mayStand) startPreVote(core)
-  // A learner cannot stand, but it must not go on asking a leader that is silent.
+  // A learner cannot campaign, but it must stop forwarding requests to a silent leader.
   else if (core.leader !== undefined && core.electionElapsed >= 2 * electionTicks) {
     becomeFollower(core, core.term, undefined)
   }

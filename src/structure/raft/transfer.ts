@@ -4,9 +4,9 @@ import type { Refusal } from './refusals.js'
 import type { NodeId } from './types.js'
 
 /**
- * Hands leadership to another voter (thesis 3.10). The leader takes no new proposals, brings the target up to date, and
- * then asks it to start an election at once. Undone after an election timeout. Undefined when it is under way; else why
- * not.
+ * Transfers leadership to another voter (thesis 3.10). The leader stops accepting proposals, brings the target up to
+ * date, and then tells it to start an election at once. The transfer is abandoned after an election timeout. Returns
+ * undefined if it has started, or else the refusal.
  */
 export function startTransfer(core: RaftCore, target: NodeId): Refusal | undefined {
   if (!core.isLeader) {

@@ -40,7 +40,7 @@ export function entryOf(body: EntryBody, index: LogIndex, term: Term): Entry {
   }
 }
 
-/** Must be durable before anything said in `messagesAfterPersist` of the same `Ready`. */
+/** The persistent state, which must be durable before the same `Ready`'s `messagesAfterPersist` are sent. */
 export interface HardState {
   readonly term: Term
   /** Whom this node voted for in `term`. */

@@ -2,8 +2,8 @@ import { GROUP_HOME_KEY, GROUP_MOVED_KEY } from '../../kv/group-keys.js'
 import type { StateMachine } from '../../kv/state-machine.js'
 
 /**
- * Where a mesh has its strong keys since a move: `<epoch>.<random id>.<place>`. It is one text, because a cell, a strong key
- * and the id of a group all carry it.
+ * Where a mesh keeps its strong keys after a move, as `<epoch>.<random id>.<place>`. It is a single string because a
+ * cell, a strong key and a group id all carry it.
  */
 export type Home = string
 
@@ -12,7 +12,7 @@ export const FIRST_HOME: Home = ''
 /** The place that means the Raft group. Any other place is the name of a backend. */
 export const MESH_PLACE = 'mesh'
 export const HOME_ID_BYTES = 3
-/** With this length a home fits into the id of a group. */
+/** The length limit makes a home fit into a group id. */
 export const PLACE_NAME = /^[a-z0-9-]{1,16}$/
 const HOME = /^[1-9]\d{0,4}\.[0-9a-f]{6}\.[a-z0-9-]{1,16}$/
 
@@ -29,7 +29,7 @@ export function makeHome(epoch: number, id: Uint8Array, place: string): Home {
   return `${epoch}.${Buffer.from(id).toString('hex')}.${place}`
 }
 
-/** Anything that is no home reads as the first one, which never wins. */
+/** Parses a home. An invalid value reads as the first home, which loses every comparison. */
 export function readHome(value: Uint8Array | string | undefined): Home {
   const text = typeof value === 'string' ? value : Buffer.from(value ?? []).toString()
   return HOME.test(text) ? text : FIRST_HOME
@@ -53,7 +53,7 @@ export function latestHome(...homes: Home[]): Home {
   return homes.sort(compareHomes).at(-1) ?? FIRST_HOME
 }
 
-/** The id of a group names its home, so that the journal and each Raft message do. */
+/** Appends the home to a group id, so that the journal and every Raft message identify the home too. */
 export function groupAt(id: string, home: Home): string {
   return home === FIRST_HOME ? id : `${id}@${home}`
 }
