@@ -68,7 +68,7 @@ function noteFailure(directory: string, message: string): void {
   try {
     fs.writeFileSync(join(directory, FAILURE_NAME), message, { mode: OWNER_ONLY })
   } catch {
-    // A courtesy to commands; the caller of the server gets the error itself.
+    // The note only helps CLI commands. The caller gets the error either way.
   }
 }
 
@@ -153,12 +153,12 @@ function removeLeftovers(directory: string): void {
   try {
     fs.rmdirSync(dirname(far))
   } catch {
-    // Already gone, or something else lies in it: none of ours.
+    // The directory is already gone, or holds files that are not ours.
   }
   fs.rmSync(join(directory, POINTER_NAME), { force: true })
 }
 
-/** The socket is bound within `listen`, so the mask makes it private from its first moment on. */
+/** `listen` binds synchronously, so the umask makes the socket private from the moment it exists. */
 function listenPrivately(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)
@@ -166,7 +166,7 @@ function listenPrivately(server: Server, path: string): Promise<void> {
     try {
       server.listen(path, () => {
         server.off('error', reject)
-        // Such as too many open files while accepting: the listener lives on.
+        // Ignore accept errors such as too many open files, which the listener survives.
         server.on('error', () => undefined)
         resolve()
       })

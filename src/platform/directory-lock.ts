@@ -8,7 +8,7 @@ import type { DiskLock } from '../base/ports/environment.js'
 import { toDiskError } from './disk-errors.js'
 import { RunFile } from './run-file.js'
 
-/** Holds the lock file's name; its content is for people. */
+/** The name of the lock file, whose content is only informational. */
 const LOCK_FILE = 'lock'
 const FLOCK_PROGRAMS = ['/usr/bin/flock', '/bin/flock'] as const
 const FLOCK_TIMEOUT_MS = 5_000
@@ -33,7 +33,7 @@ export async function acquireDirectoryLock(directory: string): Promise<DiskLock>
   try {
     descriptor = openLockFile(directory, lockFile)
     if (process.platform === 'linux' && !(await lockDescriptor(descriptor))) throw inUse(directory, lockFile)
-    // For people. The lock itself is the kernel's, so an old text left by a killed process means nothing.
+    // The text is only informational. The kernel holds the lock, so stale text from a killed process is harmless.
     fs.ftruncateSync(descriptor)
     fs.writeSync(descriptor, `process ${process.pid} on host ${hostname()}\n`, 0)
     return new HeldLock(server, descriptor, await RunFile.take(directory))
@@ -77,7 +77,7 @@ class HeldLock implements DiskLock {
   }
 }
 
-/** While the lock is still held, so that the next holder's name is not wiped. */
+/** Clears the text while the lock is still held, so that the next holder's text is not wiped. */
 function forgetHolder(descriptor: number): void {
   try {
     fs.ftruncateSync(descriptor)
@@ -86,7 +86,7 @@ function forgetHolder(descriptor: number): void {
   }
 }
 
-/** The same for every path that leads to the directory, also through links and bind mounts. */
+/** A lock name that is the same for every path to the directory, including symbolic links and bind mounts. */
 async function pipeName(directory: string): Promise<string> {
   let identity: string
   try {
@@ -101,7 +101,7 @@ async function pipeName(directory: string): Promise<string> {
 
 function listen(name: string): Promise<Server | 'taken'> {
   return new Promise((resolve, reject) => {
-    // Nobody has any business on it.
+    // The socket serves only as a lock, so drop any connection.
     const server = createServer((socket) => socket.destroy())
     server.once('error', (error: NodeJS.ErrnoException) => {
       const taken = error.code === 'EADDRINUSE' || (process.platform === 'win32' && error.code === 'EACCES')
@@ -129,7 +129,10 @@ function openLockFile(directory: string, lockFile: string): number {
   }
 }
 
-/** False when another process has the file locked. True as well where there is no program to ask with. */
+/**
+ * Returns false if another process has locked the file. Returns true if it was locked here, or if the flock program
+ * is missing.
+ */
 async function lockDescriptor(descriptor: number): Promise<boolean> {
   const program = FLOCK_PROGRAMS.find((path) => fs.existsSync(path))
   if (program === undefined) return true
@@ -158,7 +161,7 @@ async function lockDescriptor(descriptor: number): Promise<boolean> {
       resolve(isLocked)
     }
     child.once('error', () => settle(true))
-    // A complaint means that the file system has no locks, not that somebody holds this one.
+    // Output on stderr means that the file system does not support locks, not that another process holds this one.
     child.once('close', (code) => settle(!(code === 1 && complaint === '')))
   })
 }

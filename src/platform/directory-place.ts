@@ -7,8 +7,8 @@ import { networkAdapters } from './network-adapters.js'
 const MACHINE_ID_FILES = ['/etc/machine-id', '/var/lib/dbus/machine-id'] as const
 
 /**
- * A copy is another directory: another inode, made at another time, or on another machine. Replacing what is in a
- * directory changes none of these.
+ * Identifies a directory by its inode, birth time and machine, at least one of which differs for a copy. Replacing
+ * the directory's contents changes none of them.
  */
 export async function placeOfDirectory(path: string): Promise<DirectoryPlace> {
   const { ino, birthtimeNs, ctimeNs } = await fs.promises.stat(path, { bigint: true })
@@ -20,7 +20,7 @@ export async function placeOfDirectory(path: string): Promise<DirectoryPlace> {
   return { machine, node: ino > 0n ? String(ino) : '', born, adapters }
 }
 
-/** Hashed, since the id must not leave the machine, and backups do. */
+/** The machine id, hashed because it must not leave the machine in a backup. */
 export async function machineId(): Promise<string> {
   for (const file of MACHINE_ID_FILES) {
     const text = await fs.promises.readFile(file, 'utf8').catch(() => '')

@@ -10,11 +10,11 @@ interface Moving {
   move(): void
 }
 
-/** How bytes travel from one server to another. Both ends of a lane are on this machine; the way between them is not good. */
+/** One direction of an emulated network path between two local servers, which can be delayed, throttled or cut. */
 export class Lane {
-  /** Of each piece of data. Order is kept, as TCP keeps it. */
+  /** The delay of each piece of data. Order is preserved, as in TCP. */
   delayMs: () => number = () => 0
-  /** Before a new connection goes on: so a later one may overtake it. */
+  /** The delay before a new connection is forwarded, which lets a later one overtake it. */
   connectDelayMs: () => number = () => 0
   bytesPerSecond = Number.POSITIVE_INFINITY
   /** What has had to wait because the lane was cut. */
@@ -29,12 +29,12 @@ export class Lane {
   }
 
   /**
-   * From now on nothing arrives, neither data nor the end of a connection. The sender repeats it, as TCP does. So it
-   * arrives once the returned function is called, which is idempotent. A lane that is cut twice is healed twice.
+   * Holds back all data and connection ends until the returned function is called, as TCP retransmission would
+   * across an outage. That function is idempotent, and a lane that is cut twice must be healed twice.
    */
   cut(): () => void {
     let isOver = false
-    // A client that waits for the answer to these sends nothing more.
+    // Count bytes that are already queued, because a client waiting for their response sends nothing more.
     if (!this.isCut) for (const { queuedBytes = 0 } of this.users) this.heldBytes += queuedBytes
     this.cuts += 1
     return () => {
@@ -98,7 +98,7 @@ export class LinkProxy implements Moving {
     for (const socket of this.sockets) socket.destroy()
   }
 
-  /** Connections that came while a lane was cut are made now: each needs both ways. */
+  /** Forwards the waiting connections once neither lane is cut, since a connection needs both directions. */
   move(): void {
     if (this.there.isCut || this.back.isCut) return
     for (const socket of this.waiting) this.pass(socket)

@@ -21,7 +21,7 @@ export async function networkAdapters(directory = ADAPTERS): Promise<string> {
 
 async function permanentAddress(adapter: string): Promise<string | undefined> {
   try {
-    // Only what is a device: bridges and the like may have any address.
+    // Consider only physical devices, since bridges and the like may have any address.
     await fs.promises.access(`${adapter}/device`)
     const read = async (name: string) => (await fs.promises.readFile(`${adapter}/${name}`, 'utf8')).trim()
     if ((await read('addr_assign_type')) !== PERMANENT) return undefined
@@ -32,7 +32,7 @@ async function permanentAddress(adapter: string): Promise<string | undefined> {
   }
 }
 
-/** The address must not leave the machine, and backups do. */
+/** Hashes the address, because it must not leave the machine in a backup. */
 function hashed(address: string): string {
   return createHash('sha256').update(`silo-mesh ${address}`).digest('hex').slice(0, HASH_DIGITS)
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readlinkSync } from 'node:fs'
 import { isRoot, runProgram } from './server-program.js'
 
-/** Has the namespace of the process that made this one. */
+/** The variable that holds the parent process's network namespace. */
 const OUTER_VARIABLE = 'SILO_MESH_OUTER_NAMESPACE'
 const NAMESPACE = '/proc/self/ns/net'
 
@@ -24,7 +24,7 @@ export async function rerunInNamespace(signal: AbortSignal): Promise<number> {
   const child = spawn('unshare', [...unshare, 'ip link set lo up && exec "$@"', 'sh', ...again], {
     stdio: 'inherit',
     env: { ...process.env, [OUTER_VARIABLE]: readlinkSync(NAMESPACE) },
-    // Else it would get each Ctrl-C twice, and the second one kills.
+    // Detach the child, or it would get each Ctrl-C twice, and the second one kills it.
     detached: true,
   })
   signal.addEventListener('abort', () => child.kill('SIGINT'))

@@ -25,18 +25,18 @@ type Done = (error: DiskError | undefined) => void
 export class RealAppendFile implements AppendFile {
   readonly #path: string
   readonly #descriptor: number
-  /** The same file, every write durable. */
+  /** A second descriptor for the file, opened with O_DSYNC. */
   readonly #synchronousDescriptor: number | undefined
   #size: number
   /** Something was written that only fdatasync makes durable: O_DSYNC covers no more than its own write. */
   #unsynced = true
   #busy = false
   #closed = false
-  /** Up to here the file is zeros behind `#size`, on the disk with their blocks. */
+  /** The file is preallocated with durable zeros from `#size` up to this offset. */
   #reservedEnd = 0
   #reserving = false
   #mayReserve = SYNCHRONOUS_FLAG !== undefined
-  /** What waits for the zeros under way: they must not come down on what it writes. */
+  /** An operation that waits for the preallocation in progress, so that the zeros cannot overwrite its data. */
   #afterReserving: (() => void) | undefined
   /** The system reports a failed fdatasync only once, so the next append must fail with it. */
   #syncFailure: DiskError | undefined
@@ -103,7 +103,7 @@ export class RealAppendFile implements AppendFile {
     })
   }
 
-  /** Linux only: file systems that never write in place, as macOS has, gain nothing by it. */
+  /** Preallocates on Linux only. Copy-on-write file systems, such as that of macOS, gain nothing from it. */
   reserve(bytes: number): void {
     if (!this.#mayReserve || this.#closed || this.#busy || this.#reserving) return
     if (this.#reservedEnd - this.#size >= bytes / 2) return
@@ -198,7 +198,9 @@ export class RealAppendFile implements AppendFile {
     })
   }
 
-  /** Only for tidiness: zeros at the end are understood, should this fail or a crash forestall it. */
+  /**
+   * Trims the preallocated zeros. This is optional, since readers accept trailing zeros after a failure or a crash.
+   */
   async #dropReserved(): Promise<void> {
     if (this.#reserving) {
       await new Promise<void>((resolve) => {

@@ -15,12 +15,12 @@ export function createRealDisk(): Disk {
   return new RealDisk()
 }
 
-/** What a file system says that cannot sync a directory. */
+/** The error codes of a file system that cannot sync a directory. */
 const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'])
 
 let hasWarned = false
 
-/** Once in a process, as a Node warning: the disk has no logger, and an embedding server sees these. */
+/** Warns once per process. It uses a Node warning, because the disk has no logger. */
 function warnOnce(path: string, { message }: Error): void {
   if (hasWarned) return
   hasWarned = true

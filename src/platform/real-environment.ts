@@ -17,7 +17,7 @@ export function createRealEnvironment(): Environment {
     random: { bytes: (length) => Uint8Array.from(randomBytes(length)), uniform: () => Math.random() },
     scheduler: realScheduler,
     network: createRealNetwork(),
-    // Loaded by servers that have chosen it: its package may not be installed.
+    // Loaded on demand, because the package is optional.
     openSwarm: async (options) => (await import('./hyperswarm/hyperdht-swarm.js')).openHyperdhtSwarm(options),
     disk: createRealDisk(),
     compressor: createRealCompressor(),
@@ -46,7 +46,7 @@ class RealTimer implements Timer {
     private readonly task: () => void,
   ) {
     this.dueMs = performance.now() + delayMs
-    // Never at once: the caller has not got its timer yet.
+    // Never run the task synchronously, since the caller does not have its timer yet.
     this.handle = setTimeout(() => this.wait(), Math.min(Math.max(0, Math.ceil(delayMs)), MAX_TIMEOUT_MS))
     this.handle.unref()
   }

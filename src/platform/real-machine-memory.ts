@@ -11,8 +11,8 @@ const CONTENTS_LENGTH = 2 * MAX_MACHINE_MEMORY_BYTES + 64
 const MAX_OPEN_FILES = 16
 
 /**
- * Small files in the system's temporary directory, never synced: they outlive the process, and a machine that has
- * started since does not believe them. Whatever is in the way, nothing is remembered then.
+ * Implements `MachineMemory` with small, unsynced files in the system's temporary directory. They outlive the
+ * process, and carry the boot id so that they are ignored after a reboot. On any error nothing is remembered.
  */
 export function createRealMachineMemory(directory = ownDirectory()): MachineMemory {
   const paths = new Map<string, string>()

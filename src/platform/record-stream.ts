@@ -20,7 +20,9 @@ const SEND_OPTIONS = { binary: true, compress: false }
  * and `close`.
  */
 export class RecordStream extends EventEmitter {
-  /** Largest record taken; small until the handshake is done, since before it anybody may speak. */
+  /**
+   * The largest accepted record. It is small until the handshake is done, because the peer is not authenticated yet.
+   */
   maxRecordBytes: number
   private inFlightBytes = 0
   private wantsDrain = false
@@ -81,7 +83,7 @@ export class RecordStream extends EventEmitter {
     if (this.destroyed) return
     const fault = isBinary && Buffer.isBuffer(data) ? this.recordFault(data) : 'text message'
     if (fault !== undefined) this.destroy(new Error(`not a record of the secure channel: ${fault}`))
-    // Nobody who waits for the upgrade can be so early that the secret stream does not listen yet.
+    // A peer that waits for the upgrade response cannot send a record before the secret stream is listening.
     else if (!this.emit('data', data)) this.destroy(new Error('a record before the WebSocket was open'))
   }
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 
-/** A process that is still the same one later: process ids are used again, but not with the same start. */
+/** Identifies a process by its id and start time, since process ids are reused. */
 export interface RecordedProcess {
   readonly pid: number
   readonly start: string
@@ -28,7 +28,7 @@ export function killRecorded(recorded: RecordedProcess): boolean {
   }
 }
 
-/** When it was started, as the system says it. A process that has ended, and that its parent has not looked at, does not run. */
+/** The process's start time as the system reports it, or undefined if it has ended or is a zombie. */
 function startOf(pid: number): string | undefined {
   try {
     if (process.platform === 'linux') {

@@ -44,8 +44,8 @@ export class RunFile {
   }
 
   /**
-   * Asked after each write of the journal. On a local disk an answer is good for `LOCAL_ANSWER_MS`: nobody takes the
-   * directory from a process that ran that shortly before.
+   * Whether the run file still exists, checked after each journal write. On a local disk the answer is cached for
+   * `LOCAL_ANSWER_MS`, since no process takes the directory from one that ran so recently.
    */
   isThere(): boolean | Promise<boolean> {
     if (!this.isLocal) return this.opens()
@@ -56,7 +56,7 @@ export class RunFile {
     return isFound
   }
 
-  /** Network file systems answer this from their server, and other questions from a cache. */
+  /** Checks by opening the file, which network file systems answer from their server instead of a cache. */
   private opens(): Promise<boolean> {
     return new Promise((resolve) => {
       fs.open(this.path, 'r', (error, descriptor) => {
@@ -79,7 +79,7 @@ function isGone({ code }: NodeJS.ErrnoException): boolean {
   return code === 'ENOENT' || code === 'ESTALE'
 }
 
-/** Machine, start of the machine, namespace of process ids, process id; '-' where a system does not say. */
+/** The machine id, boot id, PID namespace and process id, with '-' for any that the system does not report. */
 async function describeProcess(): Promise<string> {
   const boot = await fs.promises.readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '')
   const namespace = await fs.promises.readlink('/proc/self/ns/pid').catch(() => '')

@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** Between two looks whether a server answers. */
+/** The interval between checks of whether a server accepts connections. */
 const LOOK_MS = 20
 /** A server that does not answer for so long has failed. */
 const START_TIMEOUT_MS = 60_000
@@ -15,7 +15,7 @@ export interface ProgramOptions {
   /** Looked up in PATH. */
   readonly program: string
   readonly words: readonly string[]
-  /** It is there once it takes connections at this port of this machine. */
+  /** The local port at which the program accepts connections once it is ready. */
   readonly port: number
   /** As whom it runs; default: as this process. */
   readonly user?: SystemUser | undefined
@@ -27,7 +27,7 @@ export interface SystemUser {
   readonly gid: number
 }
 
-/** A server of somebody else's making, in a process of its own, which may be killed and started again. */
+/** A third-party server in a process of its own, which can be killed and restarted. */
 export class ServerProgram {
   private child: ChildProcess | undefined
 
@@ -80,7 +80,7 @@ export class ServerProgram {
     return [pid, ...children.split('\n').filter(Boolean).map(Number)]
   }
 
-  /** To all its processes. */
+  /** Sends the signal to all of the program's processes. */
   async signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): Promise<void> {
     for (const pid of await this.processes()) {
       try {

@@ -30,7 +30,7 @@ export async function temporaryDirectories(prefix: string): Promise<string[]> {
       if (!name.startsWith(prefix)) return []
       const path = join(tmpdir(), name)
       const stat = await fs.promises.lstat(path).catch(() => undefined)
-      // Others may put anything there.
+      // Check the owner, because any user may create entries in the temporary directory.
       const isOwn = process.getuid === undefined || stat?.uid === process.getuid()
       return stat?.isDirectory() && isOwn ? [path] : []
     }),
@@ -55,7 +55,9 @@ export async function emptyDirectory(path: string, keep: readonly string[]): Pro
   return names.length
 }
 
-/** Lets another user of the system write there. The directory above it stays closed to everybody: they may pass through. */
+/**
+ * Lets another system user write to the directory. Its parent becomes traversable, but stays unlistable for others.
+ */
 export async function giveDirectoryTo(path: string, { uid, gid }: SystemUser): Promise<void> {
   await fs.promises.chown(path, uid, gid)
   await fs.promises.chmod(dirname(path), 0o711)

@@ -25,7 +25,7 @@ const STOP_STEP_MS = 10
 
 export interface BackendDriverOptions {
   readonly backend: Backend
-  /** How the addresses of servers at this backend begin. */
+  /** The address scheme of servers reached through this backend. */
   readonly scheme: string
   readonly environment: Environment
   readonly logger: Logger
@@ -33,22 +33,22 @@ export interface BackendDriverOptions {
   readonly serverId: string
   /** The mesh secret: rows of the backend are sealed with it. */
   readonly secret: Uint8Array
-  /** How often the node looks at the backend when it hears nothing. */
+  /** How often the node polls the backend when it gets no notification. */
   readonly syncIntervalMs: number
-  /** How often it looks whether rows were altered. */
+  /** How often the node checks for altered rows. */
   readonly checksumIntervalMs: number
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
-  /** No own write is on its way into the partitions. */
+  /** Whether no local write is still waiting to reach the partitions. */
   readonly isWritten: () => boolean
-  /** For the time in which the backend holds the strong keys. */
+  /** Used while the backend holds the strong keys. */
   readonly keys: Pick<BackendStoreOptions, 'append' | 'disk' | 'onReplaced' | 'whenDurable'>
 }
 
 /** Ends an exchange whose store is no longer the home. */
 class HomeLeft extends Error {}
 
-/** Between a node and a backend: cells to and from the replicator, messages to and from the links. The same for every backend. */
+/** Connects a node to any backend. It exchanges cells with the replicator and messages with the links. */
 export class BackendDriver implements Relay, StoreHost {
   readonly scheme: string
   readonly network: MessageNetwork

@@ -20,17 +20,18 @@ import type { Call } from './session-keeper.js'
 
 /** Pieces that wait for the backend; the replicator then waits, too. */
 export const MAX_OFFERED_BYTES = 1024 * 1024
-/** Bytes of one answer, about. */
+/** The approximate size of one read. */
 const READ_BYTES = 512 * 1024
 /** Bytes of deltas after which the event loop gets a turn: one large delta, or many small ones. */
 const BYTES_PER_TURN = 16 * 1024
 /**
- * A server that has just started runs code that is not compiled yet: a full piece blocked its event loop for 100 ms. So it
- * merges its first large pieces in slices. Each slice has one cell more than the one before, up to `LAST_SLICE_CELLS`.
+ * A full piece blocks a freshly started server's event loop for about 100 ms, because the JIT has not compiled the
+ * merge yet. The first large pieces are therefore merged in slices, each one cell larger than the last, up to
+ * `LAST_SLICE_CELLS`.
  */
 const FIRST_SLICE_CELLS = 16
 const LAST_SLICE_CELLS = 400
-/** How often replicas that are part of others by now are removed from the backend. */
+/** How often replicas that have been folded into a successor are removed from the backend. */
 const FORGET_INTERVAL_MS = 60_000
 
 export interface CellExchangeOptions {
@@ -40,15 +41,16 @@ export interface CellExchangeOptions {
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   readonly seal: Seal
-  /** How often the rows of the backend are looked at. */
+  /** How often the backend's rows are verified. */
   readonly checksumIntervalMs: number
-  /** There is something to do: `exchange` should be called. */
+  /** Asks the owner to call `exchange`. */
   readonly onWork: () => void
 }
 
 /**
- * The backend as a peer of the replicator. The positions of its pieces are its digest. The replicator compares them as it does
- * with any server, and sends what is missing. So a backend that has come back older or empty gets everything again. What the backend has more of is read, and goes the way of every delta into journal and state.
+ * Presents the backend to the replicator as a peer, with the positions of its pieces as the digest. The replicator
+ * sends whatever is missing, as it does for any server, so a backend that comes back older or empty is refilled.
+ * Pieces that are new to this server are read, and are journalled and merged like any other delta.
  */
 export class CellExchange implements PeerLink {
   private peer: Peer | undefined
@@ -56,8 +58,8 @@ export class CellExchange implements PeerLink {
   private offers: CellPiece[] = []
   private offeredBytes = 0
   /**
-   * An offer is under way, and nothing is taken meanwhile. Afterwards the replicator sends the state as it is by then. In it an
-   * entry that was written many times is there once.
+   * An offer is in flight, and no deltas are accepted meanwhile. The replicator then sends the latest state, which
+   * coalesces repeated writes to one entry.
    */
   private isOffering = false
   private sliceCells = FIRST_SLICE_CELLS
@@ -77,13 +79,15 @@ export class CellExchange implements PeerLink {
     this.look()
   }
 
-  /** There may be something new. */
+  /** Schedules a check for new pieces. */
   look(): void {
     this.isLookDue = true
     this.options.onWork()
   }
 
-  /** Pieces that came with a wake-up. One that does not continue what this server has is read, with all before it. */
+  /**
+   * Merges pieces that arrived with a notification. If one leaves a gap, the missing range is read from the backend.
+   */
   arrived(pieces: readonly CellPiece[]): void {
     const { partitions } = this.options
     const next = pieces.filter(({ partition: name, replica, from, to }) => {
@@ -107,12 +111,12 @@ export class CellExchange implements PeerLink {
     return this.offers.length === 0 && (this.peer === undefined || this.peer.behind.size === 0)
   }
 
-  /** The backend has said what it has, and has been offered the rest. */
+  /** Whether the backend has reported its positions and has been offered everything that it lacked. */
   get isDone(): boolean {
     return this.peer?.ready === true && this.isIdle
   }
 
-  /** A backend understands no messages. What they ask for, it shows at each exchange. */
+  /** Control messages are dropped. The backend's positions, read at each exchange, serve the same purpose. */
   sendControl(): void {}
 
   sendBulk(bytes: Uint8Array, span?: DeltaSpan): boolean {
@@ -127,8 +131,9 @@ export class CellExchange implements PeerLink {
   }
 
   /**
-   * Offers what waits. Then looks at what the backend has, if that is due: own writes are no reason. So a backend that keeps
-   * nothing gets everything again only from time to time. @throws BackendCallError
+   * Offers the queued pieces, and then reads the backend's positions if a check is due. Local writes do not trigger
+   * a check, so a backend that retains nothing is refilled only periodically.
+   * @throws BackendCallError
    */
   async exchange(call: Call): Promise<void> {
     const { peer } = this
@@ -162,7 +167,7 @@ export class CellExchange implements PeerLink {
       this.offers.splice(0, pieces.length)
       for (const { bytes } of pieces) this.offeredBytes -= bytes.length
       if (!areTaken) {
-        // The backend has less than it had. What waits does not fit either.
+        // The backend has lost pieces, so the queued ones would leave a gap too.
         this.dropOffers()
         return true
       }
@@ -172,8 +177,8 @@ export class CellExchange implements PeerLink {
   }
 
   /**
-   * The positions are the digest of the backend. While it is still being sent something they are behind, and the replicator
-   * knows better, unless a piece was refused.
+   * Passes the backend's positions to the replicator as a digest. While offers are pending the positions are stale,
+   * so they are ignored unless a piece was refused.
    */
   private compare(
     peer: Peer,
@@ -231,7 +236,7 @@ export class CellExchange implements PeerLink {
       const pieces = await call(({ cells }) => cells.read(query))
       if (this.peer !== peer) return
       await this.take(peer, pieces)
-      // It waits for a definition, or the journal is full: the next exchange asks again.
+      // The merge is waiting for a definition or for journal space. The next exchange reads the piece again.
       if (partition.known(replica) <= known) return
       known = partition.known(replica)
     }
@@ -250,7 +255,7 @@ export class CellExchange implements PeerLink {
       const { partition, replica, from, to } = piece
       const bytes = this.options.seal.open(placeOf(piece), piece.bytes)
       if (!bytes) {
-        // Servers that have its cells put them back at their next look.
+        // Servers that hold these cells rewrite the row at their next check.
         logger.error({ backend: name, partition, replica, from, to }, 'a row of the backend was altered')
         continue
       }
@@ -281,7 +286,9 @@ export class CellExchange implements PeerLink {
     }
   }
 
-  /** Their cells are in those of a successor, and every server comes to the same. */
+  /**
+   * Removes released replicas, whose cells are included in a successor's. Every server reaches the same conclusion.
+   */
   private async forget(call: Call, partition: Partition, positions: readonly CellPosition[]): Promise<void> {
     const released = positions.filter(({ replica }) => partition.folds.isReleased(replica))
     if (released.length === 0) return
@@ -289,7 +296,7 @@ export class CellExchange implements PeerLink {
     for (const { replica } of released) await call(({ cells }) => cells.forget(partition.name, replica))
   }
 
-  /** This server has all cells of that replica: they take the place of all its rows. */
+  /** Replaces all rows of the replica with this server's complete copy of its cells. */
   private async repair(call: Call, peer: Peer, row: WrongRow): Promise<void> {
     const { environment, logger, name, replicator } = this.options
     const { partition, replica, what } = row

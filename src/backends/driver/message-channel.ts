@@ -87,7 +87,7 @@ export class MessageChannel implements Channel {
     this.state = 'closing'
     this.endReason = reason
     this.conversation.end(this.nowMs())
-    // What still comes is dropped, or the end of the other side would never be reached.
+    // Keep consuming and dropping messages, or the peer's end of stream would never be reached.
     this.conversation.resume()
     this.options.environment.scheduler.after(LINGER_MS, () => this.finish(reason))
   }
@@ -114,7 +114,7 @@ export class MessageChannel implements Channel {
     if (this.handler) this.reportEnd()
   }
 
-  /** On a turn of its own: the owner may be in the middle of a call. */
+  /** Reports the end in a later turn, because the owner may be in the middle of a call. */
   private reportEnd(): void {
     this.options.environment.scheduler.soon(() => this.handler?.closed(this.endReason!))
   }

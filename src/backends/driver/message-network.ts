@@ -23,9 +23,9 @@ import {
 } from './core/packet.js'
 import { MessageChannel } from './message-channel.js'
 
-/** How often packets without an answer are looked at. */
+/** How often unacknowledged packets are checked for retransmission. */
 const TICK_MS = 100
-/** The first word of a dial is repeated this often. */
+/** How often the opening packet of a dial is repeated. */
 const REDIAL_MS = 500
 /** Most conversations at once. More than links: each may have an earlier one that is ending. */
 export const MAX_CONVERSATIONS = 256
@@ -145,12 +145,15 @@ export class MessageNetwork implements Network {
     } else if (packet.kind === 'open') this.accept(from, conversation, packet)
     else if (channel) channel.conversation.receive(packet, this.options.environment.clock.monotonicMs())
     else if (dial && packet.kind === 'reset') dial.refused()
-    // What overtakes the answer to a dial is sent again.
+    // Data that overtakes the response to a dial is dropped without a reset, since it will be retransmitted.
     else if (!dial && packet.kind !== 'reset') this.post(from, conversation, { kind: 'reset' })
     return channel
   }
 
-  /** A repeated first word gets the same answer: the nonce follows from the conversation. */
+  /**
+   * Answers an opening packet. A repeated one gets the same response, because the nonce is derived from the
+   * conversation id.
+   */
   private accept(from: string, conversation: Uint8Array, packet: Packet & { kind: 'open' | 'accept' }): void {
     const { listening } = this
     const isKnown = this.channels.has(keyOf(from, conversation))

@@ -4,7 +4,10 @@ import { isComplete } from '../../state/partition/replica-state.js'
 import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
-/** Bytes of a partition that one look at the rows reads, about. Own writes wait meanwhile, so more takes several looks. */
+/**
+ * The approximate bytes of a partition that one check reads. Local writes wait meanwhile, so a larger partition
+ * takes several checks.
+ */
 export const LOOK_BYTES = 8 * 1024 * 1024
 const READ_BYTES = 1024 * 1024
 
@@ -18,7 +21,7 @@ export interface WrongRow {
   readonly what: 'altered' | 'missing'
 }
 
-/** Where a look goes on: with the rows of this replica that end above `end`. */
+/** Where a check resumes: at the rows of this replica that end above `end`. */
 interface Cursor {
   readonly replica: string
   readonly end: number
@@ -32,8 +35,8 @@ export function placeOf({ from, partition, replica, to }: Omit<CellPiece, 'bytes
 }
 
 /**
- * Looks at rows that no server would read again, since all have their cells. So a new server does not find them altered or missing.
- * Each look goes on where the last one ended.
+ * Scrubs rows that no running server would read again, so that a new server does not find them altered or missing.
+ * Each check resumes where the last one ended.
  */
 export class RowCheck {
   private readonly cursors = new WeakMap<Partition, Cursor>()
@@ -82,7 +85,9 @@ export class RowCheck {
     return wrong
   }
 
-  /** `pieces` should continue `after`, on the way to the position `to`. */
+  /**
+   * Finds the first gap or broken seal in `pieces`, which should continue from `after` towards the position `to`.
+   */
   private firstWrong(
     pieces: readonly CellPiece[],
     after: number,
@@ -99,7 +104,7 @@ export class RowCheck {
     return undefined
   }
 
-  /** A store that has gone back lacks rows, too, and is offered them anyway. */
+  /** Confirms a missing row. If the store has merely rolled back, the normal exchange offers the rows again. */
   private async isStill(call: Call, { replica, to }: CellPosition, row: WrongRow): Promise<boolean> {
     if (row.what === 'altered') return true
     const positions = await call(({ cells }) => cells.positions(row.partition))

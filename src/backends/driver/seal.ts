@@ -5,8 +5,8 @@ const SEAL_BYTES = 16
 const LABEL = 'silo-mesh stored row 1'
 
 /**
- * Rows of a backend carry a seal made with the mesh secret. So servers see when a row was altered by hand, or was put in another
- * place. An older row of the same place has a right seal, too.
+ * Authenticates backend rows with an HMAC keyed by the mesh secret, so that servers detect a row that was altered or
+ * moved. It does not detect replay: an older row for the same place also has a valid seal.
  */
 export class Seal {
   /** Says which mesh a store belongs to, and gives nothing of the secret away. */
@@ -27,7 +27,7 @@ export class Seal {
     return sealed
   }
 
-  /** Undefined: this row was altered. */
+  /** Verifies and strips the seal. Returns undefined if the row was altered. */
   open(place: string, sealed: Uint8Array): Uint8Array | undefined {
     const end = sealed.length - SEAL_BYTES
     if (end < 0) return undefined

@@ -4,14 +4,14 @@ import type { Backend, BackendConnectOptions, BackendSession } from '../../base/
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
 
-/** A call that takes longer counts as failed: the session may be dead without a word. */
+/** A call that takes longer counts as failed, since the session may have died silently. */
 export const CALL_TIMEOUT_MS = 10_000
 /** How long the start of a node waits to hear whether the backend lets it in. */
 const FIRST_ANSWER_MS = 2_000
 /** First pause before connecting again, doubled each time up to the longest: well below `BEGIN_AFTER_MS`. */
 const RECONNECT_MIN_MS = 100
 const RECONNECT_MAX_MS = 1_500
-/** A session that has lasted for so long is no reason for a longer pause after it. */
+/** A session that lasted this long resets the reconnection backoff. */
 const STEADY_MS = 5_000
 
 /** A call to the backend has failed, whatever the backend's own error was. */
@@ -23,7 +23,7 @@ export interface SessionKeeperOptions {
   readonly logger: Logger
   readonly clusterId: string
   readonly serverId: string
-  /** On a turn of its own. */
+  /** Called in a turn of its own. */
   readonly onNews: BackendConnectOptions['onNews']
   /** Whether this server may use the store. Rejects if not. */
   readonly admit: (session: BackendSession) => Promise<void>
@@ -35,11 +35,11 @@ export interface SessionKeeperOptions {
 export class SessionKeeper {
   private session: BackendSession | undefined
   private sinceMs: number
-  /** Since the last session that lasted. */
+  /** Connection attempts since the last stable session. */
   private attempts = 0
   /**
-   * Ends the calls of the present session. One that hangs would keep this server from giving back what the backend has lost,
-   * until the others have gone on without it.
+   * Callbacks that fail the current session's calls. A hanging call would otherwise keep this server from restoring
+   * what the backend has lost until the others had continued without it.
    */
   private readonly calls = new Set<(error: Error) => void>()
   private readonly stopping = new AbortController()
@@ -52,9 +52,9 @@ export class SessionKeeper {
     return this.session !== undefined
   }
 
-  /** The last attempt to connect has failed. Before the first one has ended nobody knows. */
+  /** The last connection attempt failed. False until the first attempt has ended. */
   isAway = false
-  /** How long there has been a session, or none. */
+  /** How long the current session, or the current outage, has lasted. */
   get forMs(): number {
     return this.options.environment.clock.monotonicMs() - this.sinceMs
   }
@@ -91,8 +91,8 @@ export class SessionKeeper {
   }
 
   /**
-   * Does nothing while the backend is away. Errors of the backend end the session, and so do bytes that cannot be read. All
-   * others are defects, and go on.
+   * Runs `work` with the session, or does nothing while the backend is down. A backend error or unreadable data ends
+   * the session. Any other error is a defect and is rethrown.
    */
   async use(work: (call: Call) => Promise<void>): Promise<void> {
     const { session } = this
@@ -147,7 +147,7 @@ export class SessionKeeper {
         this.limited(Promise.resolve(opened?.close())).catch(() => undefined)
         if (!this.isAway) logger.warn({ backend: backend.name, error: error.message }, 'the backend is away')
         this.isAway = true
-        // What the backend itself said: its class says whether waiting helps.
+        // Keep the backend's own error, whose class tells whether retrying can help.
         this.problem = error.cause instanceof Error ? error.cause : error
         onTried?.()
       }
@@ -164,7 +164,7 @@ export class SessionKeeper {
     const { backend, environment, logger, onDown } = this.options
     this.session = undefined
     this.problem = error
-    // All servers notice it at once, and a store that has just come back needs no crowd.
+    // Always pause before reconnecting, so that all servers do not hit a recovering store at once.
     const hasLasted = this.forMs >= STEADY_MS
     this.sinceMs = environment.clock.monotonicMs()
     this.attempts = hasLasted ? 1 : this.attempts + 1

@@ -1,7 +1,7 @@
 import { BackendRefusedError, ForeignStoreError } from '../../base/model/errors.js'
 import type { BackendSession } from '../../base/ports/backend.js'
 
-/** Marks lie among the cells, under a name that no partition has. */
+/** Marks are stored as cell pieces, under a name that no real partition has. */
 const MARKS = 'marks'
 
 /**

@@ -5,7 +5,7 @@ import { isWithin, replacedBy } from '../driver/core/piece-spans.js'
 export class MemoryCells {
   readonly #pieces = new Map<string, Map<string, readonly CellPiece[]>>()
 
-  /** As they are now. */
+  /** Returns an independent copy of the current contents. */
   copy(): MemoryCells {
     const copy = new MemoryCells()
     for (const [partition, replicas] of this.#pieces) copy.#pieces.set(partition, new Map(replicas))
@@ -47,7 +47,7 @@ export class MemoryCells {
     const replicas = this.#pieces.get(piece.partition) ?? new Map<string, readonly CellPiece[]>()
     const stored = replicas.get(piece.replica) ?? []
     if (piece.from > endOf(stored)) return false
-    // So no piece lies within another, and the order of their ends is that of their beginnings.
+    // Skip contained pieces, which keeps the order of the pieces' ends equal to that of their starts.
     if (stored.some((other) => isWithin(piece, other) && !isWithin(other, piece))) return true
     const replaced = new Set(replacedBy(piece, stored))
     const kept = stored.filter((other) => !replaced.has(other))

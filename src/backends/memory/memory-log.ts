@@ -5,7 +5,7 @@ export class MemoryLog {
   #commands: Uint8Array[] = []
   #last = 0
 
-  /** As it is now. */
+  /** Returns an independent copy of the current contents. */
   copy(): MemoryLog {
     const copy = new MemoryLog()
     copy.#commands = [...this.#commands]

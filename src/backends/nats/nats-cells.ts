@@ -7,7 +7,7 @@ import { type Stored, TableReader } from './table-reader.js'
 
 export interface NatsCellsOptions {
   readonly stream: NatsStream
-  /** Gives another text each time, on every server. */
+  /** Returns a name that is unique across calls and servers. */
   readonly uniqueName: () => string
   readonly subjects: NatsSubjects
   /** Largest message. */
@@ -17,16 +17,16 @@ export interface NatsCellsOptions {
   readonly onOffered: (partition: string) => void
 }
 
-/** Of several servers that offer at once one succeeds each time, so none tries that often. */
+/** One of several concurrent offers succeeds in each round, so this limit is not reached in practice. */
 const MAX_ATTEMPTS = 1_000
 
 /**
- * Cells in a stream. The bytes of a piece are messages of their own. One more message is the table of all pieces of a replica, and
- * replaces the table before it.
+ * Stores cells in a JetStream stream. A piece's bytes are separate messages, and one further message per replica
+ * holds the table of its pieces. To offer, a server reads the table, publishes the bytes, and replaces the table
+ * with a compare-and-set.
  *
- * A server reads the table, publishes the bytes, and publishes the new table, if the table is still the one that it has
- * read. Bytes that are older than all those in a table belong to no piece, and can go. A server that has read that table
- * publishes newer ones. A crash of NATS takes back the end of the stream, so a table never outlives its bytes.
+ * Bytes older than everything that a table refers to can be purged, because any server that has read that table
+ * publishes newer ones. A NATS crash loses only the end of the stream, so a table never outlives its bytes.
  */
 export class NatsCells implements CellStore {
   /** Tables that this server has offered to. An entry goes when another server has changed the table, or with the session. */
@@ -48,7 +48,7 @@ export class NatsCells implements CellStore {
         return { replica, to: table.end, pieces: table.pieces.length }
       }),
     )
-    // One may have been removed since.
+    // A table may have been removed since the subjects were listed.
     return positions.filter(({ pieces }) => pieces > 0)
   }
 
@@ -74,7 +74,7 @@ export class NatsCells implements CellStore {
           bytes: piece,
         }))
       if (sequence === before) {
-        // Somebody has removed messages by hand. The servers offer again what they have of it.
+        // The messages were deleted by hand. Drop the replica, so that servers offer its cells again.
         await this.forget(partition, replica)
         return []
       }
@@ -97,7 +97,7 @@ export class NatsCells implements CellStore {
   async forget(partition: string, replica: string): Promise<void> {
     const { stream, subjects } = this.options
     this.known.delete(subjects.table(partition, replica))
-    // Who offers from here on publishes bytes behind this point.
+    // Any later offer publishes its bytes after this sequence, so the purge below spares them.
     const { state } = await stream.info()
     await stream.remove(subjects.table(partition, replica))
     await stream.cut(state.last_seq + 1, subjects.part(partition, replica))
@@ -121,7 +121,7 @@ export class NatsCells implements CellStore {
         table = table.with(added.at(-1)!)
       }
       if (table === before.table) {
-        // What was known may be out of date; then the answer would be wrong.
+        // The cached table may be stale, so read it again before answering.
         if (!this.known.delete(subject)) return isGapless
         continue
       }
@@ -140,7 +140,10 @@ export class NatsCells implements CellStore {
     throw new Error(`the pieces of ${replica} keep changing`)
   }
 
-  /** One cut removes all that is older than the oldest piece. A piece that never changes would keep the rest for ever. */
+  /**
+   * Purges everything older than the oldest kept piece, and deletes newer replaced parts one by one, since a piece
+   * that never changes would otherwise pin them forever.
+   */
   private async removeReplaced(
     { partition, replica }: CellPiece,
     all: PieceTable,

@@ -41,8 +41,9 @@ const OVERHEAD_BYTES = 1_024
 const OVERHEAD_PER_COMMAND_BYTES = 5
 
 /**
- * The log of strong keys in a stream. An append is one message, which NATS takes only if the last message is the one that the server
- * expects. The last message always stays: it says where the log goes on. So a message of another stream says where it begins.
+ * The log of strong keys in a stream. An append is one message, which NATS accepts only if the stream's last message
+ * is the expected one. The last message is never purged, because it tells where the log continues. The log's first
+ * index is therefore kept in another stream.
  */
 export class NatsLog implements CommandLog {
   /** The message that was read last: reading goes on there. */
@@ -109,7 +110,7 @@ export class NatsLog implements CommandLog {
     const after = await this.beginningAt(firstSequence)
     const last = await this.lastAt(lastSequence)
     const cutBefore = beginning ? new TupleReader(decodeTuple(beginning.data), 'beginning').integer() : 0
-    // The log may be a new one, and what says where the former one began is not.
+    // Ignore a start marker beyond the end, which is left over from an earlier log.
     const first = cutBefore > last + 1 ? after + 1 : Math.max(after + 1, cutBefore)
     return { firstSequence, lastSequence, first, last }
   }
@@ -127,7 +128,7 @@ export class NatsLog implements CommandLog {
     return this.end.last
   }
 
-  /** The message that holds a command. Servers mostly go on where they were. */
+  /** Finds the message that holds a command by binary search, first trying the message after the last one read. */
   private async find(index: number, { firstSequence, lastSequence }: Ends): Promise<number> {
     let [low, high] = [firstSequence, lastSequence]
     if (this.place && this.place.batch.after < index && this.place.sequence >= low) low = this.place.sequence

@@ -7,7 +7,7 @@ import type {
   StreamInfo,
 } from '@nats-io/jetstream'
 
-/** `JetStreamApiCodes` of the client. To read them there would load the package for everybody. */
+/** Copied from the client's `JetStreamApiCodes`, because importing them would load the package for every user. */
 const WRONG_LAST_SEQUENCE = 10071
 const NAME_IN_USE = 10058
 const DELETES_AT_ONCE = 256
@@ -23,7 +23,9 @@ export class NatsStream {
     private readonly manager: JetStreamManager,
   ) {}
 
-  /** An operator may have changed its settings, for example its number of replicas: they stay. */
+  /**
+   * Creates the stream if it is missing. An existing stream keeps its settings, which an operator may have changed.
+   */
   async create(config: Partial<StreamConfig>): Promise<StreamInfo> {
     const info = await this.manager.streams.add({ ...config, name: this.name }).catch((error: unknown) => {
       if (codeOf(error) !== NAME_IN_USE) throw error
@@ -91,7 +93,7 @@ export class NatsStream {
 
   /** Removes the messages before a sequence: of one subject, or of all. */
   async cut(before: number, subject?: string): Promise<void> {
-    // NATS would take 1 for no bound at all, and remove everything.
+    // NATS treats a bound of 1 as no bound and would purge everything.
     if (before <= 1) return
     await this.manager.streams.purge(this.name, {
       seq: before,
@@ -103,7 +105,7 @@ export class NatsStream {
   async delete(sequences: readonly number[]): Promise<void> {
     for (let at = 0; at < sequences.length; at += DELETES_AT_ONCE) {
       const some = sequences.slice(at, at + DELETES_AT_ONCE)
-      // Another server may have cut it away. A message that stays takes only space.
+      // Ignore failures: another server may have purged the message, and a leftover only takes space.
       await Promise.allSettled(
         some.map((sequence) => this.manager.streams.deleteMessage(this.name, sequence, false)),
       )

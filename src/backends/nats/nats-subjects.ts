@@ -24,12 +24,12 @@ export class NatsSubjects {
     return `${this.root}.cells.>`
   }
 
-  /** Its last message is the table of all pieces of a replica. Without a replica: those of all. */
+  /** The subject of a replica's table of pieces, or a wildcard for all replicas. */
   table(partition: string, replica?: string): string {
     return `${this.root}.cells.table.${wordOf(partition)}.${replica === undefined ? '*' : wordOf(replica)}`
   }
 
-  /** A part of the bytes of a piece; each has a name of its own. Without one: all parts of a replica. */
+  /** The subject of one uniquely named part of a piece, or a wildcard for all parts of the replica. */
   part(partition: string, replica: string, name = '*'): string {
     return `${this.root}.cells.part.${wordOf(partition)}.${wordOf(replica)}.${name}`
   }
@@ -50,7 +50,7 @@ function wordOf(text: string): string {
   return `_${encodeURIComponent(text).replaceAll('.', '%2E').replaceAll('*', '%2A')}`
 }
 
-/** The last word of a subject, as it was. */
+/** Decodes the last token of a subject. */
 export function lastWordOf(subject: string): string {
   return decodeURIComponent(subject.slice(subject.lastIndexOf('.') + 2))
 }

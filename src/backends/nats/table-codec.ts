@@ -9,16 +9,19 @@ import { PieceTable, type StoredPiece } from './core/piece-table.js'
 const PLAIN_VERSION = 1
 /** A plain table of differences from piece to piece, deflated. */
 const DEFLATED_VERSION = 2
-/** So many pieces take about a kilobyte as they are. */
+/** Tables up to this many pieces, about a kilobyte, are not compressed. */
 const PLAIN_PIECES = 64
-/** A million cells of one replica took 2,151. The writer replaces small pieces by fewer long before that. */
+/**
+ * A million cells of one replica take about 2,150 pieces, and the writer compacts small pieces long before this
+ * limit.
+ */
 const MAX_PIECES = 16_384
-/** The largest piece in messages of the smallest size that is allowed. */
+/** Enough parts for the largest piece at the smallest allowed message size. */
 const MAX_PARTS = 64
 
 /** Each offer writes a whole table, and each other server reads it. So a large one is compressed. @throws RangeError */
 export function encodeTable({ pieces }: PieceTable): Uint8Array {
-  // No server could read it, and so none could read the partition.
+  // Refuse a table that no server could decode, since it would make the partition unreadable.
   if (pieces.length > MAX_PIECES)
     throw new RangeError(
       `NATS keeps at most ${MAX_PIECES} pieces of one server in one partition: use more worlds`,

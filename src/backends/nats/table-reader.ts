@@ -9,10 +9,13 @@ export interface Stored {
 }
 
 const NOTHING: Stored = { sequence: 0, table: PieceTable.EMPTY }
-/** A stream that went back has no newer message either. So all tables are read again after so many reads of each. */
+/** A rolled-back stream also shows no newer message, so the cache is cleared after this many reads per table. */
 export const READS_OF_A_COPY = 16
 
-/** Reads tables of pieces. That of a million cells has thousands of pieces, and a server looks at each one every second. */
+/**
+ * Reads and caches tables of pieces. The table of a million cells has thousands of pieces, and a server checks each
+ * table every second.
+ */
 export class TableReader {
   /** By subject. */
   private readonly copies = new Map<string, Stored>()
@@ -32,7 +35,7 @@ export class TableReader {
     return newer ? this.keep(subject, newer) : copy
   }
 
-  /** As the stream has it now. */
+  /** Reads the table from the stream, bypassing the cache. */
   async fresh(subject: string): Promise<Stored> {
     this.copies.delete(subject)
     const message = await this.stream.last(subject)

@@ -20,7 +20,7 @@ export interface RedisLink {
   readonly client: RedisConnection
   /** For subscriptions: such a connection takes no other commands. A cluster's client has its own ones for that. */
   readonly listener: RedisConnection
-  /** A channel is only in the part of the cluster that has its slot. */
+  /** Whether sharded pub/sub is used, in which a channel exists only on the shard that owns its slot. */
   readonly isSharded: boolean
   readonly losesOnCrash: CrashLoss
   /** All servers of the cluster, or the one that has answered: the next session may begin at any of them. */
@@ -29,7 +29,7 @@ export interface RedisLink {
 
 type Driver = Pick<typeof import('ioredis'), 'Cluster' | 'Redis'>
 
-/** Shorter than a call of the node may take, so that no attempt is left behind. */
+/** Shorter than the node's call timeout, so that no attempt outlives its call. */
 const CONNECT_TIMEOUT_MS = 5_000
 /** Sharded channels came with this version. */
 const SHARDED_SINCE = 7
@@ -67,7 +67,7 @@ async function firstThatAnswers(driver: Driver, { urls, options }: RedisPlace): 
       return client
     } catch (error) {
       client.disconnect()
-      // A Redis without TLS waits for the rest of what it takes for a command.
+      // A Redis without TLS takes the handshake for an incomplete command and never answers.
       const isSilent = url.startsWith('rediss:') && (error as NodeJS.ErrnoException).code === 'ETIMEDOUT'
       failure = isSilent
         ? new Error('no answer: Redis is unreachable, or does not use TLS on this port')
@@ -77,7 +77,7 @@ async function firstThatAnswers(driver: Driver, { urls, options }: RedisPlace): 
   throw failure
 }
 
-/** The node connects again by itself, and repeats what it must. */
+/** Disables the client's reconnection and retries, because the node handles both. */
 const ownOptions = {
   lazyConnect: true,
   maxRetriesPerRequest: 0,
@@ -137,7 +137,7 @@ function addressIn(text: string): { host: string; port: number } {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? DEFAULT_PORT : Number(port) }
 }
 
-/** The same URL, of another server. */
+/** The URL with another server's host and port. */
 function urlAt(text: string, host: string, port: number): string {
   const url = new URL(text)
   url.host = `${host.includes(':') ? `[${host}]` : host}:${port}`
@@ -182,7 +182,10 @@ async function factsOf(client: Redis): Promise<ReadonlyMap<string, string>> {
   )
 }
 
-/** What Redis says of its log. One that does not show its configuration syncs every second, which is the default. */
+/**
+ * Derives what a crash loses from the AOF settings. If the configuration cannot be read, it assumes the default of
+ * one sync per second.
+ */
 async function crashLoss(client: Redis, facts: ReadonlyMap<string, string>): Promise<CrashLoss> {
   if (facts.get('aof_enabled') !== '1') return 'everything'
   const [, appendfsync] = (await client.config('GET', 'appendfsync').catch(() => [])) as string[]

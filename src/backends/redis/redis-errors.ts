@@ -9,7 +9,7 @@ type Meaning = readonly [
   says: RegExp,
   meaning: new (message: string) => Error,
   advice: string,
-  /** Whether the words of Redis help: never those about a login. */
+  /** Whether to quote Redis's own message, which is never done for login errors. */
   isQuoted: boolean,
 ]
 
@@ -38,8 +38,8 @@ const TLS_CODES = /^(ERR_TLS|ERR_SSL|CERT_|EPROTO|DEPTH_ZERO|SELF_SIGNED|UNABLE_
 const TLS_TEXTS = /before secure TLS connection|certificate/i
 
 /**
- * An error of Redis or of its client as what it means to an operator; others as they are. Errors of the client hold the
- * command that failed, and so the password. None of them is kept as the cause.
+ * Translates a Redis or client error into one that tells an operator what to do. Client errors hold the failed
+ * command, which may include the password, so they are never kept as the cause.
  */
 export function explainRedis(error: unknown): Error {
   if (!(error instanceof Error)) return new Error('Redis failed')

@@ -1,6 +1,6 @@
 import type { CellPiece } from '../../base/ports/backend.js'
 
-/** A larger piece is not published: who needs it reads it. */
+/** A larger piece is not published with the notification, and servers read it instead. */
 export const MAX_PUBLISHED_BYTES = 16 * 1024
 const END = 0x0a
 

@@ -73,8 +73,8 @@ return 1`,
 }
 
 /**
- * Another server answers than the one that the session began with: the old one has become a replica, or a replica of it has taken its
- * place in the cluster, perhaps without its last writes. A server gets a new id for its data whenever that happens.
+ * Fails if a different server answers than the one that the session began with. After a failover the new master may
+ * lack the last writes. Redis changes the replication id whenever that happens.
  */
 const SAME_SERVER = `
 local id = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')

@@ -56,7 +56,7 @@ export class RedisSession implements BackendSession {
 
   async open(): Promise<void> {
     const { client, isSharded, listener, onNews, serverId } = this.options
-    // A broken connection shows in the next call, so that of the listener ends the other one, too.
+    // Close the command connection when the listener ends, so that the next call reveals the failure.
     if (listener !== client) listener.once('end', () => client.disconnect())
     const mailbox = Buffer.from(`${this.tag(`@${serverId}`)}:news`)
     listener.on(isSharded ? 'smessageBuffer' : 'messageBuffer', (channel: Buffer, message: Buffer) => {
@@ -64,7 +64,8 @@ export class RedisSession implements BackendSession {
       if (from !== serverId) onNews(channel.equals(mailbox) ? 'messages' : piece && [piece])
     })
     await Promise.all([this.hear(this.tag()), this.hear(this.tag(`@${serverId}`))])
-    // A user who may not run scripts, or has no such keys, is refused here and not in the middle of the game.
+    // Run a script now, so that a user without the needed permissions is refused at connect time instead of
+    // mid-game.
     this.identity = String(await this.run(IDENTITY, this.logKeys().slice(0, 1), []))
     await this.messages.receive()
   }
@@ -103,7 +104,7 @@ export class RedisSession implements BackendSession {
       const [first, ...others] = pieces
       if (first && others.length === 0 && first.bytes.length <= MAX_PUBLISHED_BYTES)
         return this.offerOne(first)
-      // One connection keeps their order.
+      // The calls share one connection, so Redis runs them in order.
       const taken = await Promise.all(
         pieces.map(({ partition, replica, from, to, bytes }) => {
           const tag = this.tag(partition)

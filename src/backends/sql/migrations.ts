@@ -15,7 +15,7 @@ export interface ColumnTypes {
   readonly id: RawBuilder<unknown>
   /** After the columns of a table. */
   readonly table: RawBuilder<unknown>
-  /** Before the word `table`, for one whose content may be lost in a crash. */
+  /** A modifier before the word `table`, for a table whose content may be lost in a crash. */
   readonly passing: RawBuilder<unknown>
 }
 
@@ -61,7 +61,7 @@ export async function migrate(
   })
 }
 
-/** Undefined when there are no tables of ours, and none in their place. */
+/** Returns undefined if neither this program's tables nor foreign tables with the same names exist. */
 async function versionOf(
   engine: SqlEngine,
   db: Kysely<SqlTables>,
@@ -83,7 +83,7 @@ async function versionOf(
     .catch((error: unknown) => {
       throw engine.explain(error)
     })
-  // A server has ended between the two steps.
+  // A server stopped between creating the version table and inserting its row.
   if (row === undefined) return undefined
   if (row.program !== PROGRAM || !Number.isSafeInteger(row.version) || others.length > 0)
     throw new BackendSchemaError(

@@ -1,7 +1,7 @@
 import { type Kysely, type SelectQueryBuilder, sql } from 'kysely'
 import type { SqlTables } from './sql-tables.js'
 
-/** Most rows of one answer. */
+/** The maximum number of rows in one read. */
 const MAX_ROWS = 1024
 /** Bytes of one statement, about. MariaDB takes 16 MiB by default, and its client writes each byte as two digits. */
 const STATEMENT_BYTES = 4 * 1024 * 1024
@@ -41,7 +41,7 @@ export function* inParts<Row extends { readonly bytes: Uint8Array }>(rows: reado
   if (part.length > 0) yield part
 }
 
-/** The same memory, as the drivers want it. */
+/** Wraps the bytes in a Buffer, as the drivers require, without copying. */
 export function bufferOf({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength)
 }

@@ -117,7 +117,7 @@ export class SqlCells implements CellStore {
         .where(({ and }) => and(own))
         .where('ends', 'in', removed)
         .execute()
-    // First, so that two servers that begin a replica at once meet here.
+    // Write the position first, so that two servers that create a replica concurrently conflict here.
     if (known === undefined)
       await db
         .insertInto('positions')
@@ -129,7 +129,7 @@ export class SqlCells implements CellStore {
         .set(({ eb }) => ({ ends: position, pieces: eb('pieces', '+', added.length - removed.length) }))
         .where(({ and }) => and(own))
         .execute()
-    // Pieces beyond the position are in the way after somebody has lowered or deleted it by hand.
+    // Pieces beyond the position, left after a manual edit of the position, would conflict with the insert.
     if (isRepeated)
       await db
         .deleteFrom('pieces')
@@ -155,7 +155,7 @@ function groupsOf(pieces: readonly CellPiece[]): Group[] {
     group.pieces.push(piece)
     groups.set(key, group)
   }
-  // The same order in every transaction, so that few of them block each other.
+  // Lock in the same order in every transaction, to avoid deadlocks.
   return [...groups].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, group]) => group)
 }
 

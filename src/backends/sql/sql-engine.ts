@@ -25,14 +25,14 @@ export interface SqlEngine {
   store(): Promise<SqlStore>
   /** Runs a transaction once. It sees everything that was committed before it got its locks. */
   transact<Result>(body: (transaction: Transaction<SqlTables>) => Promise<Result>): Promise<Result>
-  /** The database has undone the transaction, because another one was in its way. */
+  /** Whether the database rolled the transaction back because it conflicted with another. */
   isConflict(error: unknown): boolean
   hasTable(db: Kysely<SqlTables>, name: string): Promise<boolean>
-  /** Runs one at a time among all servers. */
+  /** Runs `body` under a lock that all servers share. */
   exclusively(body: (db: Kysely<SqlTables>) => Promise<void>): Promise<void>
   /** Wakes other servers: all, or those that are named. It is called after the commit. */
   wake(servers?: readonly string[]): Promise<void>
-  /** What went wrong, in our words, and without anything secret. */
+  /** Translates a driver error into one of this package's, with no secrets in it. */
   explain(error: unknown): Error
   /** Idempotent. Ends what is under way. */
   close(): Promise<void>

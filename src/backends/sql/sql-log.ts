@@ -53,7 +53,7 @@ export class SqlLog implements CommandLog {
           .insertInto('logs')
           .values({ cluster, begins: after + 1, ends })
           .execute()
-        // They are left when somebody has deleted the row of the log by hand.
+        // Remove commands that were orphaned by a manual deletion of the log's row.
         await db.deleteFrom('commands').where('cluster', '=', cluster).execute()
       }
       const rows = commands.map((bytes, at) => {

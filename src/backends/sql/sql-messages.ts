@@ -8,7 +8,7 @@ import {
 import { bufferOf, inParts, lastWithin } from './rows.js'
 import type { SqlEngine } from './sql-engine.js'
 
-/** Bytes of one answer, about. */
+/** The approximate size of one read. */
 const RECEIVED_BYTES = 4 * 1024 * 1024
 /** Messages that nobody takes are removed at one in so many calls of `receive`. Each server calls it at least once a second. */
 const RECEIVES_PER_CLEANING = 30
@@ -73,7 +73,7 @@ export class SqlMessages implements MessageStore {
     return rows.map(({ bytes }) => bytes)
   }
 
-  /** Also those from the future: the clock of the database was set back. */
+  /** Deletes expired messages, and those dated in the future because the database's clock was set back. */
   private async clean(): Promise<void> {
     const { db, nowMs } = this.engine
     const rows = await db

@@ -6,7 +6,7 @@ import type { SqlEngine } from './sql-engine.js'
 /** Less than a tick of a game. The query reads one row for each replica. */
 const POLL_MS = 40
 
-/** Asks a database that cannot call: has anything changed? */
+/** Polls for changes in a database that has no notifications. */
 export class SqlPoller {
   private isStopped = false
   private seen = ''

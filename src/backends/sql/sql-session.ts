@@ -13,12 +13,12 @@ import type { SqlEngine, SqlStore } from './sql-engine.js'
 import { SqlLog } from './sql-log.js'
 import { SqlMessages } from './sql-messages.js'
 
-/** A node waits for ten seconds. */
+/** Just below the node's call timeout of ten seconds. */
 const OPEN_MS = 9_500
 
 /**
- * The session of one server on any SQL database. Its errors are in our words. They and the session itself show nothing of the
- * connection to who inspects them.
+ * One server's session on any SQL database. It translates driver errors, and neither they nor the session expose
+ * connection details when inspected.
  */
 export class SqlSession implements BackendSession {
   readonly cells: CellStore
@@ -66,7 +66,7 @@ export class SqlSession implements BackendSession {
   /** Takes the engine over: it is closed with the session, or when the session does not come about. */
   static async open(engine: SqlEngine, options: BackendConnectOptions): Promise<SqlSession> {
     let isSettled = false
-    // A database that is frozen answers later, and nobody would close that session.
+    // Close the engine on timeout, because a frozen database may answer later and nobody would close that session.
     void pauseMs(OPEN_MS).then(() => (isSettled ? undefined : engine.close()))
     try {
       await engine.open()

@@ -46,7 +46,7 @@ interface DeadlineOptions extends Limit {
   readonly expired: () => Error
 }
 
-/** One end for several waits: a time, an AbortSignal, or `end`. */
+/** A shared limit for several waits, which ends with a timeout, an AbortSignal or a call of `end`. */
 export class Deadline {
   private readonly endMs: number
   private readonly disarm: () => void
@@ -69,13 +69,13 @@ export class Deadline {
     throw this.options.expired()
   }
 
-  /** Ends all waits with the error; later ones at once. */
+  /** Rejects all current and future waits with the error. */
   end(error: Error): void {
     this.failure ??= error
     for (const reject of [...this.waiting]) reject(this.failure)
   }
 
-  /** Settles as `work` does, or with the end when that comes first; then what `work` does goes unheard. */
+  /** Settles as `work` does, unless the deadline ends first, in which case the result of `work` is ignored. */
   wait<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const stop = (error: Error) => {

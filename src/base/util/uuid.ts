@@ -15,11 +15,11 @@ export function uuidV7Ms(uuid: string): number {
   return /^[0-9a-f]{12}$/.test(time) ? Number.parseInt(time, 16) : 0
 }
 
-/** Of the names that `nameBasedUuid` hashes; never to be changed. */
+/** The namespace of `nameBasedUuid`. It must never change. */
 const NAME_SPACE = parse('4c8b2d0a-6a53-4b0e-8f0c-1d1f5b7c9e23')
 
 /** A UUIDv5: the same for the same name, on every server. */
 export function nameBasedUuid(name: string): string {
-  // The package would encode a text itself, character by character.
+  // Pass bytes, because the package's own text encoding is slow.
   return v5(Buffer.from(name), NAME_SPACE)
 }

@@ -5,7 +5,7 @@ import { isUdpPortFree } from '../free-port.js'
 import { loadHyperdht } from './load-hyperdht.js'
 import { hostAndPort } from './probe-dht.js'
 
-/** A server behind NAT learns from several nodes how its router names it. One node alone could not say. */
+/** A server behind NAT needs several nodes to learn how its router maps its address. */
 export const DHT_NODES = 4
 
 export interface DhtNodesOptions {
@@ -55,8 +55,8 @@ export async function startDhtNodes({ host, port, others }: DhtNodesOptions): Pr
 }
 
 /**
- * A machine with several addresses would answer from any of them, and a NAT lets such an answer not in. An address that a
- * router or a cloud translates is none of the machine's own.
+ * Whether the nodes can bind to `host`. They should, because a machine with several addresses might otherwise reply
+ * from another one, which a NAT would drop. An address translated by a router or a cloud is not local.
  */
 function isOfThisMachine(host: string): boolean {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])

@@ -1,8 +1,8 @@
 import { MAX_CHANNEL_MESSAGE_BYTES } from '../../base/ports/environment.js'
 
 /**
- * A connection of hyperdht takes all that comes, however slow its reader is. So a channel has a window: it sends this
- * much beyond what the other side has reported as taken. What a reader must keep is the window and one message.
+ * hyperdht applies no backpressure, so a channel has its own flow control. It sends at most this much beyond what
+ * the peer has reported as consumed, and a reader buffers at most the window plus one message.
  */
 export const WINDOW_BYTES = 2 * 1024 * 1024
 /** Taken bytes are reported once there are so many. */
@@ -50,20 +50,20 @@ export class Window {
     return this.open < WINDOW_BYTES
   }
 
-  /** The sender has sent, or the reader has received, so many bytes. False: more than the window allows. */
+  /** Counts bytes that were sent or received. Returns false if they exceed the window. */
   add(bytes: number): boolean {
     const isAllowed = this.hasSpace
     this.open += bytes
     return isAllowed
   }
 
-  /** The sender learns what has been taken. False: more than was sent. */
+  /** Applies the peer's report of consumed bytes. Returns false if it reports more than was sent. */
   reported(bytes: number): boolean {
     this.open -= bytes
     return this.open >= 0
   }
 
-  /** The reader has taken so many bytes; gives what to report now, or 0. */
+  /** Counts consumed bytes, and returns the amount to report now, or 0. */
   take(bytes: number): number {
     this.unreported += bytes
     if (this.unreported < REPORT_BYTES) return 0

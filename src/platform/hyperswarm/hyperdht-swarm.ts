@@ -35,7 +35,7 @@ export async function openHyperdhtSwarm(options: SwarmOptions): Promise<Swarm> {
   const dht = new Dht({
     ...(bootstrap.length > 0 && { bootstrap }),
     ...(options.port > 0 && { port: options.port, anyPort: false }),
-    // Over loopback there is no NAT, and its search for one fails.
+    // There is no NAT over loopback, and hyperdht's NAT detection would fail there.
     ...(bootstrap.length > 0 &&
       bootstrap.every(({ host }) => isLoopback(host)) && { host: LOOPBACK, firewalled: false }),
   })
@@ -66,7 +66,7 @@ class HyperdhtSwarm implements Swarm {
     private readonly dht: HyperDHT,
     private readonly dhtAddresses: readonly string[],
   ) {
-    // Without nodes that answer it fails; each call says so by itself.
+    // Bootstrapping fails if no node answers. Later calls report that themselves.
     dht.fullyBootstrapped().catch(() => undefined)
     this.network = {
       keyPair: keyPairFromSeed,
@@ -90,7 +90,8 @@ class HyperdhtSwarm implements Swarm {
       const where = this.dhtAddresses.join(', ') || 'the public addresses'
       throw new SwarmError(`no DHT node answers at ${where}`, { cause: error })
     }
-    // DHT nodes that have restarted know no way to this server. By itself it announces one only every five minutes.
+    // Announce again now: restarted DHT nodes have lost the route to this server, and hyperdht refreshes only every
+    // five minutes.
     this.servers.get(own)?.refresh()
     found.delete(own)
     return [...found]
@@ -192,7 +193,7 @@ class HyperdhtSwarm implements Swarm {
   }
 }
 
-/** Its cryptography takes Buffers alone. */
+/** Converts the keys, because hyperdht's cryptography accepts only Buffers. */
 function buffers({ publicKey, secretKey }: KeyPair) {
   return { publicKey: Buffer.from(publicKey), secretKey: Buffer.from(secretKey) }
 }

@@ -16,7 +16,7 @@ export class SwarmChannel implements Channel {
   remoteAddress = ''
   private readonly sent = new Window()
   private readonly received = new Window()
-  /** Waits for the window of the other side. */
+  /** Messages waiting for room in the peer's window. */
   private outbox: Uint8Array[] = []
   private outboxBytes = 0
   /** Arrived and not delivered; the window bounds it. */
@@ -59,7 +59,7 @@ export class SwarmChannel implements Channel {
 
   setHandler(handler: ChannelHandler): void {
     this.handler = handler
-    // On a job of its own: the caller is still about to take the channel over.
+    // Deliver in a later job, because the caller is still taking the channel over.
     queueMicrotask(() => this.deliver())
   }
 
@@ -159,7 +159,7 @@ export class SwarmChannel implements Channel {
   private flushed(): void {
     if (!this.wantsDrain || this.closing || this.bufferedBytes > LOW_WATER_BYTES) return
     this.wantsDrain = false
-    // On a job of its own: this may be within a call of `send`.
+    // Notify in a later job, because this may run inside a call of `send`.
     queueMicrotask(() => {
       if (!this.closing && this.closedReason === undefined) this.handler?.drain()
     })
@@ -186,7 +186,7 @@ export class SwarmChannel implements Channel {
     else this.outcome.failed(this.closedReason)
   }
 
-  /** After all messages that came before. */
+  /** Reports the close, after all earlier messages have been delivered. */
   private deliverClosed(): void {
     if (this.handler === undefined || this.closedReason === undefined || this.closedDelivered) return
     this.closedDelivered = true

@@ -67,7 +67,7 @@ class Acceptor {
       this.server.listen(port, host, () => {
         this.server.unref()
         this.server.removeAllListeners('error')
-        // Such as too many open files while accepting: the listener lives on, the connection is lost.
+        // Ignore accept errors such as too many open files. The connection is lost, but the listener survives.
         this.server.on('error', () => undefined)
         resolve()
       })
@@ -191,17 +191,17 @@ function openSocket(address: string, reject: (error: Error) => void): WebSocket 
   }
 }
 
-/** As `ws` does it by itself, with a socket that keeps no process alive. */
+/** Connects as `ws` does by default, but with a socket that does not keep the process alive. */
 const createConnection = ((options: NetConnectOpts) =>
   connect(socketOptions(options)).unref()) as typeof connect
 
-/** The certificate is that of a proxy; which server answers behind it, the handshake above shows. */
+/** TLS authenticates only the proxy. The Noise handshake above it authenticates the server. */
 const createTlsConnection = ((options: NetConnectOpts & { readonly host: string }) => {
   const servername = isIP(options.host) ? '' : options.host
   return connectTls({ ...socketOptions(options), servername }).unref()
 }) as unknown as typeof connect
 
 function socketOptions(options: NetConnectOpts): NetConnectOpts {
-  // The path is that of the URL. To a socket it would be the name of a file.
+  // Drop the URL's path, which a socket would take for the name of a Unix socket.
   return { ...options, path: undefined, autoSelectFamilyAttemptTimeout: ADDRESS_TIMEOUT_MS } as NetConnectOpts
 }

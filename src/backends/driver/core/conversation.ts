@@ -7,21 +7,21 @@ export const MAX_PACKETS_UNDER_WAY = 128
 export const MAX_BYTES_UNDER_WAY = 1024 * 1024
 /** `drained` is called once no more than this is left. */
 const LOW_WATER_BYTES = 16 * 1024
-/** A packet is sent again after three times the usual round trip, within these limits, and then ever more rarely. */
+/** The retransmission timeout is three round trips within these limits, with exponential backoff. */
 const MIN_RESEND_MS = 200
 const MAX_RESEND_MS = 4_000
-/** When a packet was sent so often and nothing has come since, new ones wait for an answer. */
+/** After this many transmissions of a packet with no response at all, new packets are held back. */
 const SILENT_AFTER_TIMES = 3
-/** The other side is taken for gone when it has not answered for so long. */
+/** The peer counts as gone after this long without a response. */
 export const NO_ANSWER_MS = 15_000
 
 export interface ConversationPorts {
   post(packet: Packet): void
   /** Whole messages, in order, each once. */
   deliver(message: Uint8Array): void
-  /** Nearly everything has been acknowledged after much was waiting. */
+  /** Called when a large backlog has been almost fully acknowledged. */
   drained(): void
-  /** Nothing more comes, for this reason. Called once. */
+  /** Called once, when the conversation has ended. */
   ended(reason: string): void
 }
 
@@ -33,11 +33,11 @@ interface UnderWay {
 }
 
 /**
- * One side of an ordered, lossless conversation over packets that may be lost, doubled and reordered. The sender repeats what
- * is not acknowledged; the receiver sorts by number. Call and packet and tick in, packets and messages out; no time, no IO.
+ * One side of a reliable, ordered stream over packets that may be lost, duplicated and reordered. The sender
+ * retransmits unacknowledged packets, and the receiver orders them by sequence number. Pure: no time and no IO.
  */
 export class Conversation {
-  /** Messages wait while the owner takes none; the sender then waits, too. */
+  /** While delivery is paused, packets are not acknowledged, which applies backpressure to the sender. */
   private isPaused = true
   private isOver = false
   private owesAnswer = false
@@ -79,7 +79,7 @@ export class Conversation {
     this.sendQueued(nowMs)
   }
 
-  /** No more messages follow. It is over once the other side has all of them. */
+  /** Sends the end of the stream. The conversation ends once the peer has acknowledged everything. */
   end(nowMs: number): void {
     this.queue.push({ kind: 'end', number: ++this.lastNumber })
     this.sendQueued(nowMs)
@@ -107,7 +107,7 @@ export class Conversation {
     }
   }
 
-  /** After a few packets, so that one answer is for all of them. */
+  /** Sends one cumulative acknowledgement. Call it after a batch of packets. */
   answer(): void {
     if (!this.owesAnswer) return
     this.owesAnswer = false
@@ -122,7 +122,8 @@ export class Conversation {
         this.finish('no answer over the backend')
         return
       }
-      // As in TCP (RFC 6298, section 5), a silent side gets only the oldest one again: all would fill its mailbox.
+      // As in TCP (RFC 6298, section 5), resend only the oldest packet to a silent peer, so that its mailbox does
+      // not fill up.
       if (each !== oldest && this.heardMs <= each.sentMs) continue
       if (nowMs - each.sentMs < Math.min(MAX_RESEND_MS, resendMs * 2 ** (each.times - 1))) continue
       each.sentMs = nowMs
@@ -160,7 +161,7 @@ export class Conversation {
       this.underWay.delete(number)
       this.bytesUnderWay -= sizeOf(packet)
       this.bytesWaiting -= sizeOf(packet)
-      // Of a packet that was sent twice nobody knows which one was answered.
+      // Karn's algorithm: a retransmitted packet gives no round-trip sample, since the acknowledged copy is unknown.
       if (times === 1) this.roundTripMs += (nowMs - sentMs - this.roundTripMs) / 8
       hasEnded ||= packet.kind === 'end'
     }

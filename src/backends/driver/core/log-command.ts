@@ -4,12 +4,12 @@ import type { Entry, LogIndex } from '../../../structure/raft/types.js'
 /** A command in the log of a backend: a random number, then the command as the state machine reads it. */
 export const LOG_COMMAND_ID_BYTES = 4
 
-/** With its place in the log. */
+/** A command with its index in the log. */
 export type LogCommand = Entry & { kind: 'command' }
 
 /**
- * The number says whether two commands at one index are the same one. It takes the place of a Raft term: equal index and number
- * mean that everything before is equal, too.
+ * Prefixes a command with a random id, which plays the role of a Raft term: if two logs have the same id at an
+ * index, they are equal up to that index.
  */
 export function encodeLogCommand(id: Uint8Array, data: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(LOG_COMMAND_ID_BYTES + data.length)
@@ -25,7 +25,7 @@ export function decodeLogCommand(bytes: Uint8Array, index: LogIndex): LogCommand
   return { index, term, kind: 'command', data: Uint8Array.from(bytes.subarray(LOG_COMMAND_ID_BYTES)) }
 }
 
-/** As it was in the log. */
+/** Encodes a decoded command again, with its original id. */
 export function logCommandOf({ term, data }: LogCommand): Uint8Array {
   const id = new Uint8Array(LOG_COMMAND_ID_BYTES)
   new DataView(id.buffer).setUint32(0, term)
@@ -33,8 +33,8 @@ export function logCommandOf({ term, data }: LogCommand): Uint8Array {
 }
 
 /**
- * Not a command: the snapshot of this index and number takes the place of everything before. So a server puts back strong keys
- * that the log has lost, and that do not follow what is left of it.
+ * A marker that the snapshot with this index and id replaces everything before it. A server uses it to restore lost
+ * strong keys that do not continue the remaining log.
  */
 export const SNAPSHOT_COMES: Uint8Array = Uint8Array.of(0x80)
 

@@ -19,7 +19,7 @@ export type Numbered =
 
 /** What two servers say to each other over a backend that may lose, double and reorder it. */
 export type Packet =
-  /** The first word of who dials, and the answer to it. */
+  /** The dialler's opening packet, and the response to it. */
   | { readonly kind: 'open' | 'accept'; readonly publicKey: Uint8Array; readonly nonce: Uint8Array }
   | Numbered
   /** All numbers up to this one have been delivered. */
@@ -29,7 +29,7 @@ export type Packet =
 
 export interface Envelope {
   readonly from: string
-  /** Random, chosen by who dialled. */
+  /** A random id chosen by the dialler. */
   readonly conversation: Uint8Array
   readonly packet: Packet
 }

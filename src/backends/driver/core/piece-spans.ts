@@ -10,10 +10,11 @@ export function isWithin(piece: Span, other: Span): boolean {
 }
 
 /**
- * The stored pieces that a new one replaces: those that end in it, except the first one that leads up to it. That one and
- * the new one cover the others. To replace only those within it is not enough. Each time a writer offers its state
- * again, the ends of its pieces have moved a little. So the store would keep every copy (docs/guide/writing-a-backend.md).
- * @param stored in any order; none lies within another one, and the new piece lies within none that is larger
+ * The stored pieces that a new piece replaces: those that end within its span, except the earliest one that overlaps
+ * its start. That piece and the new one together cover the rest. Replacing only fully contained pieces is not
+ * enough, because piece boundaries shift each time a writer offers its state again, and the store would keep every
+ * copy (docs/guide/writing-a-backend.md).
+ * @param stored in any order; none lies within another, and the new piece lies within no larger one
  */
 export function replacedBy<Piece extends Span>(piece: Span, stored: readonly Piece[]): Piece[] {
   const ending = stored.filter(({ to }) => to >= piece.from && to <= piece.to)

@@ -1,22 +1,22 @@
-/** So many pieces of a replica cost little, in a backend and for who reads them. */
+/** Up to this many pieces of a replica are cheap to store and read, so they are never compacted. */
 export const MIN_PIECES = 64
 /** A replica has about this many pieces more than its state needs, at most, whatever rewriting them costs. */
 export const MAX_PIECES = 4096
 
 interface Written {
-  /** Since everything was offered again for the last time. */
+  /** The bytes offered since the last rewrite. */
   bytes: number
-  /** What that took. */
+  /** The bytes of the last rewrite. */
   whole: number
-  /** How many pieces it left. */
+  /** The number of pieces after the last rewrite. */
   pieces: number
   isRewriting: boolean
 }
 
 /**
- * When this server offers all its cells of a partition again, in few pieces that replace many. It does so after it has offered as
- * many bytes as the last time took. So it writes at most about twice what it would without, and a backend holds at most about
- * twice the state.
+ * Decides when this server compacts its pieces of a partition by offering all its cells again. A rewrite is due once
+ * as many bytes have been offered as the last rewrite took. That bounds write amplification to about two, and the
+ * backend's size to about twice the state.
  */
 export class Rewriting {
   /** By partition, for the replica that this server writes as. */
@@ -26,7 +26,10 @@ export class Rewriting {
     this.of(partition).bytes += bytes
   }
 
-  /** The backend has so many pieces of this server, and everything that it has been offered. */
+  /**
+   * Whether a rewrite should start now. Call it with this server's piece count once the backend holds everything
+   * offered.
+   */
   isDue(partition: string, pieces: number): boolean {
     const written = this.of(partition)
     if (written.isRewriting) {

@@ -4,32 +4,39 @@ import type { KeyValue } from '../../../structure/kv/key-value-store.js'
 import { EPOCH_REVISIONS } from '../../../structure/kv/limits.js'
 import type { StateMachine } from '../../../structure/kv/state-machine.js'
 
-/** Among the strong keys: when the present epoch began, in milliseconds, and the name that the store had then. */
+/**
+ * The strong key that records when the current epoch began, in milliseconds, and the store's identity at that time.
+ */
 export const STORE_KEY = 'group/store'
-/** Servers that have more than a store which went back connect within this time, and put it back. */
+/**
+ * The time that servers get to reconnect to a rolled-back store and restore what it lost, before a new epoch begins.
+ */
 export const BEGIN_AFTER_MS = 2_500
 /** Epochs of a new log begin with the hour, counted from here: 2026-01-01. */
 const FIRST_HOUR_MS = 1_767_225_600_000
 const HOUR_MS = 3_600_000
 
 /**
- * Whether the strong keys in a store are the latest ones. A store that was restarted or replaced may have gone back. It then has
- * another name than in its own record. Strong operations wait until a server has begun the next epoch there. Message and
- * time in, decisions out.
+ * Decides whether the strong keys in a store can be trusted to be the latest. A store that was restarted or replaced
+ * may have rolled back, and its identity then differs from the one in its epoch record. Strong operations wait until
+ * a server has begun the next epoch there. Pure.
  */
 export class StoreEpochs {
   private identity = ''
-  /** Revision of the record that does not count any more: the store has gone back without another name. */
+  /** The revision of an epoch record that is void because the store rolled back without changing its identity. */
   private doubted: number | undefined
   private closedSinceMs: number | undefined
 
-  /** A session has begun. A store without a name of its own is always the same. */
+  /** Called when a session begins. A store that reports no identity counts as always the same. */
   connected(identity = 'unnamed'): void {
     if (this.identity !== identity) this.closedSinceMs = undefined
     this.identity = identity
   }
 
-  /** The store has fewer strong keys than this server, or others. `record` is what this server has of `STORE_KEY`. */
+  /**
+   * Called when the store's strong keys are older than this server's, or diverge from them. `record` is the local
+   * value of `STORE_KEY`.
+   */
   wentBack(record: KeyValue | undefined): void {
     this.doubted = record?.modRevision
   }
@@ -40,7 +47,7 @@ export class StoreEpochs {
     return readRecord(record).identity === this.identity
   }
 
-  /** Whether all that can put something back have had the time for it. The wait begins with the first call. */
+  /** Whether all servers have had time to restore lost keys. The wait begins with the first call. */
   isDue(nowMs: number): boolean {
     this.closedSinceMs ??= nowMs
     return nowMs - this.closedSinceMs >= BEGIN_AFTER_MS
@@ -64,9 +71,8 @@ function readRecord(record: KeyValue | undefined): { readonly beganMs: number; r
 }
 
 /**
- * Which of two states of the strong keys goes on: that of the later home, and then of the later epoch.
- * Of two that began in the same hour after everything was lost,
- * it is the one that began later. Within one epoch the higher revision counts.
+ * Whether `one` prevails over `other`. The later home wins, then the later epoch. Of two epochs that began in the
+ * same hour after a total loss, the one that began later wins. Within one epoch the higher revision wins.
  */
 export function isLater(one: Keys, other: Keys): boolean {
   const epochOf = ({ revision }: Keys) => Math.floor(revision / EPOCH_REVISIONS)
@@ -78,7 +84,7 @@ export function isLater(one: Keys, other: Keys): boolean {
   return (difference || one.revision - other.revision) > 0
 }
 
-/** Two masters may begin epochs of the same number. Their records differ. */
+/** Compares the epoch records themselves, because two masters may begin epochs with the same number. */
 export function haveSameEpoch(one: Keys, other: Keys): boolean {
   const [left, right] = [one.get(STORE_KEY), other.get(STORE_KEY)]
   if (!left || !right) return false
@@ -88,8 +94,8 @@ export function haveSameEpoch(one: Keys, other: Keys): boolean {
 type Keys = Pick<StateMachine, 'get' | 'revision'>
 
 /**
- * Later revisions are above this one, so no fencing token and no version is given out twice. Who begins a new log cannot know which
- * epochs a lost one had: the hour is later than any of them.
+ * The first revision of the next epoch, which keeps fencing tokens and versions unique. A server that begins a new
+ * log cannot know the epochs of a lost one, so it uses the current hour, which is assumed to exceed them all.
  */
 export function nextEpoch(revision: number, wallMs: number): number {
   const hours = Math.floor((wallMs - FIRST_HOUR_MS) / HOUR_MS)
@@ -97,5 +103,5 @@ export function nextEpoch(revision: number, wallMs: number): number {
   return Math.max(Math.floor(revision / EPOCH_REVISIONS) + 1, least) * EPOCH_REVISIONS
 }
 
-/** A clock that is wrong by a century leaves as many epochs as it takes. */
+/** Caps the first epoch, so that a clock that is far in the future still leaves enough epochs to use. */
 const MAX_FIRST_EPOCH = 2 ** 19

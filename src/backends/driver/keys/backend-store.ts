@@ -26,7 +26,7 @@ import { ReadState } from './read-state.js'
 
 /** Commands that wait for the backend; further ones are refused for the moment, and tried again. */
 export const MAX_COMMANDS_QUEUED = 4096
-/** Calls by which a lost log is given back at once; a log that is longer takes another session. */
+/** The limit on calls that restore a lost log in one go. A longer log continues in another session. */
 const MAX_GIVEN_BACK = 1_000
 /** How often this server looks for leases that nobody renews, and whether the next epoch is due. */
 const LOOK_MS = 250
@@ -36,20 +36,24 @@ export interface BackendStoreOptions extends LogCopyOptions {
   readonly logger: Logger
   readonly serverId: string
   readonly seal: Seal
-  /** How often the server looks whether the log was altered. */
+  /** How often the server checks whether the log was altered. */
   readonly checksumIntervalMs: number
-  /** There is something to do: `exchange` should be called. */
+  /** Asks the owner to call `exchange`. */
   readonly onWork: () => void
-  /** The backend has another history of the strong keys. What this server holds by them is lost. */
+  /**
+   * Called when the backend's history of the strong keys replaces this server's, which voids its leases and locks.
+   */
   readonly onReplaced: () => void
 }
 
 /**
- * Strong keys on a backend. The backend keeps one ordered log, and each server applies it to a state machine: the one that the
- * Raft group uses. So leases, fencing tokens and retries work the same. Every server ends leases that nobody has renewed, by its
- * own monotonic clock, counted from when it applied the last renewal. A renewal that is ahead in the log saves the lease.
+ * Keeps the strong keys in a backend. The backend stores one ordered log, and each server applies it to the same
+ * state machine that the Raft group uses, so leases, fencing tokens and retries work identically.
  *
- * A backend that has gone back gets back what the servers have, and then begins a new epoch: see `StoreEpochs`.
+ * Any server may expire a lease, by its own monotonic clock and counting from when it applied the last renewal. A
+ * renewal that precedes the expiry in the log cancels it.
+ *
+ * If the backend rolls back, the servers restore what they hold and then begin a new epoch: see `StoreEpochs`.
  */
 export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   machine: StateMachine
@@ -58,7 +62,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private readonly copy: LogCopy
   private readonly epochs = new StoreEpochs()
   private readonly expiry = new LeaseExpiry()
-  /** Some servers count leases faster, so that not all propose the same end of a lease at once. */
+  /** A random rate for this server's lease clock, so that servers do not all propose the same expiry at once. */
   private readonly pace: number
   private commands: Uint8Array[] = []
   private reads: string[] = []
@@ -66,7 +70,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private upSinceMs: number | undefined
   private leasesCheckedMs = 0
   private reportedIndex = 0
-  /** The end of a snapshot that has come from the backend: no command is there to compare it with. */
+  /** The last index of a snapshot loaded from the backend, for which the log may hold no command to compare with. */
   private trustedIndex = 0
   private timer: Timer | undefined
 
@@ -105,12 +109,15 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return this.upSinceMs !== undefined && this.isHome && this.epochs.isOpen(this.machine.get(STORE_KEY))
   }
 
-  /** The keys of this home have come, and are not frozen. Otherwise this server only reads (B3). */
+  /** Whether this home's keys have been loaded and are not frozen. Otherwise this server only reads (B3). */
   private get isHome(): boolean {
     return homeOfKeys(this.machine) === this.options.home && moveOf(this.machine) === undefined
   }
 
-  /** Another store takes over, from the same snapshot. If this one read on, reads and watches would then go back. */
+  /**
+   * Whether the keys belong to a later home, whose store takes over from the same snapshot. If this store read
+   * further, reads and watches would later move backwards.
+   */
   private get hasLaterHome(): boolean {
     return compareHomes(homeOfKeys(this.machine), this.options.home) > 0
   }
@@ -138,7 +145,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.stop()
   }
 
-  /** `identity`: how the store calls itself now. */
+  /** Called when a session begins, with the store's current identity. */
   up(identity: string | undefined): void {
     this.upSinceMs = this.nowMs()
     this.epochs.connected(identity)
@@ -146,7 +153,10 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.client.leaderChanged()
   }
 
-  /** What was under way has an unknown outcome. It is proposed again, and takes effect once. */
+  /**
+   * Called when the session ends. Commands in flight have an unknown outcome, so they are proposed again and
+   * deduplicated.
+   */
   down(): void {
     this.upSinceMs = undefined
     this.trustedIndex = 0
@@ -203,12 +213,18 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     await this.upkeep.work(call)
   }
 
-  /** Looks whether a new server could read the log, if that is due. It may run during an exchange. @throws BackendCallError */
+  /**
+   * Verifies that a new server could read the log, if a check is due. It may run during an exchange.
+   * @throws BackendCallError
+   */
   async check(call: Call): Promise<void> {
     if (this.isOpen) await this.upkeep.check(call, this.appliedIndex)
   }
 
-  /** Returns whether everything in the log is applied, and the log is one to go on with. */
+  /**
+   * Applies the log, restoring it first if it has rolled back. Returns whether this server is up to date and may
+   * continue the log.
+   */
   private async catchUp(call: Call): Promise<boolean> {
     if (this.hasLaterHome) return false
     for (let given = 0; given < MAX_GIVEN_BACK; given++) {
@@ -233,7 +249,10 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return stored
   }
 
-  /** The log names the store as it runs now, and goes on above all revisions that a lost part of it may have had. */
+  /**
+   * Records the store's current identity in the log, and raises the revision above any that a lost part of the log
+   * may have used.
+   */
   private async beginEpoch(call: Call): Promise<void> {
     const { clock, probe } = this.options.environment
     const wallMs = clock.wallMs()
@@ -250,7 +269,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.opened()
   }
 
-  /** Leases begin again: nobody could renew them. */
+  /** Restarts every lease's TTL, since no server could renew while the store was closed. */
   private opened(): void {
     this.expiry.reset()
     this.client.leaderChanged()
@@ -269,9 +288,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return giveBack(call, page, { codec, copy, onFit })
   }
 
-  /**
-   * The log and this server have different strong keys: the later ones count. Returns false when the log cannot be read.
-   */
+  /** Resolves diverged histories in favour of the later one. Returns false if the log cannot be read. */
   private async compareHistories(call: Call): Promise<boolean> {
     const theirs = new ReadState()
     if ((await followLog(call, theirs, this.codec)) !== 'current') return false
@@ -280,7 +297,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return true
   }
 
-  /** Puts the whole state of this server behind what is left of the log. */
+  /** Appends this server's whole state to the remaining log, as a snapshot. */
   private async putBack(call: Call, after: number): Promise<void> {
     const { codec } = this
     const announced = codec.encode(after + 1, SNAPSHOT_COMES)
@@ -293,7 +310,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.options.environment.probe?.storeWentBack?.({ last: after, known: this.appliedIndex })
   }
 
-  /** Other servers have begun again without what this one has applied. Theirs is the history that goes on. */
+  /** Adopts the backend's history, which other servers continued without commands that this server had applied. */
   private async replaced({ end, machine }: ReadState): Promise<void> {
     this.options.logger.warn(
       { known: this.appliedIndex },
@@ -305,7 +322,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.install({ end, bytes })
   }
 
-  /** Another history may have given the ids of this server's session and leases to other servers. */
+  /** Drops this server's session and leases, because the other history may have given their ids to other servers. */
   private leaveHistory(): void {
     this.commands = []
     this.options.onReplaced()
@@ -370,7 +387,8 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private look(): void {
     this.timer = this.options.environment.scheduler.after(LOOK_MS, () => this.look())
     const nowMs = this.nowMs()
-    // A stall of this server is no reason to end what others could not renew meanwhile.
+    // Cap the elapsed time, so that a local stall does not expire leases whose renewals this server has not read
+    // yet.
     const elapsedMs = Math.min(nowMs - this.leasesCheckedMs, 2 * LOOK_MS) * this.pace
     this.leasesCheckedMs = nowMs
     if (this.upSinceMs === undefined) return

@@ -5,34 +5,42 @@ import type { LogCodec } from './log-codec.js'
 import type { LogEnd } from './log-copy.js'
 import { type FoundSnapshot, loadSnapshot } from './log-snapshots.js'
 
-/** Bytes of one answer, about: more than two of the largest commands. */
+/** The approximate size of one read, which is more than two of the largest commands. */
 const READ_BYTES = 1024 * 1024
 
 /** 'incomplete': the snapshot cannot be read, or the target ends with it. 'another': it belongs to an earlier home. */
 export type Restored = 'restored' | 'incomplete' | 'another'
 
-/** A state that a log leads to. */
+/** A state to which a log is applied. */
 export interface LogTarget {
   /** The last command that it reflects. */
   readonly end: LogEnd
   /** The end is that of a snapshot: there may be no command to compare it with. */
   readonly isEndTrusted: boolean
   apply(commands: readonly LogCommand[]): void
-  /** The snapshot takes the place of everything before. `isPutBack`: it is the state of a server, not that of the log. */
+  /**
+   * Replaces the state with a snapshot. `isPutBack` means that a server restored it from its own state, instead of
+   * compacting the log.
+   */
   restore(snapshot: FoundSnapshot, isPutBack: boolean): Restored
   /** A command of the log was altered or deleted; a later snapshot takes its place, if there is one. */
   altered(index: number): void
 }
 
 /**
- * What a log turned out to be. 'current': the target reflects all of it. 'incomplete': something is missing that another server may
- * still put there. 'another': it has another history than the target. A page: it ends before the target does.
+ * The result of following a log:
+ * - 'current': the target reflects the whole log.
+ * - 'incomplete': something is missing that another server may still supply.
+ * - 'another': the log has a different history than the target.
+ * - A page: the log ends before the target's last index.
  */
 export type Followed = 'current' | 'incomplete' | 'another' | LogPage
 
 /** Brings a state up to the end of the log. @throws BackendCallError, FrameError */
 export async function followLog(call: Call, target: LogTarget, codec: LogCodec): Promise<Followed> {
-  /** The last command of the target is altered in the log, or missing: there is nothing to compare. */
+  /**
+   * The index of the target's last command if it is altered or missing in the log, so that it cannot be compared.
+   */
   let unreadable = 0
   while (true) {
     const { isEndTrusted } = target

@@ -12,8 +12,9 @@ interface Giver {
 }
 
 /**
- * The backend has lost the end of its log, or all of it. Each server that has more appends it again. Returns false when that does
- * not follow what is left. @throws BackendCallError
+ * Restores commands that the backend has lost from the end of its log, or the whole log. Every server that holds
+ * more appends it again. Returns false if the local copy does not continue the remaining log.
+ * @throws BackendCallError
  */
 export async function giveBack(
   call: Call,
@@ -31,7 +32,7 @@ export async function giveBack(
   if (last === 0 && start.index > 0 && snapshot) await storeSnapshot(call, codec, start, snapshot)
   const after = known.index
   const lost = copy.after(after).slice(0, MAX_COMMANDS_APPENDED)
-  // A log that begins behind a snapshot needs a command to begin with.
+  // A log that starts after a snapshot needs at least one command, so append a no-op.
   const first = () => codec.encode(after + 1, encodeCommand({ kind: 'raise-revision', revision: 1 }))
   const commands = lost.length > 0 ? lost.map((command) => codec.again(command)) : [first()]
   await call(({ keys }) => keys.append({ after, commands }))

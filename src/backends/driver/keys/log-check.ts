@@ -8,7 +8,7 @@ import { type FoundSnapshot, loadSnapshot } from './log-snapshots.js'
 
 /** Why a new server could not read the strong keys. */
 export interface WrongLog {
-  /** The first command that is altered or missing; undefined: the snapshot before the log is. */
+  /** The first command that is altered or missing, or undefined if the fault is in the snapshot before the log. */
   readonly index: number | undefined
 }
 
@@ -24,7 +24,10 @@ export class LogCheck {
     this.dueMs = nowMs + intervalMs
   }
 
-  /** Does nothing before a look is due. A large store is looked at less often. @throws BackendCallError, FrameError */
+  /**
+   * Checks the log if a check is due. A large store is checked less often.
+   * @throws BackendCallError, FrameError
+   */
   async look(call: Call, nowMs: number): Promise<WrongLog | undefined> {
     if (nowMs < this.dueMs) return undefined
     this.dueMs = nowMs + this.intervalMs
@@ -38,7 +41,8 @@ export class LogCheck {
     const snapshot =
       before.index > 0 ? await loadSnapshot(call, this.codec, page, { index: before.index }) : undefined
     if (before.index > 0 && !snapshot) return { index: undefined }
-    // From the first command on, and not from the snapshot: servers that are a little behind read those between.
+    // Start at the first retained command instead of the snapshot, because slightly lagging servers read the
+    // commands between them.
     const reader = new CountingReader(before, snapshot?.bytes.length ?? 0)
     const found = await followLog(call, reader, this.codec)
     this.dueMs = nowMs + this.intervalMs * Math.max(1, reader.bytes / LOOK_BYTES)

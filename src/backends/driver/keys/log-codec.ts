@@ -11,7 +11,7 @@ import {
 } from '../core/log-command.js'
 import type { Seal } from '../seal.js'
 
-/** Commands as they lie in the log of a backend: each with a number of its own, and sealed. */
+/** Encodes commands for a backend's log, each with a random id and a seal. */
 export class LogCodec {
   constructor(
     readonly seal: Seal,
@@ -24,12 +24,12 @@ export class LogCodec {
     return this.seal.close(placeOf(index), encodeLogCommand(id, data))
   }
 
-  /** As it was in the log. */
+  /** Encodes a command again exactly as it was in the log. */
   again(command: LogCommand): Uint8Array {
     return this.seal.close(placeOf(command.index), logCommandOf(command))
   }
 
-  /** Undefined: the row was altered. */
+  /** Returns undefined if the row was altered. */
   decode(index: number, sealed: Uint8Array): LogCommand | undefined {
     const bytes = this.seal.open(placeOf(index), sealed)
     return bytes && decodeLogCommand(bytes, index)

@@ -40,15 +40,15 @@ export interface LogCopyOptions {
 }
 
 /**
- * What this server has applied of the log of a backend, in its journal. So it can read its strong keys after a restart while the
- * backend is away, and give the backend back what it has lost. The records are those of a Raft log.
+ * This server's journalled copy of a backend's log, stored as Raft log records. With it the server can read its
+ * strong keys after a restart while the backend is down, and restore what the backend has lost.
  */
 export class LogCopy {
   /** The keys have moved: the journal belongs to the next home. */
   isClosed = false
   private bytes = 0
   private isCompacting = false
-  /** The journal lacks something of it: it was full. */
+  /** The journal was full and is missing part of the copy. */
   private isUnwritten = false
 
   constructor(private readonly options: LogCopyOptions) {
@@ -56,12 +56,12 @@ export class LogCopy {
     if (disk.group.groupId !== groupAt(BACKEND_GROUP, options.home)) this.clear()
   }
 
-  /** The state that it leads to. */
+  /** Builds the state that results from the copy. */
   machine(): StateMachine {
     return committedState(this.options.disk)
   }
 
-  /** Before the first command that is still here. */
+  /** The position just before the first retained command. */
   get start(): LogEnd {
     return this.options.disk.restored(BACKEND_GROUP).snapshot
   }
@@ -91,21 +91,21 @@ export class LogCopy {
     this.write(this.options.disk.persist({ term: 1, vote: undefined, commit }, commands))
   }
 
-  /** The backend has another history: what is here belongs to none. */
+  /** Discards the copy, because the backend has a different history. */
   clear(): void {
     const group = backendGroup(this.options.home, { index: 0, term: 0 })
     this.write([this.options.disk.enterGroup(group)])
     this.bytes = 0
   }
 
-  /** A snapshot that somebody has left in the backend takes the place of everything here. */
+  /** Replaces the whole copy with a snapshot from the backend. */
   replace({ index, term }: LogEnd, bytes: Uint8Array): void {
     this.clear()
     this.options.disk.setImage({ metadata: { index, term, configuration: NOBODY }, bytes }, true)
     this.write([...this.options.disk.records()])
   }
 
-  /** `end`: as if the state were that of another place in the log. */
+  /** Takes a snapshot of the state, labelled with the given log position, which defaults to the end of the copy. */
   image(machine: StateMachine, { index, term }: LogEnd = this.end): Promise<SnapshotImage> {
     const turn = () => nextTurn(this.options.scheduler)
     return takeImage(
@@ -134,7 +134,10 @@ export class LogCopy {
     }
   }
 
-  /** What a full journal refuses is written with what comes next. The backend has it, too. */
+  /**
+   * Journals the records. If the journal is full, the whole copy is written with the next records. The backend holds
+   * the commands meanwhile.
+   */
   private write(records: readonly Uint8Array[]): void {
     const { append, disk } = this.options
     try {
@@ -152,7 +155,7 @@ export class LogCopy {
   }
 }
 
-/** The first tuple of a snapshot says up to where the log was applied. */
+/** Rewrites the applied index in a snapshot's header tuple. */
 function* atIndex(tuples: Iterable<WireTuple>, index: number): Iterable<WireTuple> {
   let isHeader = true
   for (const tuple of tuples) {

@@ -3,7 +3,7 @@ import type { Call } from '../session-keeper.js'
 import type { LogCodec } from './log-codec.js'
 import type { LogEnd } from './log-copy.js'
 
-/** Snapshots of the strong keys lie among the cells, under a name that no partition has. */
+/** Snapshots of the strong keys are stored as cell pieces, under a name that no real partition has. */
 const SNAPSHOTS = 'strong-keys'
 const PIECE_BYTES = 512 * 1024
 
@@ -35,7 +35,10 @@ export async function storeSnapshot(
   }
 }
 
-/** Removes those before an index: nobody can need them any more. @throws BackendCallError */
+/**
+ * Removes the snapshots before an index, which no reader needs any more.
+ * @throws BackendCallError
+ */
 export async function forgetSnapshots(call: Call, before: number): Promise<void> {
   for (const { index, name } of await storedSnapshots(call))
     if (index < before) await call(({ cells }) => cells.forget(SNAPSHOTS, name))
@@ -48,8 +51,8 @@ export async function forgetSnapshot(call: Call, end: LogEnd): Promise<void> {
 }
 
 /**
- * The latest whole snapshot from an index on that belongs to the log; undefined when there is none, or when it was replaced
- * meanwhile. With `term` the one that was announced at that index does, too.
+ * Loads the latest complete snapshot at or after `least.index` that matches the log, or the one that `least.term`
+ * announces at that index. Returns undefined if there is none, or if it was replaced during the read.
  * @throws BackendCallError
  */
 export async function loadSnapshot(
@@ -68,7 +71,10 @@ export async function loadSnapshot(
   return undefined
 }
 
-/** A server that was too late may have left one that leads nowhere. Right before the log begins there is nothing to compare. */
+/**
+ * Whether a snapshot matches the log, since a server that lost a race may have left an orphan. A snapshot just
+ * before the log's first command has nothing to be compared with.
+ */
 async function isInLog(
   call: Call,
   codec: LogCodec,

@@ -6,9 +6,9 @@ import { LogCheck } from './log-check.js'
 import { encodeCommand, type LogCodec } from './log-codec.js'
 import { forgetSnapshots, storeSnapshot } from './log-snapshots.js'
 
-/** When the log is cut. The simulator has smaller sizes, or it would never see that. */
+/** When the log is compacted. The simulator uses smaller sizes so that it exercises compaction. */
 const LOG_SIZES = {
-  /** Who appends a command at a multiple of this leaves a snapshot, and cuts the log. */
+  /** The server that appends a command at a multiple of this index stores a snapshot and truncates the log. */
   snapshotEvery: 4096,
   /** Commands that stay behind a snapshot, so that a server that is a little behind needs none. */
   retained: 1024,
@@ -19,7 +19,7 @@ export interface LogUpkeepOptions {
   readonly logger: Logger
   readonly codec: LogCodec
   readonly checksumIntervalMs: number
-  /** There is something to do: `work` should be called. */
+  /** Asks the owner to call `work`. */
   readonly onWork: () => void
   /** The state that this server has applied. */
   readonly image: () => Promise<SnapshotImage>
@@ -51,11 +51,14 @@ export class LogUpkeep {
       this.isSnapshotDue = true
   }
 
-  /** Looks at the log if that is due. It may run during `work`. @throws BackendCallError, FrameError */
+  /**
+   * Verifies the log if a check is due. It may run during `work`.
+   * @throws BackendCallError, FrameError
+   */
   async check(call: Call, appliedIndex: number): Promise<void> {
     const { environment, logger, onWork } = this.options
     const wrong = await this.logCheck.look(call, environment.clock.monotonicMs())
-    // Of a later command this server has no copy. It reports that one when it reaches it.
+    // This server has no copy of a command that it has not applied, and reports that one when it gets there.
     if (!wrong || (wrong.index ?? 0) > appliedIndex) return
     logger.error(wrong, 'strong keys in the backend were altered or deleted: they are written again')
     environment.probe?.storedLogWrong?.(wrong)
@@ -66,7 +69,8 @@ export class LogUpkeep {
   /** To be called when this server has applied the whole log. @throws BackendCallError */
   async work(call: Call): Promise<void> {
     if (this.isRepairDue) {
-      // Readers compare a snapshot with the last command, and that may be the edited one.
+      // Append a no-op first, because readers verify a snapshot against its last command, which may be the altered
+      // one.
       const withoutEffect = encodeCommand({ kind: 'raise-revision', revision: 1 })
       if ((await this.options.append(call, [withoutEffect])) === 0) return
       this.isRepairDue = false

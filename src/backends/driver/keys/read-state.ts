@@ -6,7 +6,7 @@ import type { LogTarget, Restored } from './follow-log.js'
 import type { LogEnd } from './log-copy.js'
 import type { FoundSnapshot } from './log-snapshots.js'
 
-/** What the log of a backend leads to, read from its beginning: to compare it with what this server has. */
+/** The state that results from reading a backend's log from its beginning, for comparison with the local state. */
 export class ReadState implements LogTarget {
   machine = new StateMachine()
   end: LogEnd = { index: 0, term: 0 }

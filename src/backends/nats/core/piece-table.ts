@@ -18,7 +18,7 @@ export class PieceTable {
 
   constructor(readonly pieces: readonly StoredPiece[]) {}
 
-  /** Up to which number there is everything. */
+  /** The sequence number up to which the pieces cover every write. */
   get end(): number {
     return this.pieces.at(-1)?.to ?? 0
   }
@@ -38,7 +38,7 @@ export class PieceTable {
     return this.pieces.some((stored) => isWithin(piece, stored) && !isWithin(stored, piece)) ? 'known' : 'new'
   }
 
-  /** With a piece that is new. Those that it replaces are gone. */
+  /** Returns the table with a new piece added and the pieces that it replaces removed. */
   with(piece: StoredPiece): PieceTable {
     const replaced = new Set(replacedBy(piece, this.pieces))
     const kept = this.pieces.filter((stored) => !replaced.has(stored))

@@ -2,9 +2,9 @@ import { isWithin, replacedBy, type Span } from '../../driver/core/piece-spans.j
 
 /** What an offer changes in the pieces of one replica. */
 export interface Taken<Piece extends Span> {
-  /** How far the store has come with the replica. */
+  /** The replica's new position: the end of its last piece. */
   readonly position: number
-  /** Ends of stored pieces that go. */
+  /** The ends of the stored pieces to delete. */
   readonly removed: readonly number[]
   /** In ascending order of their ends, of which no two are the same. */
   readonly added: readonly Piece[]

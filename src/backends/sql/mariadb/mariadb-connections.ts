@@ -2,7 +2,7 @@ import { createPool, type Pool, type PoolConnection } from 'mysql2'
 import { pauseMs } from '../pause.js'
 
 const MAX_CONNECTIONS = 4
-/** Less than a node waits for a session. */
+/** Shorter than the node's timeout for opening a session. */
 const TIMEOUT_MS = 9_000
 /** How long connections may take to end by themselves. */
 const CLOSE_MS = 500
@@ -10,7 +10,7 @@ const CLOSE_MS = 500
 /** The connections of one session. */
 export class MariaConnections {
   readonly pool: Pool
-  /** A server that is frozen never ends a connection, so these can be destroyed. */
+  /** Tracked so that they can be destroyed, since a frozen server never closes a connection. */
   readonly #open = new Set<PoolConnection>()
   #closing: Promise<void> | undefined
 

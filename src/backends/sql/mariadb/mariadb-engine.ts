@@ -26,7 +26,7 @@ interface Variables {
   readonly packet: number
 }
 
-/** MariaDB. It has no notifications, so a session asks all the time. */
+/** The engine for MariaDB, which has no notifications, so each session polls. */
 export class MariaEngine implements SqlEngine {
   readonly db: Kysely<SqlTables>
   readonly locksRows = true
@@ -67,7 +67,10 @@ export class MariaEngine implements SqlEngine {
     this.poller.start()
   }
 
-  /** A server that began at another time, or a table that was created again, is another store. */
+  /**
+   * The identity includes the server's start time and the table's creation time, so a restart or a recreated table
+   * counts as another store.
+   */
   async store(): Promise<SqlStore> {
     const { rows } = await sql<{ identity: string; flush: number }>`
       select concat_ws('/', @@hostname, @@port, unix_timestamp() - variable_value, (
@@ -93,7 +96,7 @@ export class MariaEngine implements SqlEngine {
     return rows.length > 0
   }
 
-  /** Each statement that creates a table commits by itself, so the lock is that of a connection. */
+  /** Uses a connection-level lock, because DDL statements commit implicitly. */
   exclusively(body: (db: Kysely<SqlTables>) => Promise<void>): Promise<void> {
     const name = `silo_${contentHash(this.options.prefix).slice(0, 32)}`
     return this.db.connection().execute(async (db) => {
@@ -109,7 +112,7 @@ export class MariaEngine implements SqlEngine {
     })
   }
 
-  /** The others ask by themselves. */
+  /** Does nothing, because the other servers poll. */
   async wake(): Promise<void> {}
 
   explain(error: unknown): Error {

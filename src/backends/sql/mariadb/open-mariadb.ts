@@ -24,7 +24,7 @@ export async function openMaria(place: SqlPlace): Promise<SqlSession> {
     const { rows } = await connection.executeQuery(STARTED)
     const { started } = rows[0] as { started: unknown }
     first ??= started
-    // Another one may lack what this session has seen.
+    // A restarted database may have lost writes that this session has seen.
     if (started !== first) throw new Error('the database has restarted')
     for (const each of SETTINGS) await connection.executeQuery(each)
   }

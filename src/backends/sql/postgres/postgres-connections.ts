@@ -4,7 +4,7 @@ import { pauseMs } from '../pause.js'
 
 /** Connections for statements. The listener is one more. */
 const MAX_CONNECTIONS = 4
-/** Less than a node waits, so that nothing goes on which it has given up. */
+/** Shorter than the node's call timeout, so that no query keeps running after the node has given it up. */
 const TIMEOUT_MS = 9_000
 /** How long connections may take to end by themselves. */
 const CLOSE_MS = 500
@@ -15,9 +15,9 @@ const RESTARTED = 'the database has restarted'
 export class PostgresConnections {
   readonly pool: Pool
   readonly listener: Client
-  /** When the server of the database began to run. Another one takes no calls of this session. */
+  /** The database server's start time. New connections to a server with a different one are refused. */
   startedAt = ''
-  /** A server that is frozen never ends a connection, so these can be destroyed. */
+  /** Tracked so that they can be destroyed, since a frozen server never closes a connection. */
   readonly #sockets = new Set<Socket>()
   #closing: Promise<void> | undefined
 

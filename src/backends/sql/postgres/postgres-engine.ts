@@ -19,8 +19,9 @@ export interface PostgresEngineOptions extends BackendConnectOptions {
 }
 
 /**
- * PostgreSQL. Commits are followed by a notification. It is no part of them, since all commits with one would wait for each other.
- * A connection pooler may lose notifications, so the session polls until the first one arrives.
+ * The engine for PostgreSQL. Each commit is followed by a separate NOTIFY, because transactions that notify
+ * serialise their commits. A connection pooler may lose notifications, so the session polls until the first one
+ * arrives.
  */
 export class PostgresEngine implements SqlEngine {
   readonly db: Kysely<SqlTables>
@@ -30,7 +31,7 @@ export class PostgresEngine implements SqlEngine {
   readonly columns: ColumnTypes
   private readonly channel: string
   private readonly poller: SqlPoller
-  /** That of the listener names the session: a server needs no call from itself. */
+  /** The listener's process id, by which the session ignores its own notifications. */
   private processId = 0
 
   constructor(private readonly options: PostgresEngineOptions) {
@@ -49,7 +50,7 @@ export class PostgresEngine implements SqlEngine {
     }
   }
 
-  /** A table that was restored has another file. */
+  /** The identity includes the table's file node, which changes when the table is restored. */
   async store(): Promise<SqlStore> {
     const { connections, prefix } = this.options
     const { rows } = await sql<{ file: string; commit: string; fsync: string }>`

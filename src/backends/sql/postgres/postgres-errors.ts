@@ -23,7 +23,10 @@ export function isPostgresConflict(error: unknown): boolean {
   return CONFLICTS.includes(String((error as DriverError).code))
 }
 
-/** The message of PostgreSQL names no password. What it quotes of a query is left away. */
+/**
+ * Translates a driver error. Only PostgreSQL's message is kept, since it contains neither the password nor the
+ * query.
+ */
 export function explainPostgres(error: unknown): Error {
   if (error instanceof SiloMeshError) return error
   const { code, message } = error as DriverError

@@ -22,7 +22,7 @@ export type SqliteAnswer =
   | { readonly id: number; readonly error: ErrorText }
   | { readonly changed: number }
 
-/** A copy of its own: a view would take all of the memory behind it along to the other thread. */
+/** Copies byte arrays, because posting a view to another thread would clone its whole underlying buffer. */
 export function detached(value: unknown): unknown {
   if (value instanceof Uint8Array) return Uint8Array.from(value)
   if (Array.isArray(value)) return value.map(detached)

@@ -20,11 +20,11 @@ export class SqliteClient {
     this.worker.on('message', (answer: SqliteAnswer) => this.heard(answer))
     this.worker.on('error', (error: Error) => this.end(error))
     this.worker.on('exit', () => this.end(new Error('the thread of SQLite has ended')))
-    // It holds the process while somebody waits for an answer.
+    // The worker keeps the process alive only while a call is pending.
     this.worker.unref()
   }
 
-  /** One for the process: it takes long to start. */
+  /** The worker is shared by the whole process, because it is slow to start. */
   static get shared(): SqliteClient {
     if (!running || running.failure) running = new SqliteClient()
     return running

@@ -26,7 +26,7 @@ export async function openDatabase(path: string): Promise<SqliteDatabase> {
 
 type Own = InstanceType<typeof import('node:sqlite').DatabaseSync>
 
-/** Node's driver in the form of the other one. */
+/** Adapts Node's driver to the interface of `better-sqlite3`. */
 class NodeDatabase implements SqliteDatabase {
   constructor(private readonly database: Own) {}
 
@@ -47,7 +47,10 @@ class NodeDatabase implements SqliteDatabase {
 
 const BEGIN = CompiledQuery.raw('begin immediate')
 
-/** Transactions lock the file at once. One that reads first could not write after another one has written. */
+/**
+ * Begins transactions with a write lock, because one that starts by reading cannot write after another has
+ * committed.
+ */
 export class ImmediateSqliteDialect extends SqliteDialect {
   constructor(private readonly config: SqliteDialectConfig) {
     super(config)

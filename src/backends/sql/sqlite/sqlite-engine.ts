@@ -9,7 +9,7 @@ import { explainSqlite, isSqliteConflict } from './sqlite-errors.js'
 
 /** How long a transaction waits for those of other processes. */
 const BUSY_MS = 5_000
-/** How often a session looks whether another one has written. It reads one number of a file in memory. */
+/** How often a session checks for writes by others. A check only reads a counter in shared memory. */
 const LOOK_MS = 5
 
 export interface SqliteFile {
@@ -60,7 +60,7 @@ export class SqliteEngine implements SqlEngine {
     this.pragma(`busy_timeout = ${BUSY_MS}`)
     this.pragma('journal_mode = wal')
     this.pragma(`synchronous = ${this.file.synchronous}`)
-    // A file that cannot be read takes no more calls either.
+    // Close the session if the file can no longer be polled.
     this.look().catch(() => this.close())
   }
 
@@ -73,7 +73,6 @@ export class SqliteEngine implements SqlEngine {
     return this.db.transaction().execute(body)
   }
 
-  /** Transactions come one after the other. */
   isConflict(error: unknown): boolean {
     return isSqliteConflict(error)
   }
@@ -90,7 +89,7 @@ export class SqliteEngine implements SqlEngine {
     return this.transact(body)
   }
 
-  /** The others look by themselves. */
+  /** Does nothing, because the other servers poll. */
   async wake(): Promise<void> {}
 
   explain(error: unknown): Error {
@@ -110,7 +109,10 @@ export class SqliteEngine implements SqlEngine {
     return Object.values(row ?? {})[0]
   }
 
-  /** SQLite counts the commits of other connections. A file that was replaced takes no more calls. */
+  /**
+   * Polls `data_version`, which changes when another connection commits. Closes the session if the file has been
+   * replaced.
+   */
   private async look(): Promise<void> {
     for (let seen: unknown; !this.isClosed; await pauseMs(LOOK_MS)) {
       if (identityOf(this.file.path) !== this.identity) return this.close()

@@ -21,7 +21,7 @@ const MEANINGS: readonly (readonly [number, string, new (message: string) => Err
 ]
 const FOREIGN = /no such (column|table)/
 
-/** Transactions run one at a time. Only a row that is there already can be in the way. */
+/** Transactions are serialised, so the only possible conflict is a row that already exists. */
 export function isSqliteConflict(error: unknown): boolean {
   return error instanceof Error && error.message.includes('UNIQUE constraint failed')
 }
