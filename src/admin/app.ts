@@ -27,7 +27,7 @@ export interface AppOptions<Table extends RouteTable> {
   readonly scheduler: Scheduler
 }
 
-/** The HTTP server of a table of routes; it does not listen yet. */
+/** Creates the HTTP server for a table of routes, without starting to listen. */
 export function createApp<Table extends RouteTable>(options: AppOptions<Table>): FastifyInstance {
   const { routes, handlers, logger } = options
   const failed = (error: unknown): Problem => {
@@ -37,7 +37,7 @@ export function createApp<Table extends RouteTable>(options: AppOptions<Table>):
   }
   const answerError = (error: Error & { statusCode?: number }, _: unknown, reply: FastifyReply) => {
     const { statusCode: status = 500, message } = error
-    // What the library finds wrong with a request has such a status.
+    // Fastify reports a malformed request with a 4xx status.
     const isRefused = status >= 400 && status < 500
     const refusal = new ControlProtocolError(message, { cause: error })
     return sendProblem(reply, isRefused ? problemOf(refusal, status) : failed(error))

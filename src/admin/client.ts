@@ -5,7 +5,7 @@ import { exchange, type ResponseLine } from './exchange.js'
 import { problemSchema, ReportedError } from './problem.js'
 import { type ClientInput, encodeInput, type Output, type Route, type RouteTable } from './route.js'
 
-/** A server that is alive answers in milliseconds; one that replays a large journal in slices, within this. */
+/** A running server answers in milliseconds, and one that is replaying a large journal within this time. */
 const ANSWER_TIMEOUT_MS = 10_000
 
 type NameOf<Table extends RouteTable, Streams extends boolean> = {
@@ -29,8 +29,9 @@ export class ControlClient<Table extends RouteTable> {
   ) {}
 
   /**
-   * One answer. `extraMs`: what it may take beyond the time of any answer.
-   * @throws ReportedError as the server reported, NoNodeError, ControlProtocolError, OverloadedError without an answer
+   * Makes one request. `extraMs` extends the default timeout for a slow operation.
+   * @throws ReportedError for an error that the server reports, NoNodeError, ControlProtocolError, or
+   * OverloadedError on timeout
    */
   async call<Name extends CallName<Table>>(
     name: Name,
@@ -50,7 +51,7 @@ export class ControlClient<Table extends RouteTable> {
     return this.outputs(name, input, { timeoutMs: ANSWER_TIMEOUT_MS })
   }
 
-  /** The same without a time limit; ends quietly with `signal`. */
+  /** Like `stream`, but without a timeout. It ends without an error when `signal` fires. */
   async *follow<Name extends StreamName<Table>>(
     name: Name,
     input: ClientInput<Table[Name]>,

@@ -51,7 +51,7 @@ async function* linesOf(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   if (rest !== '') yield rest
 }
 
-/** What an error of the connection means for the caller. */
+/** Translates a connection error into one that tells the caller what is wrong. */
 function meaningOf(error: unknown, dataDir: string, path: string): Error {
   if (error instanceof SiloMeshError) return error
   const { code = '' } = error as NodeJS.ErrnoException

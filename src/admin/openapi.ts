@@ -57,7 +57,7 @@ function operation(name: string, route: Route): object {
 }
 
 function jsonSchema(schema: v.GenericSchema, typeMode: 'input' | 'output'): object {
-  // A part of a document does not name its dialect.
+  // An embedded schema must not declare its own dialect.
   const { $schema: _, ...part } = toJsonSchema(schema, { typeMode })
   return part
 }

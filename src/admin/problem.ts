@@ -3,7 +3,9 @@ import { SiloMeshError } from '../base/model/errors.js'
 
 export const PROBLEM_TYPE = 'application/problem+json'
 
-/** Every error as it travels: the code decides the exit code of a command, the status is for other HTTP clients. */
+/**
+ * The wire form of every error. The code determines a command's exit code, and the status serves other HTTP clients.
+ */
 export const problemSchema = v.object({
   status: v.number(),
   code: v.string(),
@@ -33,8 +35,9 @@ const RETRYABLE_STATUS = 503
 const OTHER_STATUS = 422
 
 /**
- * An error that is none of silo-mesh's own is a defect; its message goes along, its stack does not.
- * `status`: of a fault that the HTTP library found, such as a body that is too large.
+ * Converts an error to its wire form. Any error that is not silo-mesh's own is reported as a defect, with its
+ * message but without its stack. `status` overrides the status for faults that the HTTP library found, such as an
+ * oversized body.
  */
 export function problemOf(error: unknown, status?: number): Problem {
   const { message } = error instanceof Error ? error : new Error(String(error))
@@ -44,7 +47,7 @@ export function problemOf(error: unknown, status?: number): Problem {
   return { status: status ?? STATUS[code] ?? fallback, code, message, retryable, indeterminate }
 }
 
-/** An error that the running server reported: its code and meaning, here. */
+/** An error that the running server reported, rebuilt in the client with its code and flags. */
 export class ReportedError extends SiloMeshError {
   readonly code: string
   readonly retryable: boolean

@@ -105,7 +105,10 @@ function check(schema: Schema, value: unknown): unknown {
   throw new InvalidArgumentError(`${where}: ${issue.message}`)
 }
 
-/** A query holds texts; a field that is a number or a boolean is read as one. What cannot be read stays a text. */
+/**
+ * Converts the query's strings to numbers or booleans where the schema expects them. Unparsable values stay strings
+ * and fail validation.
+ */
 function readTexts({ input }: Route, query: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(query).map(([name, text]) => {

@@ -2,7 +2,9 @@ import { type ControlPlace, listenOnControlSocket } from '../platform/control-so
 import { type AppOptions, createApp } from './app.js'
 import type { RouteTable } from './route.js'
 
-/** Programs connected at once, more than streams, so that short requests are still answered. Further ones are closed. */
+/**
+ * The limit on concurrent connections. It exceeds the limit on streams, so that short requests are still answered.
+ */
 const MAX_CONNECTIONS = 32
 
 export interface ControlServer {
@@ -13,8 +15,8 @@ export interface ControlServer {
 }
 
 /**
- * Answers the routes on the control socket of a data directory, until it is closed. The caller holds the lock of the
- * directory. Who can open the socket can do everything: its file mode is the only lock.
+ * Serves the routes on a data directory's control socket until closed. The caller must hold the directory's lock.
+ * Anyone who can open the socket has full control, so its file mode is the only access check.
  * @throws DiskError
  */
 export async function serveControl<Table extends RouteTable>(

@@ -6,7 +6,7 @@ import { PROBLEM_TYPE, type Problem } from './problem.js'
 
 /** A stream: one JSON value on a line. */
 export const LINES_TYPE = 'application/x-ndjson'
-/** A reader that takes nothing for so long while there is more, is disconnected. */
+/** A client that reads nothing for this long while output is pending is disconnected. */
 const MAX_STALL_MS = 60_000
 
 export interface LinesOptions {

@@ -23,7 +23,7 @@ export function answerUnreadable(error: ReadError, socket: Socket): void {
   socket.end(isOldProgram ? oldAnswer() : httpAnswer(error))
 }
 
-/** silo-mesh up to 0.1 wrote JSON lines to this socket. It understands this line. */
+/** An error in the JSON lines protocol, which silo-mesh up to 0.1 speaks on this socket. */
 function oldAnswer(): string {
   const message = `the running server is silo-mesh ${VERSION} and is asked over HTTP: use the program of its version`
   const { code, retryable, indeterminate } = problemOf(new ControlProtocolError(message))

@@ -33,7 +33,7 @@ const schema = fileSchema(FILE_OPTIONS)
 /** `config.json` of a data directory. */
 export type FileConfig = FileOf<typeof FILE_OPTIONS>
 
-/** What `init` and `join` write: the defaults, for people to see. */
+/** The default ledger settings, which `init` and `join` write out so that operators can see them. */
 export const DEFAULT_LEDGER = defaultsInFile(LEDGER_OPTIONS)
 
 /** One line a key, for `init --help` and docs/reference/cli.md. */
@@ -90,7 +90,7 @@ export function nodeOptions(dataDir: string, file: FileConfig): MeshNodeOptions 
     checkOptions(options)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    // The node names its options as TypeScript does.
+    // The node's errors use camelCase option names, while the file uses snake_case.
     const message = error.message.replace(/^[A-Za-z.]+(?=:)/, snakeCase)
     throw new ConfigError(`${path}: ${message}`, { cause: error })
   }

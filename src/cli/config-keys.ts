@@ -53,7 +53,7 @@ export function optionsInFile(table: Table, file: object): Record<string, unknow
   )
 }
 
-/** The defaults of a group, as a file that says them. */
+/** The defaults of a group of options, in the form of the config file. */
 export function defaultsInFile<const T>(table: T): Required<FileOf<T>> {
   const entries = rowsInFile(table as Table).map(([name, row]) => [
     snakeCase(name),

@@ -56,15 +56,15 @@ export async function requireConfig(disk: Disk, dataDir: string): Promise<FileCo
   )
 }
 
-/** Other programs have a config.json too. */
+/** Checks the content as well as the name, because other programs also use config.json. */
 async function hasConfig(disk: Disk, directory: string): Promise<boolean> {
   if (!(await list(disk, directory)).includes(CONFIG_NAME)) return false
   const text = await readTextFile(disk, configPath(directory), MAX_CONFIG_BYTES).catch(() => undefined)
-  // One that cannot be read gets its own error later.
+  // An unreadable file in or below this directory counts as a match, so that loading it reports the error.
   return text === undefined ? !directory.startsWith('..') : text.includes('"cluster_id"')
 }
 
-/** Nothing for what is no directory or may not be read. */
+/** Lists a directory, or returns nothing if it is missing or unreadable. */
 async function list(disk: Disk, directory: string): Promise<string[]> {
   try {
     return await disk.list(directory)

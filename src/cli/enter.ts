@@ -12,7 +12,7 @@ import { configOfFlags } from './option-flags.js'
 import { enterSwarm, type SwarmFlags } from './swarm-flags.js'
 
 export const DEFAULT_LISTEN = '127.0.0.1:0'
-/** An election, or an announcement in the DHT, may be under way. */
+/** Joining is retried, because an election or a DHT announcement may be in progress. */
 const ATTEMPTS = 4
 const RETRY_MS = 1_000
 
@@ -34,7 +34,7 @@ export async function enter(context: CommandContext, token: string, options: Ent
   const existing = await loadConfig(environment.disk, dataDir)
   if (existing) requireSame(dataDir, existing, content, server)
   const planned = existing ?? (await configOf(context, content, { ...options, server }))
-  // A wrong flag must not cost the token.
+  // Validate the options first, so that a wrong flag does not spend the token.
   nodeOptions(dataDir, planned)
   const swarm = planned.swarm && { topic: planned.swarm.topic, dht: [...(planned.swarm.dht ?? [])] }
   const given = encodeToken({ ...content, swarm: swarm ?? content.swarm })
@@ -87,7 +87,10 @@ async function redeem({ environment, stderr }: CommandContext, how: RedeemOption
   }
 }
 
-/** A removed server returns with a new token. But a supervisor gives the old one at each start, and that must not stop it. */
+/**
+ * Redeems a token for an existing data directory, as a removed server does to return. A refusal is not fatal,
+ * because a supervisor may pass the same spent token at every start.
+ */
 async function redeemAgain(
   { stderr }: CommandContext,
   how: RedeemOptions,

@@ -6,7 +6,9 @@ export class UsageError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** What exists already forbids it: a mesh founded before, another mesh's key. Nothing has changed. */
+/**
+ * Existing state forbids the command, such as an already founded mesh or another mesh's key. Nothing has changed.
+ */
 export class RefusedError extends SiloMeshError {
   readonly code = 'REFUSED'
   readonly retryable = false

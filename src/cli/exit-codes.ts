@@ -30,7 +30,7 @@ Exit codes:
   77  refused: not enough items, in use, not found, already founded, permission denied, a server that the mesh refuses
   78  configuration: the config file, the key file or the data directory is wrong, or a package is not installed`
 
-/** What of an error decides the exit code; also known of one that a running node reported. */
+/** The fields of an error that determine the exit code, which errors reported by a running node have too. */
 export interface Reported {
   readonly code: string
   readonly retryable: boolean
@@ -44,9 +44,9 @@ const CODES: Readonly<Record<string, number>> = {
   INVARIANT_VIOLATED: ExitCode.defect,
   DEFECT: ExitCode.defect,
   LEVEL_NOT_REACHED: ExitCode.tryAgain,
-  // By itself no reason to repeat: look first, or repeat with the same id.
+  // Not blindly retryable: check the outcome first, or repeat with the same id.
   OUTCOME_UNKNOWN: ExitCode.tryAgain,
-  // Retryable, yet not by the clock: somebody must bring items first.
+  // Retryable, but waiting does not help until somebody deposits items.
   INSUFFICIENT_QUANTITY: ExitCode.refused,
   CONFIG_INVALID: ExitCode.config,
   DHT_ADDRESS_WRONG: ExitCode.config,

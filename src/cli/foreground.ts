@@ -16,7 +16,7 @@ export interface ForegroundOptions {
   readonly dataDir: string
   readonly config: FileConfig
   readonly logger: Logger
-  /** A first entry into a mesh: a refusal that waiting cannot change ends the command. */
+  /** Whether the server is joining for the first time, in which case a permanent refusal ends the command. */
   readonly isFirstEntry: boolean
   readonly onStarted: (node: MeshNode, socketPath: string | undefined) => void
 }
@@ -50,7 +50,7 @@ export async function runInForeground(context: CommandContext, options: Foregrou
         const left = new Promise<void>((resolve) => node.on('stopped', resolve))
         await Promise.race([whenAborted(signal), left, ...(refused ? [refused] : [])])
         if (signal.aborted) logger.info({ signal: signal.reason }, 'stopping; a second signal kills')
-        // `silo-mesh leave` waits for its answer.
+        // The node stopped by itself. Wait briefly, so that `silo-mesh leave` still gets its response.
         else await pause(context.environment.scheduler, ANSWER_MS)
       } finally {
         await control?.close()
@@ -63,7 +63,9 @@ export async function runInForeground(context: CommandContext, options: Foregrou
   }
 }
 
-/** Undefined, with a warning, where the file system has no sockets: the server works, and cannot be asked. */
+/**
+ * Opens the control socket. If the file system has no sockets, it logs a warning and the server runs without one.
+ */
 async function openControl(
   { environment }: CommandContext,
   node: MeshNode,
@@ -83,14 +85,14 @@ async function openControl(
   }
 }
 
-/** The first start after `init` founds the strong group; whatever goes wrong meanwhile, no other one does. */
+/** Starts the node. Only the first start after `init` founds the strong group, even if that start is interrupted. */
 async function startNode(
   { environment: { disk } }: CommandContext,
   dataDir: string,
   options: MeshNodeOptions,
 ): Promise<MeshNode> {
   if (!(await isToFound(disk, dataDir))) return MeshNode.start(options)
-  // A start before this one may have founded it, and died before the mark was gone: then nothing is founded again.
+  // If an earlier start founded the group but died before removing the marker, nothing is founded again.
   const node = await MeshNode.start({ ...options, found: 'without-asking' })
   founded(node)
     .then(() => consumeFounding(disk, dataDir))

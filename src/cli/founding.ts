@@ -20,7 +20,7 @@ export async function isToFound(disk: Disk, dataDir: string): Promise<boolean> {
   return (await readTextFile(disk, `${dataDir}/${FOUNDING_NAME}`, MAX_FOUNDING_BYTES)) !== undefined
 }
 
-/** Resolves when the founding is done: what makes a founder lead is in its journal before it does. */
+/** Resolves when the founding is durable. A founder becomes leader only after it has journalled the group. */
 export function founded(node: MeshNode): Promise<void> {
   return new Promise((resolve) => {
     const look = () => {

@@ -1,6 +1,6 @@
 import { MissingPackageError } from './errors.js'
 
-/** A failed import as what it means; every other error as it is. */
+/** Translates a failed import into a `MissingPackageError`, and returns any other error unchanged. */
 export function explainImport(error: unknown): unknown {
   if (!(error instanceof Error) || (error as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND')
     return error

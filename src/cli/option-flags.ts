@@ -20,9 +20,9 @@ interface FlagOptions {
   readonly required?: readonly (keyof typeof NODE_OPTIONS)[]
   /** Names of options that the command does not take. */
   readonly without?: readonly (keyof typeof NODE_OPTIONS)[]
-  /** Before the meaning, such as when the flag may be given. */
+  /** A prefix for each flag's help text, such as the condition under which it applies. */
   readonly when?: string
-  /** What holds for a flag that is not given, for help. */
+  /** The defaults to show in the help text, by option name. */
   readonly otherwise?: Readonly<Record<string, string>>
 }
 

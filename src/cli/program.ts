@@ -84,7 +84,7 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
 }
 
 function report(context: CommandContext, error: unknown): void {
-  // Commander has said it already.
+  // Commander has already printed its error.
   if (error instanceof CommanderError) return
   const { stderr, variables } = context
   const paint = painter(stderr, variables)

@@ -32,7 +32,8 @@ export async function recoverAlone(
   })
   try {
     await waitUntilFounded(context, node)
-    // What it had is its own again once the new epoch has committed it, and on disk as such with the writes after it.
+    // Taking a lock commits an entry in the new epoch, which commits the recovered log and journals that commit
+    // index.
     await node.locks.executeAtomic(RECOVERY_LOCK, () => undefined, { timeoutMs: RECOVERY_TIMEOUT_MS })
     const others = node.members.list().flatMap(({ serverId, self }) => (self ? [] : [serverId]))
     return { view: node.raft.view()!, others }

@@ -8,7 +8,7 @@ export function spanMs(text: string): number | undefined {
   return unit === undefined ? undefined : Number(count) * UNITS_MS[unit]!
 }
 
-/** Rounded to the largest unit of which it has two. */
+/** Formats a duration in the largest unit that fits into it at least twice. */
 export function describeSpan(durationMs: number): string {
   const [unit, unitMs] = Object.entries(UNITS_MS).find(([, ms]) => durationMs >= 2 * ms) ?? ['s', 1_000]
   return `${Math.round(durationMs / unitMs)}${unit}`

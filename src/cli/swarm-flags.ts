@@ -57,8 +57,9 @@ function isAsked({ dht, swarm }: SwarmFlags): boolean {
 }
 
 /**
- * Before anything is written: the package is there, and no address is that of something else. DHT nodes may be down for
- * now. @throws ConfigError, DhtAddressError
+ * Checks, before anything is written, that hyperdht is installed and that no DHT address answers with another
+ * protocol. Silent nodes only cause a warning, since they may be down temporarily.
+ * @throws ConfigError, DhtAddressError
  */
 async function checkSwarm({ stderr }: CommandContext, config: SwarmConfig): Promise<SwarmConfig> {
   await loadHyperdht()

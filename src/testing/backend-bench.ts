@@ -19,14 +19,14 @@ export interface BackendUnderTest {
 }
 
 const STEP_MS = 10
-/** So that a test takes no longer than it must. */
+/** Short intervals that keep the tests fast. */
 export const TEST_TIMINGS = { syncIntervalMs: 100, heartbeatIntervalMs: 200, rejoinGraceMs: 300 }
 
 /** What the tests of a backend have in common: clients, sessions and nodes, all in real time and in a cluster of their own. */
 export class BackendBench {
   readonly environment = createRealEnvironment()
   readonly clusterId = `conformance-${Buffer.from(this.environment.random.bytes(8)).toString('hex')}`
-  /** A test waits, and its timers keep no process alive. */
+  /** Keeps the process alive, since the environment's timers do not. */
   private readonly letProcessEnd = this.environment.keepProcessAlive()
   private readonly sessions: BackendSession[] = []
   private readonly nodes: MeshNode[] = []
@@ -79,7 +79,10 @@ export class BackendBench {
     }
   }
 
-  /** A call that a broken backend never answers ends the test, later than any wait with a name of its own. */
+  /**
+   * Fails the test if the backend never answers. The limit is longer than that of any named wait, so that those
+   * report first.
+   */
   async finished(body: Promise<void>): Promise<void> {
     let isSettled = false
     const settled = () => {
@@ -101,7 +104,7 @@ export class BackendBench {
   }
 }
 
-/** The writes (from, to] of a replica, as bytes that say which they are. */
+/** A piece for the writes (from, to] of a replica, whose bytes spell out its identity. */
 export function pieceOf(replica: string, from: number, to: number, partition = ''): CellPiece {
   return { partition, replica, from, to, bytes: Buffer.from(`${partition}/${replica}/${from}-${to}`) }
 }

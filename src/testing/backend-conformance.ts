@@ -298,7 +298,7 @@ function checkMessages(check: CheckBackend): void {
     const stranger = await bench.connect('two', `${bench.clusterId}-b`)
     const largest = new Uint8Array(MAX_SERVER_MESSAGE_BYTES).map((_, index) => index * 7)
     const heard = new Set<string>()
-    // It may get lost, so it is sent again.
+    // Messages may be lost, so keep sending until they arrive.
     await bench.until('messages arrive', async () => {
       await one.messages.send([
         { to: 'two', bytes: command('hello') },
@@ -321,7 +321,7 @@ function checkMessages(check: CheckBackend): void {
     const messages = Array.from({ length: MAX_MESSAGES_SENT }, () => ({ to: 'two', bytes: command('x') }))
     for (let sent = 0; sent < 2 * MAX_MESSAGES_WAITING; sent += messages.length)
       await one.messages.send(messages)
-    // A round trip of each: messages that are still on their way would count as kept.
+    // Make a round trip on each session first, or messages still in flight would count as kept.
     for (const { cells } of [one, two]) await cells.positions('')
     let received = 0
     await bench.until('the messages end', async () => {

@@ -2,7 +2,7 @@ import type { Backend } from '../base/ports/backend.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { TEST_TIMINGS } from './backend-bench.js'
 
-/** What the test asks of a server in another process. Answers are texts. */
+/** A request from the test to a server in another process. Answers are strings. */
 export interface Question {
   readonly id: number
   readonly what: keyof typeof ANSWERS

@@ -107,7 +107,7 @@ export function diskConformance(
       await passUntil(file.append([pattern(1000)], { durable: true }))
       file.reserve(100_000)
       assert.equal(file.size, 1000, 'they do not count')
-      // While they are made, into them, and beyond them.
+      // Append during the preallocation, within the reserved space, and beyond it.
       const expected = [pattern(1000)]
       for (const length of [200_000, 10, 3000, 150_000, 1]) {
         expected.push(pattern(length))

@@ -7,7 +7,7 @@ import type {
 } from '../base/ports/backend.js'
 import { SeededRandom } from '../base/util/seeded-random.js'
 
-/** Shares, from 0 to 1. */
+/** The probability of each fault, from 0 to 1. */
 export interface BackendFaults {
   /** Calls that do their work and then fail, as when a connection breaks in the middle. */
   readonly broken: number
@@ -21,7 +21,7 @@ export interface BackendFaults {
 
 const NO_FAULTS: BackendFaults = { broken: 0, lost: 0, doubled: 0, late: 0 }
 
-/** A backend between which and its servers things go wrong: what a contract allows, and what no backend can prevent. */
+/** Wraps a backend and injects faults: those that the contract allows, and those that no backend can prevent. */
 export class FaultyBackend implements Backend {
   readonly name: string
   /** No call gets through, and none of those under way gets an answer. */

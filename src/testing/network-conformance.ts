@@ -27,7 +27,7 @@ export interface NetworkUnderTest {
   close(): Promise<void>
 }
 
-/** Nothing here waits for it: a busy machine needs the time. */
+/** No test waits for this timeout to expire. It is generous for the sake of busy machines. */
 const TIMEOUT_MS = 10_000
 
 /**

@@ -3,14 +3,14 @@ import { createRealEnvironment } from '../platform/real-environment.js'
 import { EventKind } from '../virtual/kernel/event.js'
 import { Kernel } from '../virtual/kernel/kernel.js'
 
-/** Between two looks at the real clock. */
+/** The interval between readings of the real clock. */
 const REAL_STEP_MS = 1
 
 /** Moves the time of a test: on demand, or as the real clock does. */
 export class TestTime {
   readonly kernel: Kernel
   readonly #isReal: boolean
-  /** Ends a wait with an error. */
+  /** For each pending wait, the callback that fails it. */
   readonly #waits = new Set<(error: unknown) => void>()
   #isRunning = false
   #hasEnded = false
@@ -56,7 +56,7 @@ export class TestTime {
     this.#hasEnded = true
   }
 
-  /** The limit of each wait is an event, so there is always a next one. */
+  /** Runs the kernel while any wait is pending. Each wait's timeout is an event, so the queue is never empty. */
   async #runWhileNeeded(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true

@@ -30,7 +30,7 @@ export class ServerClock {
     this.#wallOffsetMs += byMs
   }
 
-  /** So much time passes for this clock, and nothing happens in it: for tests in which days pass. */
+  /** Advances the clock without running any events, for tests in which days pass. */
   leap(byMs: number): void {
     this.#leaptMs += byMs
   }

@@ -23,7 +23,7 @@ export class Machine {
   readonly server: number
   readonly disk: StoredDisk
   readonly clock: ServerClock
-  /** Until the power goes. */
+  /** The machine memory, which lasts until the power is lost. */
   readonly #memory = new Map<string, Uint8Array>()
   readonly #random: SeededRandom
   #process: SimulatedProcess | undefined

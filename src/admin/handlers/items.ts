@@ -15,7 +15,7 @@ import { toWire } from '../wire.js'
 type ItemRoutes = typeof itemRoutes
 type Change = Pick<HandlerInput<ItemRoutes['deposit']>, 'storage' | 'world' | 'item' | 'level'>
 
-/** Items of a storage that are handled before other work of the node has its turn. */
+/** How many items of a storage are handled before yielding to the event loop. */
 const ITEMS_A_TURN = 500
 
 export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<ItemRoutes> {

@@ -8,7 +8,7 @@ import type { reportRoutes } from '../routes/reports.js'
 import { toWire } from '../wire.js'
 import { watch } from './watch.js'
 
-/** Of the progress that an audit reports, one in so many is sent. */
+/** Only every nth progress report of an audit is sent. */
 const TICKS_A_LINE = 5
 
 export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<typeof reportRoutes> {

@@ -27,10 +27,10 @@ export function watch(node: MeshNode, scheduler: Scheduler): StreamHandler<typeo
     const ended = new AbortController()
     const any = AbortSignal.any([signal, ended.signal])
     const parts = [watchStorages(node, scheduler, { storage, filter }, send, any)]
-    // Who names items wants to see nothing else.
+    // A watch that names a storage or filters items shows no other events.
     if (storage === undefined && Object.keys(filter).length === 0) parts.push(watchEvents(node, send, any))
     try {
-      // All is subscribed by now: no later change is missed.
+      // Everything is subscribed at this point, so no later change is missed.
       await send({ type: 'watching', server_id: node.identity.serverId })
       await Promise.race(parts)
     } finally {
@@ -59,7 +59,7 @@ async function watchStorages(
         failure ??= { error }
       })
       watched.set(storage, followed)
-      // The watcher has not seen what came before the storage was noticed.
+      // Send the current quantities, because changes made before the storage was noticed were not seen.
       if (!isFirst)
         for (const { item, quantity } of storage.items(only.filter))
           await send(describeChange(storage, item, quantity))

@@ -14,7 +14,7 @@ export const nullableText = v.nullable(v.string())
 export const nullableNumber = v.nullable(v.number())
 /** A quantity in a response; it may be negative. */
 export const quantity = v.pipe(v.string(), v.regex(/^-?\d+$/))
-/** `007` is a typing error rather than seven. */
+/** An amount in a request. Leading zeros are refused, since `007` is more likely a typo than seven. */
 export const amount = v.pipe(
   v.string(),
   v.maxLength(MAX_AMOUNT_DIGITS),

@@ -56,7 +56,9 @@ const withdrawalCase = v.object({
   scope: v.nullish(v.union([scope, v.array(scope)])),
 })
 
-/** Storages and what is in them. Whatever a response says has changed, is as durable as the level says. */
+/**
+ * The routes for storages and their items. A change is as durable as its requested level when the response arrives.
+ */
 export const itemRoutes = {
   storages: stream(
     'GET /v1/storages',

@@ -93,7 +93,7 @@ const member = v.object({
 const itemAudit = v.object({
   storage: v.string(),
   world: nullableText,
-  /** On their way to that storage, from another world. */
+  /** Whether the items are in transit to the storage from another world. */
   in_transit: v.boolean(),
   item: v.string(),
   deposited: quantity,

@@ -14,7 +14,7 @@ type Outcome = Conclusion['outcome']
 type Books = NonNullable<Server['books']>
 
 const DEFAULT_TIMEOUT_MS = 30_000
-/** What takes longer than this says how far it is. */
+/** An audit that takes longer than this prints its progress. */
 const QUIET_MS = 1_000
 const EXIT_CODES: Readonly<Record<Outcome, number>> = {
   balanced: ExitCode.ok,
@@ -101,7 +101,7 @@ function paintState(state: Server['state'], paint: Paint): string {
   return paint(state, state === 'equal' ? 'good' : state === 'differs' ? 'bad' : 'doubtful')
 }
 
-/** An overdraw is none when two processes have spent the same rights. */
+/** An overdraw alone is not counted as a defect, since two processes may have spent the same rights. */
 function isDefect({ books, state }: Server): boolean {
   return state === 'differs' || (books !== null && (books.wrong_count > 0 || books.altered.length > 0))
 }

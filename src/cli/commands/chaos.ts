@@ -70,7 +70,7 @@ verdict comes from this history alone. Exit code 0: all is well. 1: something is
   command.action(async (names: string[], { all = false, json = false, ...options }: RunCommandOptions) => {
     if (all === names.length > 0) throw new UsageError('name one or more scenarios, or give --all')
     if (options.namespace && !isInOwnNamespace()) return setExitCode(await inNamespace(context))
-    // Whole servers, which no other command needs.
+    // Loaded on demand, because no other command needs the harness.
     const { runAll } = await import('../../chaos/run-all.js')
     const summary = await runAll(context, { names: all ? undefined : names, ...options })
     if (json) printJson(context.stdout, { ...summary })

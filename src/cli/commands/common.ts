@@ -32,7 +32,7 @@ export function addClientOptions(command: Command): Command {
   return addJson(addDataDir(command, 'default: the nearest one, also in ./data'))
 }
 
-/** Of commands that wait for the strong group. */
+/** Adds the timeout option of commands that wait for the strong group. */
 export function addTimeout(command: Command): Command {
   return command.option(
     '--timeout-ms <ms>',
@@ -42,7 +42,7 @@ export function addTimeout(command: Command): Command {
   )
 }
 
-/** Asks the running server of the data directory that the options mean. */
+/** Runs `work` with a client for the running server of the selected data directory. */
 export async function withClient<T>(
   context: CommandContext,
   { dataDir }: CommonOptions,
@@ -52,7 +52,7 @@ export async function withClient<T>(
   return work(new ControlClient(routes, directory), directory)
 }
 
-/** One answer of that server; `extraMs`: what it may take beyond the time of any answer. */
+/** Makes one request to that server. `extraMs` extends the default timeout for a slow operation. */
 export function ask<Name extends CallName<Routes>>(
   context: CommandContext,
   options: CommonOptions,
@@ -88,7 +88,7 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
-/** Appends a `host:port` of UDP, where IPv6 has no place. For commander. */
+/** A commander parser that appends a UDP `host:port`. IPv6 addresses are not supported. */
 export function appendedHostPort(text: string, before: readonly string[] = []): string[] {
   const port = Number(/^[^\s:/@?#[\]]+:(\d{1,5})$/.exec(text)?.[1])
   if (port >= 1 && port <= 65_535) return [...before, text]
@@ -99,7 +99,10 @@ export function appended(text: string, before: readonly string[] = []): string[]
   return [...before, text]
 }
 
-/** `name=value` texts as an object; true, false and plain numbers are what they look like. @throws UsageError */
+/**
+ * Parses `name=value` pairs into an object, converting `true`, `false` and plain integers.
+ * @throws UsageError
+ */
 export function parseMetadata(pairs: readonly string[]): Record<string, string | number | boolean> {
   return Object.fromEntries(
     pairs.map((pair) => {

@@ -13,7 +13,7 @@ interface DemoCommandOptions extends CommonOptions {
 }
 
 const DEFAULT_SECONDS = 14
-/** Everything else takes a few seconds; the whole stays under a minute. */
+/** Setup and judging add a few seconds, so these limits keep the whole demo under a minute. */
 const MIN_SECONDS = 2
 const MAX_SECONDS = 45
 
@@ -51,7 +51,7 @@ There must also have been something to lose: every server has played and built, 
   )
   command.action(async (options: DemoCommandOptions) => {
     const { backend, seconds, seed, keep = false, json = false } = options
-    // Whole servers, which no other command needs.
+    // Loaded on demand, because no other command needs the harness.
     const { runDemo } = await import('../../chaos/demo/run-demo.js')
     const { isGood, printReport, toJson } = await import('../../chaos/demo/report.js')
     const result = await runDemo(context, { backend, seconds, seed, keep })

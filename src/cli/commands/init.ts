@@ -71,12 +71,12 @@ async function init(context: CommandContext, options: InitOptions): Promise<void
   }
   // A backend needs no founder.
   if (strongKeys === 'mesh') await markFounding(disk, dataDir)
-  // Last, since its being there says that all of it is.
+  // Write the config last, because its presence means that the founding is complete.
   await saveConfig(disk, dataDir, { ...config, ...(swarm && { swarm }) })
   report(context, options, { dataDir, strongKeys })
 }
 
-/** A founding that was cut short may have left its key; that one is used, not replaced. */
+/** Whether an interrupted founding left a key, which is then reused instead of replaced. */
 async function hasSecret(context: CommandContext, dataDir: string): Promise<boolean> {
   const { disk } = context.environment
   if (!(await disk.list(dataDir)).includes(SECRET_NAME)) return false

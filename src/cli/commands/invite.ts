@@ -126,7 +126,7 @@ function lifetime(text: string): number {
   return ttlMs
 }
 
-/** Loopback and link-local addresses: on another machine they are another place. */
+/** Whether the address is loopback or link-local, so that another machine cannot use it. */
 function isOnlyHere(address: string): boolean {
   const { hostname } = new URL(address)
   return /^(.*\.)?localhost$|^127(\.\d+){3}$|^169\.254(\.\d+){2}$|^\[(::1|::ffff:7f.*|fe[89ab].*)\]$/.test(

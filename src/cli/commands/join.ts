@@ -69,7 +69,7 @@ async function join(
   argument: string | undefined,
   options: JoinOptions,
 ): Promise<void> {
-  // First of all: what is missing is said before anything is written.
+  // Import first, so that a missing package is reported before anything is written.
   const { runInForeground } = await import('../foreground.js')
   const logger = await createLogger(context, options.logLevel, options.logFormat)
   const token = await readToken(context, argument, options)
@@ -98,7 +98,9 @@ async function join(
   await portKept
 }
 
-/** A free port that was picked becomes the port of this server: after a restart of all, they find each other by it. */
+/**
+ * Saves an automatically chosen port in the config, so that the servers find each other after all have restarted.
+ */
 async function keepPort(context: CommandContext, { dataDir, config }: Home, node: MeshNode): Promise<void> {
   const { listen } = config
   if (listen?.port !== 0 || config.advertise !== undefined) return
@@ -106,7 +108,10 @@ async function keepPort(context: CommandContext, { dataDir, config }: Home, node
   await saveConfig(context.environment.disk, dataDir, { ...config, listen: { ...listen, port } })
 }
 
-/** The variable often stays set where a server is restarted by a supervisor; it is then no new entry. */
+/**
+ * Reads the token from the argument, stdin or the environment. The variable counts only with `--server`, since it
+ * often stays set when a supervisor restarts the server.
+ */
 async function readToken(
   context: CommandContext,
   argument: string | undefined,

@@ -23,7 +23,7 @@ interface LedgerCommandOptions extends CommonOptions {
   readonly follow?: boolean
 }
 
-/** Wall time in ms, given that of now. */
+/** Computes the start time, in milliseconds, from the current wall time. */
 type Since = (nowMs: number) => number
 
 type Entry = Given<'ledger'>

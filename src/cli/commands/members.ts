@@ -27,7 +27,7 @@ export function addMembers(program: Command, context: CommandContext): void {
   addClientOptions(releasing)
     .addHelpText('after', '\nThe server may then join again under that name, with a new key.')
     .action((server: string, options: CommonOptions) => release(context, server, options))
-  // Options behind the name of the subcommand are its own.
+  // Options after a subcommand's name belong to that subcommand.
   const retiring = command
     .enablePositionalOptions()
     .command('retire')

@@ -31,7 +31,7 @@ interface ShowOptions extends WorldOptions, FilterOptions {
 interface ChangeOptions extends WorldOptions {
   readonly level: ConsistencyLevel
   readonly timeoutMs: number
-  /** Of withdrawals. */
+  /** Only for withdrawals. */
   readonly mode?: 'optimistic' | 'backed'
   readonly by: string
   readonly operationId?: string
@@ -184,7 +184,7 @@ function sorted<Item extends { item: string; quantity: string }>(
   return items.sort((left, right) => (reverse ? order(right, left) : order(left, right)))
 }
 
-/** As the game's commands take it; a key of a later version of this program is shown as it is. */
+/** The item in the game's command syntax. A key from a later version of this program is shown unchanged. */
 function textOf(item: string): string {
   try {
     return gameText(item)
@@ -213,7 +213,7 @@ async function change(
     world,
     operation_id: operationId,
   }
-  // Once for the rights, once for the level.
+  // The timeout applies twice: once to borrowing the rights, and once to reaching the level.
   const extraMs = 2 * timeoutMs
   const taken =
     kind === 'withdraw' ? await ask(context, options, 'withdraw', { ...asked, mode }, extraMs) : undefined

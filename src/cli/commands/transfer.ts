@@ -96,7 +96,7 @@ async function listTransfers(
   )
 }
 
-/** What its owner alone knows is not shown elsewhere. */
+/** Describes a transfer's state, which is empty on any server but its owner. */
 function describeState({ state, waiting_for_rights: waiting }: Given<'transfer'>): string {
   if (state === null) return ''
   if (state === 'circling') return 'circling: other transfers bring its items back'

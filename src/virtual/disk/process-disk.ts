@@ -6,11 +6,11 @@ import type { SimulatedProcess } from '../kernel/process.js'
 import type { StoredDisk } from './store.js'
 import type { StoredFile } from './stored-file.js'
 
-/** Zeros that a file keeps behind its end at most: enough for restarts to meet them, in hundreds of files. */
+/** The most preallocated zeros per file: enough for restarts to encounter them, and cheap with hundreds of files. */
 const MAX_RESERVED_BYTES = 4096
 /** Sequential transfer of a plain disk: 200 MB/s. */
 const BYTES_PER_US = 200
-/** However slow the disk is, one operation ends within this; so a disk that was healed is soon itself again. */
+/** Caps one operation on a slowed disk, so that the disk recovers soon after it is healed. */
 const MAX_OPERATION_US = 3_000_000
 
 /** The disk as one process sees it: every call takes time, and ends only if the process lives to see it. */
@@ -117,7 +117,7 @@ class VirtualAppendFile implements AppendFile {
       store.profile.writeUs + data.length / BYTES_PER_US + (options.durable ? disk.syncUs() : 0)
     disk.process.kernel.record(EventKind.disk, disk.process.server, data.length, hashBytes(data))
     const failure = this.#failure()
-    // The bytes are in the system's hands from here on, whatever becomes of the process.
+    // From here on the operating system holds the bytes, even if the process dies.
     const written = failure === undefined ? data.length : store.random.integer(0, data.length)
     file.append(data.subarray(0, written))
     this.#busy = true

@@ -35,7 +35,7 @@ export class StoredDisk {
   readonly #directories = new Set<string>(['', '/', '.'])
   #changes: DirectoryChange[] = []
   readonly #locks = new Map<string, SimulatedProcess>()
-  /** Times slower than normal. */
+  /** The factor by which the disk is slower than normal. */
   slowdown = 1
   full = false
   /** So many of the next writes fail with an input/output error. */

@@ -11,7 +11,7 @@ interface Span {
 export class StoredFile {
   #bytes = new Uint8Array(1024)
   #size = 0
-  /** With the zeros reserved behind it. */
+  /** The length including preallocated zeros. */
   #length = 0
   #unsynced: Span[] = []
 
@@ -41,7 +41,7 @@ export class StoredFile {
     this.#length = this.#size
   }
 
-  /** Opened again: nobody knows any more which zeros at the end were reserved. */
+  /** After a reopen, preallocated zeros are indistinguishable from content. */
   reopen(): void {
     this.#size = this.length
   }
@@ -91,8 +91,8 @@ export class StoredFile {
   }
 
   /**
-   * Each append that was not synced is, on its own, kept, lost, or kept up to any byte. What is lost below
-   * something kept reads as zeros, as a file system that allocates late shows it.
+   * Simulates a power cut. Each unsynced append is independently kept, lost, or torn at any byte. Lost bytes before
+   * kept ones read as zeros, as on a file system with delayed allocation.
    */
   losePower(random: SeededRandom, losesPages: boolean): void {
     let end = this.#unsynced[0]?.from ?? this.#size
@@ -104,7 +104,7 @@ export class StoredFile {
       if (losesPages && random.chance(0.3)) this.#losePage(random, span.from, keptTo)
     }
     this.#size = end
-    // Without a throw of the dice, which would make another history of every seed.
+    // Use the parity instead of a random draw, which would change the history of every seed.
     if (end % 2 === 1) this.#length = end
     this.sync()
   }

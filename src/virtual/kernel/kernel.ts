@@ -87,7 +87,7 @@ export class Kernel {
     }
   }
 
-  /** For what the network hands to a process in an event of its own: from here on it is the process's. */
+  /** Runs `task` on behalf of a process, when a network event delivers something to it. */
   actAs(owner: SimulatedProcess, task: () => void): void {
     this.#owner = owner
     task()

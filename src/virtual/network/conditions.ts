@@ -50,13 +50,13 @@ export class NetworkConditions {
     return from !== to && this.#path(from, to).cuts > 0
   }
 
-  /** One more reason why nothing passes from `from` to `to`. */
+  /** Cuts the path from `from` to `to`. Cuts are counted, so each needs its own `heal`. */
   cut(from: number, to: number): void {
     this.#path(from, to).cuts++
     this.#notify(from, to)
   }
 
-  /** One reason less. */
+  /** Undoes one `cut`. */
   heal(from: number, to: number): void {
     const path = this.#path(from, to)
     if (path.cuts === 0) return
@@ -64,7 +64,7 @@ export class NetworkConditions {
     this.#notify(from, to)
   }
 
-  /** The path is as on the first day, whatever was done to it. */
+  /** Undoes every cut and slowdown of the path. */
   restore(from: number, to: number): void {
     if (from === to) return
     const path = this.#path(from, to)

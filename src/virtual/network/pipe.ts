@@ -16,7 +16,7 @@ export type MessageObserver = (from: number, to: number, sentUs: number, message
 
 interface InFlight {
   readonly message: Uint8Array
-  /** Of the content when it was sent: the real channel reads the array later, so nobody may write to it. */
+  /** The content's hash at send time. The real channel reads the array later, so a sender must not modify it. */
   readonly hash: number
   readonly sentUs: number
 }
@@ -83,7 +83,7 @@ export class Pipe {
     this.#timeout?.cancel()
   }
 
-  /** What is on the way is lost, too. */
+  /** Like `abandon`, but messages in flight are lost too. */
   sever(): void {
     this.abandon()
     this.#stuck = []

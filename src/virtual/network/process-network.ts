@@ -44,7 +44,7 @@ export class ProcessNetwork implements Network {
     })
   }
 
-  /** Not Ed25519, but as much as anybody sees of it here: a pair that follows from the seed and from nothing else. */
+  /** A stand-in for an Ed25519 key pair, which is likewise determined by the seed alone. */
   keyPair(seed: Uint8Array): KeyPair {
     const stream = new SeededRandom(`key-pair/${seed.join(',')}`)
     const publicKey = stream.bytes(32)
