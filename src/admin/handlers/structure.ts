@@ -68,6 +68,11 @@ export function structureHandlers(
       await renames.delete(from, { timeoutMs })
       return { from, deleted: true }
     },
+    upper_case: async () => ({ merged: renames.mergesUpperCase }),
+    upper_case_set: async ({ merged, timeout_ms: timeoutMs }) => {
+      await (merged ? renames.mergeUpperCase({ timeoutMs }) : renames.separateUpperCase({ timeoutMs }))
+      return { merged }
+    },
     raft: async () => toWire(node.raft.view()),
     raft_ended: async (_, send) => {
       for (const group of await node.raft.endedGroups()) await send(toWire(group))

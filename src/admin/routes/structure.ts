@@ -165,6 +165,18 @@ export const structureRoutes = {
     { from: v.string(), timeout_ms: timeoutMs },
     v.object({ from: v.string(), deleted: v.boolean() }),
   ),
+  upper_case: call(
+    'GET /v1/upper-case',
+    'Show whether upper-case item ids mean their lower-case forms, as this server sees it',
+    {},
+    v.object({ merged: v.boolean() }),
+  ),
+  upper_case_set: call(
+    'POST /v1/upper-case',
+    'Begin or end the merging of upper-case item ids into their lower-case forms',
+    { merged: v.boolean(), timeout_ms: timeoutMs },
+    v.object({ merged: v.boolean() }),
+  ),
   raft: call('GET /v1/raft', 'Show the strong group as this server sees it', {}, v.nullable(raft)),
   raft_ended: stream(
     'GET /v1/raft/ended',

@@ -31,7 +31,8 @@ const EXPONENT_OF_INFINITY = 0x7ff
  */
 export function decodeTuple(bytes: Uint8Array): readonly WireValue[] {
   if (bytes.length === 0 || (bytes[0]! & 0xe0) !== 0x80) throw new FrameError('message is not a CBOR array')
-  scanCbor(bytes)
+  // Without its native extension, cbor-x drops the U+FEFF at the start of a long string.
+  if (scanCbor(bytes).hasLeadingBom) return decodeScanned(bytes) as readonly WireValue[]
   try {
     // cbor-x sets a property on the array it is given; a fresh view keeps the caller's as it was.
     return decoder.decode(bytes.subarray()) as readonly WireValue[]
@@ -58,6 +59,14 @@ export function messageTypeOf(bytes: Uint8Array): number {
   throw new FrameError(`message does not begin with a type of 0 to ${MAX_MESSAGE_TYPE}`)
 }
 
+interface ScanResult {
+  /** Whether some text string begins with U+FEFF, which decoders tend to take for a byte order mark. */
+  readonly hasLeadingBom: boolean
+}
+
+const WITH_BOM: ScanResult = { hasLeadingBom: true }
+const WITHOUT_BOM: ScanResult = { hasLeadingBom: false }
+
 /** Items still missing at each level; level 0 is the one top-level value. All scans share it: none begins within another. */
 const missing = new Uint32Array(MAX_DEPTH + 1)
 
@@ -66,7 +75,8 @@ const missing = new Uint32Array(MAX_DEPTH + 1)
  * `bytes`. Linear in the length, no recursion, no allocation that depends on the input.
  * @throws FrameError
  */
-export function scanCbor(bytes: Uint8Array): void {
+export function scanCbor(bytes: Uint8Array): ScanResult {
+  let result = WITHOUT_BOM
   const length = bytes.length
   missing[0] = 1
   let depth = 0
@@ -76,7 +86,7 @@ export function scanCbor(bytes: Uint8Array): void {
     while (missing[depth] === 0) {
       if (depth === 0) {
         if (offset !== length) throw new FrameError(`${length - offset} bytes after the end of the message`)
-        return
+        return result
       }
       depth -= 1
     }
@@ -104,9 +114,38 @@ export function scanCbor(bytes: Uint8Array): void {
       missing[depth] = argument
       continue
     }
-    if (major === 3) requireUtf8(bytes, offset, offset + argument)
+    if (major === 3) {
+      requireUtf8(bytes, offset, offset + argument)
+      if (argument >= 3 && bytes[offset] === 0xef && bytes[offset + 1] === 0xbb && bytes[offset + 2] === 0xbf)
+        result = WITH_BOM
+    }
     offset += argument
   }
+}
+
+/** Decodes bytes that `scanCbor` has accepted, and keeps every character of their strings. It is slower than cbor-x. */
+function decodeScanned(bytes: Uint8Array): WireValue {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  let offset = 0
+  const read = (): WireValue => {
+    const start = offset
+    const head = bytes[start]!
+    const major = head >> 5
+    if (major === 7) {
+      offset = scanSimple(bytes, start)
+      if (head === 0xfb) return buffer.readDoubleBE(start + 1)
+      return head === 0xf6 ? null : head === 0xf5
+    }
+    const width = headWidth(head)
+    const argument = width === 1 ? head & 0x1f : readArgument(bytes, start + 1, width - 1)
+    offset += width
+    if (major < 2) return major === 0 ? argument : -1 - argument
+    if (major === 4) return Array.from({ length: argument }, read)
+    offset += argument
+    if (major === 3) return buffer.toString('utf8', start + width, offset)
+    return Uint8Array.prototype.slice.call(bytes, start + width, offset)
+  }
+  return read()
 }
 
 function headWidth(head: number): number {

@@ -25,6 +25,30 @@ export function addRenames(storage: Command, context: CommandContext): void {
   addTimeout(addClientOptions(end)).action((from: string, options: TimedOptions) =>
     endRename(context, from, options),
   )
+  const upperCase = storage
+    .command('merge-upper-case')
+    .description('Make ids like DIAMOND_SWORD mean diamond_sword')
+    .option('--end', 'make upper-case ids separate items again; merged items stay merged')
+  addTimeout(addClientOptions(upperCase)).action((options: TimedOptions & { end?: boolean }) =>
+    mergeUpperCase(context, options),
+  )
+}
+
+async function mergeUpperCase(
+  context: CommandContext,
+  { end, timeoutMs, ...options }: TimedOptions & { readonly end?: boolean },
+): Promise<void> {
+  const done = await ask(
+    context,
+    options,
+    'upper_case_set',
+    { merged: !end, timeout_ms: timeoutMs },
+    timeoutMs,
+  )
+  if (options.json) printJson(context.stdout, done)
+  else if (done.merged)
+    context.stdout.write('upper-case ids mean their lower-case forms now, on all servers\n')
+  else context.stdout.write('upper-case ids are separate items\n')
 }
 
 async function renameItem(

@@ -35,10 +35,11 @@ export class Renames {
   async create(from: string, to: string, options: RenameOptions = {}): Promise<ItemRename> {
     requireKnownOptions('renames.create', options, { ...OPTIONS, merge: true })
     const { renames } = this.#core.registry
-    const [former, present] = [renames.idOf(from), renames.idOf(to)]
+    const former = renames.inLowerCase(renames.idOf(from))
+    const present = renames.inLowerCase(renames.idOf(to))
     const known = renames.list().find((rename) => rename.from === former)
     if (!options.merge && known?.to !== present) {
-      const storage = await this.#storageWith(present)
+      const storage = await this.#storageWith((id) => renames.inLowerCase(id) === present)
       if (storage !== undefined)
         throw new ConflictError(
           `${storage} holds ${present} already; with merge, they become one kind of item`,
@@ -61,24 +62,55 @@ export class Renames {
   async delete(from: string, options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('renames.delete', options, OPTIONS)
     const { renames } = this.#core.registry
-    const former = renames.idOf(from)
+    const former = renames.inLowerCase(renames.idOf(from))
     await renames.require(former, options)
+    await this.#requireMoved(`the rename of ${former}`, (id) => renames.inLowerCase(id) === former)
+    await renames.remove(former, options)
+  }
+
+  /** Whether the mesh treats `DIAMOND_SWORD` as `diamond_sword`, as far as this server knows. */
+  get mergesUpperCase(): boolean {
+    return this.#core.registry.renames.mergesUpperCase
+  }
+
+  /**
+   * Makes every id of the default namespace that is written entirely in upper case, like Bukkit's `DIAMOND_SWORD`, mean
+   * its lower-case form on all servers. It works like a rename of each such id, so items that are already stored under
+   * both spellings add up and cannot be separated again. Ids in mixed case are not affected. The call is idempotent.
+   */
+  async mergeUpperCase(options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('renames.mergeUpperCase', options, OPTIONS)
+    await this.#core.registry.renames.setMergesUpperCase(true, options)
+  }
+
+  /**
+   * Ends `mergeUpperCase`, so that upper-case ids are separate items again. Merged items keep their lower-case ids.
+   * @throws ConflictError while items under upper-case ids have yet to be moved, or while a member is unreachable
+   */
+  async separateUpperCase(options: StrongOptions = {}): Promise<void> {
+    requireKnownOptions('renames.separateUpperCase', options, OPTIONS)
+    const { parts, renames } = this.#core.registry
+    await parts.store.barrier(options)
+    if (!renames.mergesUpperCase) return
+    await this.#requireMoved('the merging of upper-case ids', (id) => renames.inLowerCase(id) !== id)
+    await renames.setMergesUpperCase(false, options)
+  }
+
+  /** @throws ConflictError unless all servers are present and none holds anything under the former ids */
+  async #requireMoved(what: string, isFormer: (id: string) => boolean): Promise<void> {
     const away = membersOf(this.#core).filter(
       ({ role, status }) => role !== 'observer' && status !== 'alive' && status !== 'left',
     )
     if (away.length > 0) {
       const servers = away.map(({ serverId }) => serverId).join(', ')
       throw new ConflictError(
-        `the rename of ${former} cannot end while these servers, which may hold such items, are away: ${servers}`,
+        `${what} cannot end while these servers, which may hold such items, are away: ${servers}`,
       )
     }
     // Below zero, a withdrawal that was made under the former id is still to be settled there.
-    const storage = await this.#storageWith(former, (total) => total !== 0)
+    const storage = await this.#storageWith(isFormer, (total) => total !== 0)
     if (storage !== undefined)
-      throw new ConflictError(
-        `the rename of ${former} cannot end: some items in ${storage} have not been moved yet`,
-      )
-    await renames.remove(former, options)
+      throw new ConflictError(`${what} cannot end: some items in ${storage} have not been moved yet`)
   }
 
   /**
@@ -86,17 +118,20 @@ export class Renames {
    * servers have moved what they hold.
    */
   async isStored(id: string): Promise<boolean> {
-    return (await this.#storageWith(this.#core.registry.renames.idOf(id))) !== undefined
+    const wanted = this.#core.registry.renames.idOf(id)
+    return (await this.#storageWith((each) => each === wanted)) !== undefined
   }
 
-  /** Returns the id of a storage that holds this item id, with any data, or undefined if there is none. */
-  async #storageWith(id: string, counts = (total: Quantity) => total > 0): Promise<string | undefined> {
+  /** Returns the id of a storage that holds a matching item id, with any data, or undefined if there is none. */
+  async #storageWith(
+    matches: (id: string) => boolean,
+    counts = (total: Quantity) => total > 0,
+  ): Promise<string | undefined> {
     let looked = 0
     for (const [{ table }, entry] of counterEntries(this.#core.partitions())) {
       if (++looked % KINDS_PER_TURN === 0) await nextTurn(this.#core.environment.scheduler)
       if (!counts(table.total(entry))) continue
-      const key = table.keyOf(entry)
-      if (key.startsWith(id) && idOfKey(key) === id) return table.namespaceOf(entry).name
+      if (matches(idOfKey(table.keyOf(entry)))) return table.namespaceOf(entry).name
     }
     return undefined
   }

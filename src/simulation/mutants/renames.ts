@@ -16,8 +16,8 @@ const ignoresRenames: Mutant = {
   workload,
   apply(run) {
     run.override(RenamedIds.prototype, 'replace', (original) => {
-      return function (this: RenamedIds, renames) {
-        original.call(this, run.cluster.kernel.owner?.server === 0 ? [] : renames)
+      return function (this: RenamedIds, ...known) {
+        if (run.cluster.kernel.owner?.server !== 0) original.apply(this, known)
       }
     })
   },

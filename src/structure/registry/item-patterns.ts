@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { inPresentNotation } from '../../base/model/items/former-notation.js'
 import { DEFAULT_NAMESPACE, endOfItemId } from '../../base/model/items/item-id.js'
 import { canonicalItemKey, MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
@@ -96,10 +97,16 @@ function selects(patterns: readonly ItemPattern[], keys: readonly string[]): boo
 }
 
 function matchesOne(pattern: ItemPattern, key: string): boolean {
-  if (!isPattern(pattern)) return pattern === key
+  if (!isPattern(pattern)) return pattern === key || isRespelling(pattern, key)
   const id = key.slice(0, endOfItemId(key))
   // A key has an id with capitals in quotes, which a pattern with capitals does not spell out.
   return matchesId(pattern, id.endsWith('"') && /[A-Z]/.test(pattern) ? id.replaceAll('"', '') : id)
+}
+
+/** A transfer may have stored its key in an earlier notation than the storage's key, or the other way round. */
+function isRespelling(pattern: string, key: string): boolean {
+  if (!pattern.endsWith('}') || !key.startsWith(pattern.slice(0, pattern.indexOf('{') + 1))) return false
+  return inPresentNotation(pattern) === inPresentNotation(key)
 }
 
 /** Like `matchesItem`, but also tries the item's former names, which a pattern may still use. */

@@ -19,6 +19,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     storage-capacity/<storage>                 the limits of a defined storage
  *     item-names                                 put with each change of a renamed item; has no value
  *     item-name/<former id>                      a renamed item: its present id, who renamed it, and when
+ *     item-upper-case                            present while upper-case item ids mean their lower-case forms
  *     counter/<key>                              value of a strong counter, in decimals
  *
  * Both kinds of entities lie under one prefix so that one watch sees them in the order in which they happened.
@@ -33,6 +34,7 @@ export const STORAGE_PREFIX = 'storage/'
 export const CAPACITY_PREFIX = 'storage-capacity/'
 export const CONTAINER_TRANSFER_PREFIX = 'container/transfer/'
 export const RENAMES_KEY = 'item-names'
+export const UPPER_CASE_KEY = 'item-upper-case'
 export const RENAME_PREFIX = 'item-name/'
 
 export function anchorKey(id: string): string {

@@ -13,7 +13,7 @@ import { ContainerTransfers } from './container-transfers.js'
 import { RegistryFeed } from './feed.js'
 import { ItemCycles } from './item-cycles.js'
 import { RENAMES_KEY } from './keys.js'
-import { RenameStore, readRenames } from './renames.js'
+import { RenameStore, readRenames, readUpperCaseNamespace } from './renames.js'
 import { StorageDefinitions } from './storages.js'
 import { syncEventsOf } from './sync-events.js'
 import { TransferHosts } from './transfer-hosts.js'
@@ -96,9 +96,9 @@ export function createRegistry(options: RegistryOptions): Registry {
   })
   const cycles = new ItemCycles(store, feed, names)
   // Read the renames right away, because a restarted server may have them before it rejoins the group.
-  names.replace(readRenames(store))
+  names.replace(readRenames(store), readUpperCaseNamespace(store))
   const unwatch = store.watch(RENAMES_KEY, () => {
-    names.replace(readRenames(store))
+    names.replace(readRenames(store), readUpperCaseNamespace(store))
     cycles.forget()
     options.onRenamed?.()
   })
@@ -106,7 +106,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     anchors: new Anchors(parts),
     transfers: new Transfers(parts),
     containerTransfers: new ContainerTransfers(parts),
-    renames: new RenameStore(parts),
+    renames: new RenameStore(parts, names),
     storages: new StorageDefinitions(parts),
     locks,
     parts,

@@ -4,12 +4,14 @@ import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import { canonicalItemId, DEFAULT_NAMESPACE } from '../../base/model/items/item-id.js'
+import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
+import type { RenamedIds } from '../../base/model/items/item-names.js'
 import type { StrongOptions, StrongStore } from '../group/strong-store.js'
 import type { Comparison } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts } from './anchors.js'
 import { change } from './attempts.js'
-import { RENAME_PREFIX, RENAMES_KEY } from './keys.js'
+import { RENAME_PREFIX, RENAMES_KEY, UPPER_CASE_KEY } from './keys.js'
 import { planRename } from './rename-plan.js'
 import { NO_VALUE, put, remove } from './values.js'
 
@@ -40,7 +42,10 @@ const FORMAT_VERSION = 1
 
 /** Reads and writes renames in the strong store. */
 export class RenameStore {
-  constructor(private readonly parts: RegistryParts) {}
+  constructor(
+    private readonly parts: RegistryParts,
+    private readonly names: RenamedIds,
+  ) {}
 
   /** Returns the renames in this server's copy, ordered by former id. */
   list(): ItemRename[] {
@@ -88,6 +93,31 @@ export class RenameStore {
     })
   }
 
+  /** Whether upper-case ids are merged into their lower-case forms, according to this server's copy. */
+  get mergesUpperCase(): boolean {
+    return readUpperCaseNamespace(this.parts.store) !== undefined
+  }
+
+  /**
+   * Begins or ends the merging of upper-case ids. It also writes `RENAMES_KEY`, so that servers learn of the change, and
+   * wait for each other to learn of it, exactly as for a rename.
+   */
+  async setMergesUpperCase(merges: boolean, options: StrongOptions): Promise<void> {
+    const { itemNamespace = DEFAULT_NAMESPACE, store } = this.parts
+    await change(this.parts, 'merging of upper-case ids', options, () => {
+      if (this.mergesUpperCase === merges) return undefined
+      const setting = merges
+        ? put(UPPER_CASE_KEY, encodeMessage([FORMAT_VERSION, itemNamespace]))
+        : remove(UPPER_CASE_KEY)
+      return { comparisons: [unchanged(store)], operations: [put(RENAMES_KEY, NO_VALUE), setting] }
+    })
+  }
+
+  /** Returns the lower-case id into which a canonical id is merged, or the id itself. */
+  inLowerCase(id: string): string {
+    return this.names.inLowerCase(id)
+  }
+
   /** Returns the canonical form of an id. @throws InvalidArgumentError */
   idOf(text: string): string {
     const id = canonicalItemId(text, this.parts.itemNamespace ?? DEFAULT_NAMESPACE)
@@ -122,6 +152,21 @@ export function readRenames(store: StrongStore): ItemRename[] {
       throw error
     }
   })
+}
+
+/** Returns the namespace in which upper-case ids are merged, or undefined if none is or the format is unknown. */
+export function readUpperCaseNamespace(store: StrongStore): string | undefined {
+  const entry = store.get(UPPER_CASE_KEY)
+  if (entry === undefined) return undefined
+  try {
+    const [format, namespace] = decodeTuple(entry.value)
+    return format === FORMAT_VERSION
+      ? expectString(namespace, MAX_ITEM_KEY_LENGTH, 'upper_case.namespace')
+      : undefined
+  } catch (error) {
+    if (error instanceof FrameError) return undefined
+    throw error
+  }
 }
 
 /** @throws FrameError */

@@ -5,8 +5,9 @@ import type { Operation } from '../kv/commands.js'
 /** The value of keys whose existence is all that matters. */
 export const NO_VALUE = new Uint8Array(0)
 
+/** Decodes UTF-8. A leading U+FEFF is part of the id or name, not a byte order mark. */
 export function text(value: Uint8Array): string {
-  return new TextDecoder().decode(value)
+  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(value)
 }
 
 export function put(key: string, value: Uint8Array): Operation {

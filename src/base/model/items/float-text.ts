@@ -1,6 +1,6 @@
 /**
- * The float (32 bits) that is nearest to a decimal number. `Math.fround(Number(text))` rounds twice. It is wrong where the
- * text lies so near the middle of two floats that its double is the middle itself.
+ * Returns the 32-bit float nearest to a decimal number. `Math.fround(Number(text))` rounds twice, and is wrong when
+ * the first rounding lands exactly halfway between two floats.
  */
 export function floatOfText(text: string): number {
   const double = Number(text)
@@ -13,7 +13,7 @@ export function floatOfText(text: string): number {
   return side > 0 ? Math.max(float, other) : Math.min(float, other)
 }
 
-/** The shortest decimal number that reads back as the same float, as a double. */
+/** Returns the decimal number with the fewest digits that reads back as the same float. */
 export function shortestOfFloat(float: number): number {
   for (let digits = 1; digits < 9; digits++) {
     const text = float.toPrecision(digits)
@@ -32,7 +32,7 @@ function nextFloat(float: number, up: boolean): number {
   return FLOAT[0]!
 }
 
-/** Below, at or above 0 as the text is below, at or above the double. */
+/** Compares the exact value of a decimal text with a double, and returns -1, 0 or 1. */
 function compareExactly(text: string, double: number): number {
   const [, sign, whole = '', fraction = '', exponent = '0'] = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i.exec(
     text,

@@ -1,11 +1,11 @@
-import { canonicalItemKey, formerItemKeys, mayNeedNormalising } from './item-key.js'
+import { canonicalItemKey, mayNeedNormalising } from './item-key.js'
 import { definitionHash } from './large-item.js'
 
 /** The first version named the game's own components in full: `{"minecraft:damage":5}`. */
 const FULL_NAME = /"minecraft:[^"\\]*":/
 
 /** A cheap test for keys that an earlier version may have written. It is also true for some current keys. */
-export function isInFormerNotation(key: string): boolean {
+function isInFormerNotation(key: string): boolean {
   if (!key.endsWith('}')) return false
   return (key.includes('"minecraft:') && FULL_NAME.test(key)) || mayNeedNormalising(key)
 }
@@ -16,23 +16,65 @@ export function isInFormerNotation(key: string): boolean {
  */
 export function inPresentNotation(key: string): string {
   if (!isInFormerNotation(key)) return key
-  const present = readable(() => canonicalItemKey(key), key)
+  const present = canonicalIfReadable(key)
   return definitionHash(present) === undefined ? present : key
 }
 
-/** Returns the other keys that `inPresentNotation` maps to this one, as far as they can be derived from it. */
-export function inFormerNotations(key: string): readonly string[] {
-  if (!key.endsWith('}')) return []
-  return readable(() => formerItemKeys(key), []).filter(
-    (former) => former !== key && inPresentNotation(former) === key,
-  )
+/** A later version may have written a key that this one cannot parse. */
+function canonicalIfReadable(key: string): string {
+  try {
+    return canonicalItemKey(key)
+  } catch {
+    return key
+  }
 }
 
-/** A later version may have written a key that this one cannot parse. */
-function readable<T>(read: () => T, otherwise: T): T {
-  try {
-    return read()
-  } catch {
-    return otherwise
+const NONE: readonly string[] = []
+
+/**
+ * An index of the stored keys that are in a former notation. One current key can have many former spellings, which
+ * cannot all be derived from it, so a scan of the stored keys fills the index.
+ */
+export class FormerSpellings {
+  private readonly presentKeys = new Map<string, string>()
+  private readonly formerKeys = new Map<string, readonly string[]>()
+  /** The indexed keys that the current scan has not met yet. */
+  private unseen = new Set<string>()
+
+  get isEmpty(): boolean {
+    return this.presentKeys.size === 0
+  }
+
+  /** Returns the current spelling of an indexed key, and any other key unchanged. */
+  present(key: string): string {
+    return this.presentKeys.get(key) ?? key
+  }
+
+  former(key: string): readonly string[] {
+    return this.formerKeys.get(key) ?? NONE
+  }
+
+  /** Records a stored key that the scan has met. */
+  see(key: string): void {
+    if (this.presentKeys.has(key)) {
+      this.unseen.delete(key)
+      return
+    }
+    const present = inPresentNotation(key)
+    if (present === key) return
+    this.presentKeys.set(key, present)
+    this.formerKeys.set(present, [...this.former(present), key])
+  }
+
+  /** Ends a scan, and forgets the keys that are no longer stored. */
+  sweep(): void {
+    for (const key of this.unseen) {
+      const present = this.present(key)
+      const others = this.former(present).filter((each) => each !== key)
+      if (others.length > 0) this.formerKeys.set(present, others)
+      else this.formerKeys.delete(present)
+      this.presentKeys.delete(key)
+    }
+    this.unseen = new Set(this.presentKeys.keys())
   }
 }

@@ -10,9 +10,9 @@ import { compoundOf } from './nbt-type.js'
 import { partsOfStack } from './saved-stack.js'
 
 /**
- * Which types the numbers of plain JSON had. A name of a type holds for all numbers below it, an object for the fields
- * that it names (`'*'`: any other). A list hands its type on to its elements; `'byteArray'`, `'intArray'` and
- * `'longArray'` make the list itself an array.
+ * The NBT types of the numbers in plain JSON. The name of a type applies to all numbers below that point, and an
+ * object gives the types of its fields. A list passes its type on to its elements, except that `'byteArray'`,
+ * `'intArray'` and `'longArray'` make the list itself an array.
  */
 export type ItemTypes = ItemNumberType | 'byteArray' | 'intArray' | 'longArray' | ItemTypesByName
 
@@ -30,8 +30,8 @@ const ARRAYS = {
 }
 
 /**
- * The item in a saved stack as plain JSON, `{ id, count, components }`. JSON has one type of number and the game has six, so
- * `types` says which of them each component has; `MINECRAFT_TYPES` knows the common ones.
+ * Reads a saved stack in plain JSON, such as that of Paper's `serializeItemAsJson`. JSON has one type of number
+ * where the game has six, so `types` gives the type for each component; `MINECRAFT_TYPES` covers the common ones.
  * @throws InvalidArgumentError that names a number without a type
  */
 export function itemFromJson(
@@ -64,8 +64,9 @@ export function itemFromJson(
 }
 
 /**
- * The item in what Paper's `ItemStack.serialize` gives: `{ id, count, components }`, where each component is text in the game's
- * own form. Such text has its types.
+ * Reads the map that `ItemStack.serialize()` returns. In Paper's form, `{ id, count, components }`, each component
+ * is a string of SNBT, which carries its own types. Bukkit's form, `{ v, type, amount }`, is read if it has no
+ * `meta`.
  * @throws InvalidArgumentError
  */
 export function itemFromPaper(stack: unknown, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
@@ -138,7 +139,7 @@ function typed(value: unknown, types: ItemTypes | undefined, path: readonly stri
   )
 }
 
-/** Fields may be components of an item within the item. */
+/** Returns the types for a field. The field may be a component of a nested item, so its short name is tried too. */
 export function typeOfField(types: ItemTypes | undefined, name: string): ItemTypes | undefined {
   if (typeof types !== 'object') return types
   const known = [name, shortName(name), '*'].find((each) => Object.hasOwn(types, each))
@@ -153,7 +154,7 @@ function attempt<T>(read: () => T, fail: (reason: string) => never): T {
   }
 }
 
-/** Two halves of a long. A list of two longs has bigints or comes as a 'longArray'. */
+/** Whether a list is taken for the two halves of a long. To give a list of two longs, use bigints or pairs. */
 function isPair(value: readonly unknown[]): boolean {
   return value.length === 2 && value.every(Number.isInteger)
 }

@@ -7,15 +7,15 @@ import { partsOfStack } from './saved-stack.js'
 
 /** A value with its type, as prismarine-nbt reads it: `{ type: 'int', value: 5 }`. */
 export interface NbtTag {
-  /** As prismarine-nbt names it: `compound`, `byteArray`. */
+  /** The type under its name in prismarine-nbt, such as `compound` or `byteArray`. */
   readonly type: string
-  /** A JavaScript value, or the tags inside. */
+  /** The payload: a JavaScript value, or the nested tags. */
   readonly value: unknown
 }
 
 /**
- * The item in a saved stack that prismarine-nbt has read: `{ id, Count, tag }` or `{ id, count, components }`. A long may be
- * a pair of 32-bit halves or a bigint.
+ * Reads a saved stack in the form of prismarine-nbt: `{ id, Count, tag }` or `{ id, count, components }`. The count
+ * and slot are ignored. A long may be a pair of 32-bit halves or a bigint.
  * @throws InvalidArgumentError
  */
 export function itemFromNbt(tag: NbtTag, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
@@ -75,7 +75,7 @@ function elements(value: unknown): unknown[] {
   throw new InvalidArgumentError('item from NBT: the elements of a list expected')
 }
 
-/** A bigint, a safe integer, or the high and the low 32 bits. */
+/** Reads a long from a bigint, a safe integer, or a pair of its high and low 32 bits. */
 export function longOf(value: unknown): bigint {
   if (typeof value === 'bigint') return value
   if (Number.isSafeInteger(value)) return BigInt(value as number)

@@ -3,20 +3,20 @@ import { ItemScanner } from './item-scanner.js'
 import { definitionHash, LARGE_KEY_ENDING } from './large-item.js'
 import { quoted } from './quoted-text.js'
 
-/** What an id without a namespace belongs to, unless the node's options say otherwise. */
+/** The namespace of ids that have none, unless the option `itemNamespace` sets another. */
 export const DEFAULT_NAMESPACE = 'minecraft'
 
-/** An id that is canonical as it is, and so a key. */
+/** Matches ids that are already canonical, and can therefore be used as keys without parsing. */
 export const PLAIN_ITEM_ID = /^[a-z0-9_.-]+:[a-z0-9_./-]+$/
 const NAMESPACE = /^[a-z0-9_.-]+$/
 const PATH = /^[a-z0-9_./-]+$/
 const PATH_WITH_CAPITALS = /^[A-Za-z0-9_./-]+$/
-/** Characters up to the data of an item. */
+/** Matches the text before an item's data or the quoted part of its id. */
 const BARE = /[^"{[]*/y
 
 /**
- * Reads an id: `minecraft:stone`, `stone`, or with the name of another game in quotes, `rust:"Metal Pipe;2"`. Returns
- * its one form, with a namespace, and with quotes only where they are needed.
+ * Reads an id such as `minecraft:stone`, `stone`, `Anomaly_Core` or `rust:"Metal Pipe;2"`. The canonical form that
+ * it returns has a namespace, and has quotes exactly if the name contains characters that Minecraft's ids do not.
  * @throws InvalidArgumentError
  */
 export function readItemId(scanner: ItemScanner, namespace: string): string {
@@ -54,7 +54,7 @@ function printed(name: string, scanner: ItemScanner, start: number): string {
   }
 }
 
-/** The one form of an id. @throws InvalidArgumentError */
+/** Returns the canonical form of an id. @throws InvalidArgumentError */
 export function canonicalItemId(text: unknown, namespace: string): string {
   if (typeof text !== 'string') throw new InvalidArgumentError('item id: text expected')
   if (PLAIN_ITEM_ID.test(text)) return text
@@ -69,7 +69,7 @@ export function unquotedItemId(id: string): string {
   return id.replace(/^([^"]*)"([A-Za-z0-9_./-]+)"$/, '$1$2')
 }
 
-/** Where the data of an item, or its hash, begins in its key; the length of the key when it has none. */
+/** Returns the offset in a key at which the item's data or hash begins, or the key's length if it has neither. */
 export function endOfItemId(key: string): number {
   if (definitionHash(key) !== undefined) return key.length - LARGE_KEY_ENDING
   const brace = key.indexOf('{')

@@ -10,58 +10,56 @@ import { definitionHash, hashOfDefinition, LARGE_KEY_ENDING, MAX_ITEM_BYTES } fr
 import { withUnwrappedLists, withWrappedLists } from './mixed-lists.js'
 
 /**
- * A kind of item that can be counted: an id and its data. The data separates items that are not interchangeable, by
- * damage, enchantments or name. Every kind has exactly one canonical text,
+ * A kind of item: an id and its data. The data distinguishes items that are not interchangeable, for example by damage,
+ * enchantments or name. Every kind has exactly one canonical text, so that equal items share one counter on all servers:
  *
  *     minecraft:diamond
  *     minecraft:diamond_sword{damage:5,unbreakable:{}}
  *
- * so that equal items are one counter on every server. docs/guide/items.md says which texts mean the same item. The key is that
- * text, or for a long one the id and a hash of the data: see large-item.ts.
+ * docs/reference/item-formats.md lists the spellings that lead to that text.
  */
 export interface ItemKey {
-  /** `namespace:path` in lower case; without a namespace, that of the mesh. */
+  /** The id, as `namespace:name`. An id without a namespace gets the default namespace of the mesh. */
   readonly id: string
-  /** Components of the game since 1.20.5, or the tag of an item before. An empty compound is the same as none. */
+  /** The item's components (since 1.20.5) or its tag (before). An empty compound is the same as none. */
   readonly components?: ItemCompound
 }
 
-/** Longest canonical item key, in UTF-16 units; the wire accepts no longer one. */
+/** The longest item key, in UTF-16 units. The wire format rejects longer ones. */
 export const MAX_ITEM_KEY_LENGTH = 1024
 
 /**
- * An item whose text has been read: `MeshNode.item` makes it. Storages take it like a text, and read nothing again. It also
- * gives the text of a large item, where `Storage.items()`, `changes()` and the ledger show a hash.
+ * A parsed item, as `MeshNode.item` returns it. Storages accept it in place of a text and skip the parsing. It also
+ * provides the text of a large item, for which `Storage.items()`, `changes()` and the ledger show only a hash.
  */
 export class PreparedItem implements ItemKey {
   /** @internal */
   constructor(
     /** The key under which storages count the item. */
     readonly key: string,
-    /** The canonical text, which says all about the item. It is the key, unless the item is large. */
+    /** The canonical text, which describes the item completely. It equals the key unless the item is large. */
     readonly text: string,
   ) {}
 
-  /** `namespace:path`. */
+  /** The canonical id, with its namespace. */
   get id(): string {
     return this.text.slice(0, endOfItemId(this.text))
   }
 
-  /** The data, with its types; an empty compound when there is none. */
+  /** The item's typed data, or an empty compound if it has none. */
   get components(): ItemCompound {
     return parseItemKey(this.text).components
   }
 }
 
-/** The text of the data behind the key of a large item; undefined where it is not known. */
+/** Looks up the text of a large item's data by the item's key. Returns undefined if this server does not hold it. */
 export type DefinitionLookup = (key: string) => string | undefined
 
 /**
- * The key of an item, which other servers, the journal and `Storage.items()` show. It is the canonical text, or the id
- * and a hash of the data when that is long. The text may be in any notation of the game. A plain id that already is
- * canonical comes back as it is, and costs a fraction of a microsecond. `namespace` is that of ids without one,
- * 'minecraft' by default.
- * @throws InvalidArgumentError that names the cause and the place
+ * Returns the key of an item given in any notation. The key is what other servers, the journal and `Storage.items()`
+ * show: the canonical text or, if that is long, the id and a hash of the data. An id that is already canonical is
+ * returned without parsing. `namespace` applies to ids that have none, and defaults to 'minecraft'.
+ * @throws InvalidArgumentError that names the cause and the position
  */
 export function canonicalItemKey(input: string | ItemKey, namespace = DEFAULT_NAMESPACE): string {
   if (typeof input === 'string') {
@@ -72,8 +70,8 @@ export function canonicalItemKey(input: string | ItemKey, namespace = DEFAULT_NA
 }
 
 /**
- * Reads an item. `definitionOf` finds the text of a large one of which only the key is given.
- * @throws InvalidArgumentError that names the cause and the place; DefinitionMissingError
+ * Parses an item. If the input is the hashed key of a large item, `definitionOf` supplies its text.
+ * @throws InvalidArgumentError that names the cause and the position; DefinitionMissingError
  */
 export function prepareItem(
   input: string | ItemKey,
@@ -90,8 +88,8 @@ export function prepareItem(
 }
 
 /**
- * The parts of an item, from text in any notation. The values say their types, see `ItemValue`. `components` is an empty
- * compound when there are none. The key of a large item has no data: pass `node.item(key).text`.
+ * Splits an item's text, in any notation, into its id and its typed data (see `ItemValue`). `components` is an empty
+ * compound if the item has no data. The key of a large item contains no data, so pass `node.item(key).text` instead.
  * @throws InvalidArgumentError, DefinitionMissingError
  */
 export function parseItemKey(text: string, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
@@ -124,7 +122,7 @@ function isPlain(input: string): boolean {
   return input.length <= MAX_ITEM_KEY_LENGTH && PLAIN_ITEM_ID.test(input)
 }
 
-/** The key of a large item, with its id in the one form that it has. */
+/** Makes the id in a hashed key canonical. */
 function largeKey(key: string, namespace: string): string {
   const end = endOfItemId(key)
   return requireKeyLength(canonicalItemId(key.slice(0, end), namespace)) + key.slice(end)
@@ -154,7 +152,7 @@ export function formerItemKeys(item: string | ItemKey, namespace = DEFAULT_NAMES
   return [...former].filter((text) => Buffer.byteLength(text) <= MAX_ITEM_BYTES).map(keyOfItemText)
 }
 
-/** Whether a printed text may contain a wrapped list element or a string of SNBT, which canonical texts do not have. */
+/** A cheap test for whether a printed text may contain a wrapped list element or a string of SNBT. */
 export function mayNeedNormalising(text: string): boolean {
   return text.includes('{"":') || (text.includes('_data') && /_data"?:"/.test(text))
 }
@@ -178,7 +176,9 @@ function textOf(id: string, components: ItemCompound = {}): string {
   return data === '{}' ? id : id + data
 }
 
-/** What cells, frames and the journal hold for a canonical text: the text itself, or a hash of the data behind the id. */
+/**
+ * Returns the key for a canonical text: the text itself if it is short, and otherwise the id and a hash of the data.
+ */
 function keyOfItemText(text: string): string {
   if (text.length <= MAX_ITEM_KEY_LENGTH) return text
   const bytes = Buffer.byteLength(text)
@@ -191,7 +191,7 @@ function keyOfItemText(text: string): string {
   return `${requireKeyLength(text.slice(0, end))}#${hashOfDefinition(text.slice(end))}`
 }
 
-/** Returns the id of a large item. */
+/** Returns the id if it leaves room in a key for the hash. */
 function requireKeyLength(id: string): string {
   const most = MAX_ITEM_KEY_LENGTH - LARGE_KEY_ENDING
   if (id.length <= most) return id

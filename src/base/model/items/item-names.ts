@@ -1,32 +1,44 @@
 import { endOfItemId } from './item-id.js'
 import { MAX_ITEM_KEY_LENGTH } from './item-key.js'
 
-/** Under which keys a kind of item is counted. */
+/** Maps between the keys of a kind of item that has been renamed. */
 export interface ItemNames {
-  /** No item was ever renamed. */
+  /** True if every item has only one name. */
   readonly isEmpty: boolean
-  /** The key under which the item counts now. */
+  /** Returns the key under which the item is counted now. */
   current(key: string): string
-  /** Keys under which the same item was counted before. */
+  /** Returns the other keys under which the item with this current key may be stored. */
   former(key: string): readonly string[]
 }
 
 const NONE: readonly string[] = []
+/** The part of a canonical id after the colon, for names like Bukkit's materials and for their lower-case forms. */
+const UPPER_CASE = /^"([0-9_]*[A-Z][A-Z0-9_]*)"$/
+const LOWER_CASE = /^[0-9_]*[a-z][a-z0-9_]*$/
 
 /**
- * The renames of the mesh as this server knows them. An id has at most one new id, and no new id is renamed itself: the
- * strong store keeps them so. The data of an item goes with it to the new id.
+ * The renames of the mesh as this server knows them. The strong store ensures that an id has at most one new id, and
+ * that no new id is itself renamed. A rename keeps the item's data.
+ *
+ * A mesh may also merge upper-case ids, which acts as a rename of every id like `DIAMOND_SWORD` in one namespace to its
+ * lower-case form. An upper-case id that takes part in an explicit rename is exempt, so that the two cannot form a cycle.
  */
 export class RenamedIds implements ItemNames {
   private readonly targets = new Map<string, string>()
   private readonly sources = new Map<string, string[]>()
+  /** The namespace, with its colon, in which upper-case ids are merged. */
+  private mergedPrefix: string | undefined
 
   get isEmpty(): boolean {
-    return this.targets.size === 0
+    return this.targets.size === 0 && this.mergedPrefix === undefined
   }
 
-  /** These are all that there are. */
-  replace(renames: Iterable<{ readonly from: string; readonly to: string }>): void {
+  /** Replaces all renames. `upperCaseNamespace` is given if the mesh merges upper-case ids. */
+  replace(
+    renames: Iterable<{ readonly from: string; readonly to: string }>,
+    upperCaseNamespace?: string,
+  ): void {
+    this.mergedPrefix = upperCaseNamespace === undefined ? undefined : `${upperCaseNamespace}:`
     this.targets.clear()
     this.sources.clear()
     for (const { from, to } of renames) {
@@ -38,22 +50,46 @@ export class RenamedIds implements ItemNames {
   }
 
   current(key: string): string {
-    if (this.targets.size === 0) return key
+    if (this.isEmpty) return key
     const id = idOfKey(key)
-    const target = this.targets.get(id)
-    // Too long to be stored under the new id: then it keeps the old one.
-    if (target === undefined || target.length + key.length - id.length > MAX_ITEM_KEY_LENGTH) return key
+    const lower = this.inLowerCase(id)
+    const target = this.targets.get(lower) ?? lower
+    // A key that would be too long under the new id keeps the old one.
+    if (target === id || target.length + key.length - id.length > MAX_ITEM_KEY_LENGTH) return key
     return target + key.slice(id.length)
   }
 
   former(key: string): readonly string[] {
-    if (this.targets.size === 0) return NONE
+    if (this.isEmpty) return NONE
     const id = idOfKey(key)
-    return this.sources.get(id)?.map((source) => source + key.slice(id.length)) ?? NONE
+    const renamed = this.sources.get(id) ?? NONE
+    const isCurrent = !this.targets.has(id)
+    const upper =
+      isCurrent && this.mergedPrefix ? [id, ...renamed].flatMap((each) => this.inUpperCase(each)) : NONE
+    if (renamed.length + upper.length === 0) return NONE
+    return [...renamed, ...upper].map((source) => source + key.slice(id.length))
+  }
+
+  /** Returns the lower-case id into which the mesh merges this id, or the id itself if it is not merged. */
+  inLowerCase(id: string): string {
+    const prefix = this.mergedPrefix
+    if (prefix === undefined || !id.endsWith('"') || !id.startsWith(prefix)) return id
+    const name = UPPER_CASE.exec(id.slice(prefix.length))?.[1]
+    if (name === undefined || this.targets.has(id) || this.sources.has(id)) return id
+    return prefix + name.toLowerCase()
+  }
+
+  /** Returns the upper-case id that is merged into this id, if there is one. */
+  private inUpperCase(id: string): readonly string[] {
+    const colon = id.indexOf(':') + 1
+    const name = id.slice(colon)
+    if (!LOWER_CASE.test(name)) return NONE
+    const upper = `${id.slice(0, colon)}"${name.toUpperCase()}"`
+    return this.inLowerCase(upper) === id ? [upper] : NONE
   }
 }
 
-/** The id of the item with that key; '' for a key that this version cannot read. */
+/** Returns the id in a key, or '' if this version cannot parse the key. */
 export function idOfKey(key: string): string {
   try {
     return key.slice(0, endOfItemId(key))

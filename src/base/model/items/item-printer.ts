@@ -5,14 +5,14 @@ import { printNumber, printTyped, printWhole } from './number-text.js'
 import { quoted } from './quoted-text.js'
 
 /**
- * Longest text of an item that is read or written, in UTF-16 units. It leaves space for notations that are longer than the
- * canonical one, which has its own bound: `MAX_ITEM_BYTES`.
+ * The longest item text that is read or written, in UTF-16 units. It allows for notations that are longer than the
+ * canonical text, which `MAX_ITEM_BYTES` bounds.
  */
 export const MAX_ITEM_TEXT_LENGTH = 524_288
 
 const BARE_NAME = /^[A-Za-z_][A-Za-z0-9_.-]*$/
 
-/** How a reader wants texts and numbers written. */
+/** The spelling of strings and numbers, in which keys and the game's text differ. */
 export interface ItemStyle {
   readonly string: (value: string) => string
   readonly number: (value: ItemNumber) => string
@@ -21,8 +21,8 @@ export interface ItemStyle {
 const CANONICAL: ItemStyle = { string: quoted, number: printTyped }
 
 /**
- * The one text of a compound: names in order of their UTF-16 units, no spaces.
- * @throws InvalidArgumentError that names the place, like `lore[2].text`
+ * Prints the canonical text of a compound, without spaces and with names sorted by UTF-16 code unit.
+ * @throws InvalidArgumentError that names the path to the bad value, like `lore[2].text`
  */
 export function printCompound(compound: ItemCompound): string {
   const printer = new Printer(CANONICAL)
@@ -30,7 +30,7 @@ export function printCompound(compound: ItemCompound): string {
   return printer.text
 }
 
-/** The text of any value. @throws InvalidArgumentError */
+/** Prints any value in the given style. @throws InvalidArgumentError */
 export function printValue(value: ItemValue, style: ItemStyle, depth = 1): string {
   const printer = new Printer(style)
   printer.value(value, depth)
@@ -39,7 +39,7 @@ export function printValue(value: ItemValue, style: ItemStyle, depth = 1): strin
 
 class Printer {
   text = ''
-  /** Names and positions that lead to the value that is printed. */
+  /** The names and indexes that lead to the current value, for error messages. */
   private readonly path: (string | number)[] = []
 
   constructor(private readonly style: ItemStyle) {}
@@ -92,7 +92,7 @@ class Printer {
   }
 
   private number(value: number): string {
-    // A fraction is a double, and each style has its way with these.
+    // A number with a fraction is a double, whose spelling depends on the style.
     if (Number.isInteger(value) || !Number.isFinite(value)) return this.printed(printNumber, value)
     return this.style.number(new ItemNumber('double', value))
   }

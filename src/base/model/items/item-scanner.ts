@@ -4,7 +4,7 @@ import { valueOfWord } from './number-text.js'
 import { quoted, readEscape } from './quoted-text.js'
 import { applyOperation } from './snbt-operations.js'
 
-/** Deepest nesting of lists and compounds: that of the game's own data. */
+/** The deepest nesting of lists and compounds, which is also the game's limit. */
 export const MAX_ITEM_DEPTH = 512
 
 const SPACE = ' \t\r\n'
@@ -21,7 +21,7 @@ const ARRAYS = {
   L: { type: 'long', from: (values: bigint[]) => BigInt64Array.from(values) },
 } as const
 
-/** Reads the game's text form of data, SNBT, from `offset` on. Errors name the character, counted from 0. */
+/** A recursive descent parser for SNBT, the text form of the game's data. Errors give the offset, counted from 0. */
 export class ItemScanner {
   constructor(
     readonly text: string,
@@ -51,12 +51,12 @@ export class ItemScanner {
     this.fail(`'${character}' expected ${after}, ${found}`)
   }
 
-  /** A comma, in something that began at `start` and did not end here. */
+  /** Requires the comma between two elements of the list or compound that began at `start`. */
   requireNext(end: string, what: string, start: number): void {
     if (!this.accept(',')) this.require(',', `or '${end}' in the ${what} from character ${start}`)
   }
 
-  /** The longest match here, perhaps empty. */
+  /** Consumes and returns the match of a sticky pattern, or '' if it does not match here. */
   take(pattern: RegExp): string {
     pattern.lastIndex = this.offset
     const token = pattern.exec(this.text)?.[0] ?? ''
@@ -64,7 +64,7 @@ export class ItemScanner {
     return token
   }
 
-  /** The characters of a value after `=` or `:`. `depth` is 1 for the outermost. */
+  /** Reads a value of any type. `depth` is its nesting level, where the item's data as a whole has level 1. */
   value(depth: number): ItemValue {
     this.skipSpace()
     const start = this.offset
@@ -159,7 +159,7 @@ export class ItemScanner {
     return from(values)
   }
 
-  /** Elements may leave out the suffix, or have that of a smaller type. */
+  /** Reads an element of an array, which may omit its suffix or have that of another integer type. */
   private element(type: 'byte' | 'int' | 'long'): bigint {
     this.skipSpace()
     const start = this.offset
@@ -175,7 +175,7 @@ export class ItemScanner {
     })
   }
 
-  /** A text in quotes of either kind. */
+  /** Reads a string in single or double quotes. */
   string(): string {
     const start = this.offset
     const quote = this.text[start] as '"' | "'"
@@ -191,7 +191,7 @@ export class ItemScanner {
     return value
   }
 
-  /** Errors of what is done get the place. */
+  /** Runs `read`, and adds the offset to any error that it throws. */
   private explained<T>(start: number, read: () => T): T {
     try {
       return read()

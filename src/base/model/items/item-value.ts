@@ -39,15 +39,15 @@ export const INTEGER_BITS = { byte: 8, short: 16, int: 32, long: 64 } as const
 export type IntegerType = keyof typeof INTEGER_BITS
 
 /**
- * A number of a stated type, where a plain JavaScript number would mean another one: `new ItemNumber('float', 0.5)`.
- * The constructor throws InvalidArgumentError when the type cannot hold the value.
+ * A number with an explicit NBT type, such as `new ItemNumber('float', 0.5)`. A float or double may also be -0, NaN
+ * or infinite. The constructor throws InvalidArgumentError if the type cannot hold the value.
  */
 export class ItemNumber {
-  /** A float's value is the nearest float to the number given; a long's is a bigint. */
+  /** The value, which is a bigint for a long and is rounded to 32 bits for a float. */
   readonly value: number | bigint
 
   constructor(
-    /** How the game stores it. */
+    /** The NBT type in which the game stores the number. */
     readonly type: ItemNumberType,
     value: number | bigint,
   ) {

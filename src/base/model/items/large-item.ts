@@ -1,31 +1,33 @@
 import { contentHash } from '../../util/content-hash.js'
 
 /**
- * A *large item* has a text that is too long for a key. Its key is the id and a hash of the data,
- * `minecraft:shulker_box#<hash>`. The text of the data is the *definition* behind that hash. Each server that has a cell
- * of the item holds it: see definitions.ts in src/state. The id is no part of it, since items may be renamed.
+ * A *large item* is one whose text is too long for a key. Its key consists of the id and a hash of the data, as in
+ * `minecraft:shulker_box#<hash>`. The text of the data is called the *definition*, and every server that has a cell
+ * of the item holds it (see definitions.ts in src/state). The hash excludes the id, so that it survives a rename.
  */
 
-/** Longest canonical text of an item, in bytes of UTF-8; a definition is a little shorter. */
+/**
+ * The longest canonical text of an item, in bytes of UTF-8. It includes the id, so a definition is slightly shorter.
+ */
 export const MAX_ITEM_BYTES = 262_144
 
-/** 160 bits: a player who wants two items with one hash has to try 2^80 texts. */
+/** The number of hexadecimal digits. With 160 bits, a player needs about 2^80 attempts to craft a collision. */
 export const DEFINITION_HASH_LENGTH = 40
 
-/** What the key of a large item has in addition to the id. */
+/** The number of characters that follow the id in the key of a large item. */
 export const LARGE_KEY_ENDING = 1 + DEFINITION_HASH_LENGTH
 
 const MARK = 0x23
 const HASH = /^[0-9a-f]+$/
 
-/** The hash under which a text is found. */
+/** Returns the hash that identifies a definition. */
 export function hashOfDefinition(text: string | Uint8Array): string {
   return contentHash(text).slice(0, DEFINITION_HASH_LENGTH)
 }
 
 /**
- * The hash in the key of a large item; undefined for all other keys. Called for every cell that arrives, so one character
- * rules out nearly all of them.
+ * Returns the hash in the key of a large item, or undefined for any other key. It runs for every cell that arrives,
+ * so it first checks a single character, which rules out nearly all keys.
  */
 export function definitionHash(key: string): string | undefined {
   if (key.charCodeAt(key.length - LARGE_KEY_ENDING) !== MARK) return undefined

@@ -30,7 +30,8 @@ TYPES.charged_projectiles = STACK
 TYPES.container = { slot: 'int', item: STACK }
 
 /**
- * Types of numbers in Minecraft's own components, for `itemFromJson`. It leaves out what differs between versions, and what
- * plugins keep in `custom_data`. Add your own: `{ ...MINECRAFT_TYPES, custom_data: { coins: 'long' } }`.
+ * The types of the numbers in Minecraft's own components, for `itemFromJson` and `itemToJson`. It omits what differs
+ * between versions, and what plugins keep in `custom_data`. Add your own: `{ ...MINECRAFT_TYPES, custom_data: {
+ * coins: 'long' } }`.
  */
 export const MINECRAFT_TYPES: ItemTypesByName = TYPES

@@ -2,11 +2,11 @@ import { InvalidArgumentError } from '../errors.js'
 import { floatOfText, shortestOfFloat } from './float-text.js'
 import { INTEGER_BITS, type IntegerType, ItemNumber, type ItemValue } from './item-value.js'
 
-/** Whole numbers lie strictly between plus and minus this. */
+/** The exclusive bound on the magnitude of an integer. */
 const WHOLE_LIMIT = 2n ** 1024n
-/** Longer words are no numbers: the longest whole number has 309 digits. */
+/** Bounds the cost of parsing a number. The largest integer has 309 digits. */
 const MAX_DIGITS = 400
-/** Most numbers. */
+/** The fast path for the most common numbers. */
 const SMALL = /^(?:0|[1-9]\d{0,8})$/
 /** A sign, digits in base 16, 2 or 10, and a suffix of signedness and type. `0b` alone is the byte 0. */
 const WHOLE = /^([+-]?)(0x[\da-f]+|0b[01]+|0|[1-9]\d*)(?:([su]?)([bsil]))?$/i
@@ -72,7 +72,7 @@ function fractionNumber(digits: string, suffix: string): ItemValue {
   return type === 'float' || Number.isInteger(value) ? new ItemNumber(type, value) : value
 }
 
-/** The one text of a plain number. @throws InvalidArgumentError */
+/** Prints a plain JavaScript number in canonical form. @throws InvalidArgumentError */
 export function printNumber(value: number): string {
   if (Number.isSafeInteger(value)) return String(value === 0 ? 0 : value)
   if (!Number.isFinite(value)) throw new InvalidArgumentError(`${value} is no number that an item can have`)
@@ -90,7 +90,10 @@ export function printWhole(value: bigint): string {
   return value.toString()
 }
 
-/** A byte of 1 or 0 is `true` or `false`, as the game reads them. */
+/**
+ * Prints a typed number in canonical form. The bytes 1 and 0 become `true` and `false`, which the game reads as
+ * bytes.
+ */
 export function printTyped({ type, value }: ItemNumber): string {
   switch (type) {
     case 'byte':
@@ -108,7 +111,7 @@ export function printTyped({ type, value }: ItemNumber): string {
   }
 }
 
-/** JavaScript's shortest text that reads back as the same double. */
+/** Prints the shortest text that reads back as the same double and cannot be taken for an integer. */
 function printDouble(value: number): string {
   const text = Object.is(value, -0) ? '-0' : String(value)
   return /[.e]/.test(text) || !Number.isFinite(value) ? text : `${text}.0`

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '../errors.js'
 const UNESCAPED_CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
 const LONE_SURROGATE = /[\ud800-\udfff]/u
 
-/** Needs no escape. */
+/** Matches strings of printable ASCII that need no escapes. */
 const PLAIN = /^[ !#-[\]-~]*$/
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -19,10 +19,10 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '"': '"',
   "'": "'",
 }
-/** How many hexadecimal digits follow. */
+/** The number of hexadecimal digits after each escape letter. */
 const HEX: Readonly<Record<string, number>> = { x: 2, u: 4, U: 8 }
 
-/** The one way to write a text: in double quotes, with JSON's escapes. @throws InvalidArgumentError */
+/** Prints a string in canonical form: in double quotes, with JSON's escapes. @throws InvalidArgumentError */
 export function quoted(value: string): string {
   if (PLAIN.test(value)) return `"${value}"`
   if (LONE_SURROGATE.test(value))
@@ -31,7 +31,7 @@ export function quoted(value: string): string {
   return JSON.stringify(value).replace(UNESCAPED_CONTROLS, escaped)
 }
 
-/** What an escape means: the character, and where the text goes on. `at` is behind the backslash. */
+/** Decodes the escape whose letter is at offset `at`. Returns its character and the offset after it. */
 export function readEscape(text: string, at: number): { readonly character: string; readonly next: number } {
   const letter = text[at] ?? ''
   const character = Object.hasOwn(ESCAPES, letter) ? ESCAPES[letter] : undefined
@@ -45,7 +45,7 @@ export function readEscape(text: string, at: number): { readonly character: stri
   }
   const code = Number.parseInt(hex, 16)
   if (code > 0x10ffff) throw new InvalidArgumentError(`no character has the number ${hex}`)
-  // Two halves of a pair may come as two escapes.
+  // A surrogate pair may be written as two escapes.
   return {
     character: digits === 4 ? String.fromCharCode(code) : String.fromCodePoint(code),
     next: at + 1 + digits,

@@ -1,9 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import {
-  inFormerNotations,
-  inPresentNotation,
-  isInFormerNotation,
-} from '../../../base/model/items/former-notation.js'
+import { FormerSpellings } from '../../../base/model/items/former-notation.js'
 import type { ItemNames } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities } from '../../../state/model/quantity.js'
@@ -19,15 +15,14 @@ const NONE: readonly EntryRow[] = []
  * Treats the entries under an item's current and former names as one item. Until every server has moved its holdings
  * to the current name, the quantity is the sum over all of these entries.
  *
- * An item gets a second name from a rename, or from the key notation of an earlier version, which spelled out the
- * game's component names in full. A storage keeps using such an old key until some server writes under the current
- * notation, which then becomes the current name.
+ * An item gets a second name from a rename, or from the key notation of an earlier version. A storage keeps using such
+ * an old key until some server writes under the current notation, which then becomes the current name.
  */
 export class ItemEntries {
   private pass: IterableIterator<EntryRow> | undefined
   /** The number of entries when the last scan began. */
   private seen = -1
-  private hasFormerNotation = false
+  private readonly spellings = new FormerSpellings()
 
   constructor(
     private readonly partition: Partition,
@@ -37,20 +32,21 @@ export class ItemEntries {
 
   /** True if no item has a second name, so that each entry is a separate item. */
   get arePlain(): boolean {
-    return this.names.isEmpty && !this.hasFormerNotation
+    return this.names.isEmpty && this.spellings.isEmpty
   }
 
   /** Maps any key of an item to the key under which the storage currently counts it. */
   presentKey(storage: string, key: string): string {
-    if (!this.hasFormerNotation) return this.names.current(key)
+    if (this.spellings.isEmpty) return this.names.current(key)
     const namespace = this.partition.table.findNamespace(CellKind.counter, storage)
     return this.presentIn(namespace?.entries, key)
   }
 
   private presentIn(entries: Namespace['entries'] | undefined, key: string): string {
     const present = this.names.current(key)
-    const noted = this.hasFormerNotation ? inPresentNotation(present) : present
-    return noted !== present && entries?.has(noted) ? noted : present
+    if (this.spellings.isEmpty) return present
+    const respelled = this.names.current(this.spellings.present(key))
+    return respelled !== present && entries?.has(respelled) ? respelled : present
   }
 
   /** Looks an item up by its current key. Returns undefined if it has no entry under any name. */
@@ -83,9 +79,9 @@ export class ItemEntries {
 
   private formerKeys(key: string): readonly string[] {
     const renamed = this.names.former(key)
-    if (!this.hasFormerNotation) return renamed
-    const all = [key, ...renamed].flatMap((each) => [each, ...inFormerNotations(each)])
-    return [...new Set(all)].slice(1)
+    if (this.spellings.isEmpty) return renamed
+    const spelled = [key, ...renamed].flatMap((each) => this.spellings.former(each))
+    return [...renamed, ...spelled]
   }
 
   /** The quantity, under all names. */
@@ -133,10 +129,11 @@ export class ItemEntries {
       const { done, value: entry } = this.pass.next()
       if (done) {
         this.pass = undefined
+        this.spellings.sweep()
         break
       }
       const key = table.keyOf(entry)
-      this.hasFormerNotation ||= isInFormerNotation(key)
+      this.spellings.see(key)
       if (own.rights(entry) === 0) continue
       if (this.presentIn(table.namespaceOf(entry).entries, key) !== key) found.push(entry)
     }
