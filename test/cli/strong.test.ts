@@ -363,4 +363,8 @@ t.test('an item gets another id from the command line', async (t) => {
     exitCode: 77,
     stderr: /was not renamed/,
   })
+  t.same(await json(['storage', 'merge-upper-case', ...here]), { merged: true })
+  t.equal(node.storage('vault').quantity('SHORT_GRASS'), 5n)
+  t.match(await silo(['storage', 'merge-upper-case', '--end', ...here]), { exitCode: 0, stdout: /separate/ })
+  t.equal(node.storage('vault').quantity('SHORT_GRASS'), 0n)
 })
