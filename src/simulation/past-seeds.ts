@@ -8,13 +8,15 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   // The node forgot to report the compensation to the application. test/node/withdrawals.test.ts has a small version of
   // this.
   [90013529475728, 'mixed', 'a compensation while the disk is full'],
-  // Reserves were made up of what waits, counted at each look, and forgotten by their size.
+  // The demand behind reserves was counted again at each check, and expired according to its size.
   [38308624104904, 'transfers', 'the last item, and who once wanted many'],
-  // A healed mesh takes as long as it takes to find out; then every read comes about, at STRONG, too.
+  // A healed mesh needs time to detect its silent links. After that every read succeeds, even at STRONG.
   [82111144479126, 'reads', 'a majority behind links that fell silent'],
-  // It showed what a server had spent before it showed the grant behind it: the ring is stopped first now.
+  // A server showed another's withdrawal before the grant that backed it, so the workload stops the ring before
+  // checking.
   [117040566679665, 'transfers', 'a view of a ring that runs for ever'],
-  // Lines that no ledger owes: those of the last moments before a backup, and of what a retry only recalls.
+  // A ledger need not have lines for the last moments before a backup, or for a retry that only returns a stored
+  // result.
   [44764205709405, 'withdrawals', 'a backup of the moment after an operation'],
   [24734351234284, 'grant-hunt', 'a crash between an operation and its line, then a retry'],
   [56925327840785, 'grant-hunt', 'the end comes while a ledger is read'],

@@ -20,9 +20,9 @@ type Place = Pick<ProbeEvents['rightsRequested'], 'item' | 'partition' | 'storag
 
 interface Request {
   readonly event: ProbeEvents['rightsRequested']
-  /** Of the server that asks. */
+  /** The requesting server's partition. */
   readonly partition: Partition
-  /** The donor's writes that it knew. */
+  /** The donor's sequence number that the requester knew at the time. */
   readonly known: number
   readonly untilUs: number
 }
@@ -40,7 +40,7 @@ export function borrowedAsNeeded(run: Run): Checker {
   run.probes.on('rightsRequested', (request, server) => {
     const { node } = run.cluster.servers[server]!
     if (node === undefined || request.purpose !== 'debt') return
-    // What a game undoes waits for rights as well, and is not in the harness's ledger.
+    // Skip runs with games, whose undo operations also wait for rights but are not in the harness's ledger.
     if (gamesOf(run).length > 0 || travellersOf(run).length > 0) return
     const key = keyOf(server, request)
     const requests = open.get(key) ?? new Map<string, Request>()
@@ -100,7 +100,7 @@ function owed(
   return sum
 }
 
-/** Withdrawals that were asked for a while ago at most, and may still wait for rights. */
+/** The total of recent withdrawals that may still be waiting for rights. */
 function waiting(run: Run, server: number, { item, storage }: ProbeEvents['rightsRequested']): bigint {
   const { entries } = run.ledger
   let sum = 0n

@@ -7,9 +7,9 @@ import type { Generation } from '../../state/partition/own-writes.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** What one end of a connection may have handed to its channel and not got rid of; most of it when closing. */
+/** The most that one end of a connection may have buffered in its channel, which peaks while a link closes. */
 const MAX_CHANNEL_BYTES = 8 * MAX_CHANNEL_MESSAGE_BYTES + MAX_PARTED_BYTES
-/** So much may wait when a message comes that is larger than the rest of the queue. */
+/** The backlog up to which a link still accepts a message that is larger than the rest of its queue. */
 const HALF_OF_BULK_BYTES = MAX_BULK_QUEUE_BYTES / 2
 /** Events waiting in the kernel for one server: timers, messages, disk operations. */
 const MAX_EVENTS_PER_SERVER = 20_000
@@ -34,7 +34,7 @@ export function boundedQueues(run: Run): Checker {
         const { links, partitions, unnumberedGenerations } = inspect(node)
         for (const partition of partitions.values()) {
           const changes = mostOfOneEntry(unnumberedGenerations(partition))
-          // One a start. When numbering stops in the middle, a few more are taken as they are.
+          // Each start may hold one unnumbered change per entry, and interrupted numbering may leave a few more.
           if (changes > generation + 2)
             run.fail('Q1', `${changes} changes of one entry wait for a number on ${name}`, number)
         }

@@ -1,8 +1,8 @@
 import type { Run } from '../run/run.js'
 
 /**
- * Watches over one promise of the product. Looks at nodes as their users can, keeps its own account, and
- * calls `run.fail` with the number of the invariant when the promise is broken.
+ * Checks one guarantee of the product. A checker observes the nodes, keeps its own account, and calls `run.fail`
+ * with the invariant's number when the guarantee is violated.
  */
 export interface Checker {
   /** Numbers of the invariants (docs/internals/invariants.md) that it may report. */

@@ -32,7 +32,7 @@ export function equalVectors(run: Run): Checker {
   return { invariants: ['S1'], observe, atEnd: observe }
 }
 
-/** Several ask for the key of one status. */
+/** A cache, because several checkers ask for the key of the same status. */
 const keys = new WeakMap<PartitionStatus, string>()
 
 /** Equal for equal vectors of one partition. */

@@ -9,7 +9,10 @@ import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** Those with every kind of change. A listener costs time, and turns of the event loop, which would change the others. */
+/**
+ * The workloads that make every kind of change. Listeners cost time and event loop turns, so the other workloads run
+ * without them.
+ */
 const WORKLOADS: ReadonlySet<string> = new Set(['mixed', 'events', 'withdrawals', 'renames', 'long-lives'])
 
 /** What one process has heard since it runs. */
@@ -40,7 +43,7 @@ export function eventStreams(run: Run): Checker {
       const { entityType, type } = event
       if (type === 'STORAGE_SYNC_FULL' && entityType !== 'simulated') listener.hasMissed = true
       else if (isStorageEvent(event)) add(listener, event)
-      // Its own events have a number before they are written, and may get another one after a restart.
+      // Skip the server's own events, whose sequence numbers are provisional and may change after a restart.
       if (listener.hasMissed || event.origin === node.identity.serverId) return
       const write = writeOf(event)
       if (write === undefined) return
@@ -48,7 +51,7 @@ export function eventStreams(run: Run): Checker {
       const key = `${isStorageEvent(event)} ${event.world} ${write.replica}`
       const before = listener.last.get(key) ?? 0
       listener.last.set(key, write.number)
-      // What a write puts in and takes out are two events.
+      // Equal numbers are allowed, because one write may produce both a deposit and a withdrawal event.
       if (write.number < before)
         run.fail(
           'E4',

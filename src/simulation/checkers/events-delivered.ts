@@ -52,7 +52,7 @@ export function eventsDelivered(run: Run): Checker {
         if (dot === undefined) continue
         dots.set(event.eventId, dot)
         for (const { node, server } of missing(event)) {
-          // It has all that was written up to the event, and that was before anybody could have forgotten it.
+          // The server holds every write up to the event, and the event cannot have expired yet.
           if (inspect(node).partitions.get('')!.known(dot.replica) >= dot.number) fail(event, server)
         }
       }

@@ -2,10 +2,13 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** Of two processes with one name each becomes the later incarnation when it finds the other one gone, and no more often. */
+/**
+ * Each of two processes with one name takes a later incarnation only when it finds the other gone, so few are
+ * needed.
+ */
 const MOST = 6
 
-/** Two processes with one name do not outdo each other for ever (I5). */
+/** Two processes with one name do not keep superseding each other's incarnations forever (I5). */
 export function fewIncarnations(run: Run): Checker {
   const { copyOf } = run.options
   return {

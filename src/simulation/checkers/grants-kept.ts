@@ -61,7 +61,7 @@ export function grantsKept(run: Run): Checker {
       const partition = partitions.get(answer.partition)
       // The world was dropped: others have its grants.
       if (partition === undefined) continue
-      // Who has taken the receiver over is named instead.
+      // Grants to a retired receiver now name its successor instead.
       if (partition.folds.isTakenElsewhere(answer.receiver) || partition.folds.isRetired(answer.receiver))
         continue
       let kept = grantedBy(partition, answer)

@@ -14,7 +14,7 @@ export function rightsHandedOver(run: Run): Checker {
     // On a slow disk the time ends before a grant that came late is passed on. The successor folds it.
     if (isLate && partitions.some(isWriting)) return
     for (const partition of partitions) {
-      // One that is about to be dropped stays if anything is left.
+      // A world that is only about to be dropped stays hosted if any rights are left.
       if (partition.takes !== 'everything' && !isGiven) continue
       const { replica } = partition.ownReplica
       run.checked('F5')

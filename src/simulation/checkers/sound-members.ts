@@ -2,7 +2,10 @@ import { InvariantViolation } from '../../base/model/errors.js'
 import { type Run, textOf } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** No member of the strong group finds one of its own invariants broken (RAFT-1 to RAFT-8), or fails for less. */
+/**
+ * No member of the strong group finds one of its own invariants violated (RAFT-1 to RAFT-8), or stops for any reason
+ * but a disk fault.
+ */
 export function soundMembers(run: Run): Checker {
   run.probes.on('memberStopped', ({ error }) => {
     if (error instanceof InvariantViolation) run.fail(error.invariant, textOf(error), undefined)

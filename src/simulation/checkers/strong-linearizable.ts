@@ -21,7 +21,7 @@ export function strongLinearizable(run: Run): Checker {
   }
 }
 
-/** The shortest beginning, by calls, that is not linearizable itself: what comes after it is of no interest. */
+/** The shortest prefix of the history that is not linearizable, which keeps the failure message short. */
 function shortest(history: readonly HistoryEntry[]): readonly HistoryEntry[] {
   const returns = history.flatMap(({ returnedUs }) => returnedUs ?? []).sort((left, right) => left - right)
   for (const untilUs of returns) {

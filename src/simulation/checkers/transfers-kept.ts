@@ -7,7 +7,7 @@ import type { Run } from '../run/run.js'
 import { naiveRights } from '../withdrawals/naive-rights.js'
 import type { Checker } from './checker.js'
 
-/** As it is, where `Storage.quantity` shows what is below zero as none. */
+/** The raw partition, because `Storage.quantity` would show a negative quantity as zero. */
 function sharedPartition(node: MeshNode): Partition {
   return inspect(node).partitions.get(SHARED_PARTITION)!
 }
@@ -43,7 +43,7 @@ export function transfersKept(run: Run): Checker {
         for (const storage of run.transfers.storages) {
           for (const [item, entry] of table.findNamespace(CellKind.counter, storage)?.entries ?? []) {
             const quantity = BigInt(table.total(entry))
-            // Nobody else takes more than it has the rights to here: a transfer has.
+            // Players make only backed withdrawals in this workload, so negative rights must come from a transfer.
             for (const [replica, rights] of partition.rightsOf(entry)) {
               if (rights >= 0) continue
               const what = `${rights} ${item} in ${storage}`

@@ -4,8 +4,8 @@ import type { MessageType as RaftMessageType } from '../../structure/raft/messag
 import type { FaultKind } from '../faults/fault.js'
 
 /**
- * `must occur`: in the bounded run of CI, which fails without it. Else why it does not occur there yet; once it does, replace
- * the reason.
+ * 'must occur' makes CI's bounded run fail if the case is never reached. Otherwise the text explains why it is not
+ * reached yet.
  */
 type Expectation = 'must occur' | `not yet: ${string}`
 
@@ -29,7 +29,7 @@ type LinkMessage = Exclude<
 /** Events that are messages are counted by their type. */
 type CountedEvent = Exclude<ProbeEventName, 'messageReceived' | 'raftMessageSent'>
 
-/** What simulated runs are to reach: an untested message, fault, branch or check is a defect that nobody looks for. */
+/** The messages, faults, branches and checks that simulated runs are expected to reach. */
 export const EXPECTED = {
   /** Received over links. */
   link: {
@@ -78,7 +78,7 @@ export const EXPECTED = {
     transfer: 'not yet: no workload asks a follower to move leadership',
   } satisfies Record<RaftMessageType, Expectation>,
 
-  /** That took effect. */
+  /** Faults that took effect. */
   fault: {
     crash: 'must occur',
     stop: 'must occur',

@@ -1,7 +1,10 @@
 import type { BreakKind } from '../../virtual/network/network.js'
 
 interface At {
-  /** Its number in the whole list: its own random stream hangs on it, so that leaving others out changes nothing. */
+  /**
+   * The fault's index in the full schedule. It seeds the fault's own random stream, so removing other faults does
+   * not change this one.
+   */
   readonly id: number
   /** Virtual milliseconds since the safety phase began. */
   readonly atMs: number
@@ -61,7 +64,7 @@ export type FaultKind = Fault['kind']
 export interface StoreTrouble {
   readonly kind:
     | 'store-away'
-    /** It takes requests, and works on them later. */
+    /** The store accepts requests but processes them only later. */
     | 'store-frozen'
     | 'store-late'
     /** It does what it is asked, and some answers get lost. */
@@ -70,13 +73,13 @@ export interface StoreTrouble {
     | 'store-loses'
     | 'store-older'
     | 'store-empty'
-    /** In its place is the store of another mesh. */
+    /** The store is replaced by that of another mesh. */
     | 'store-stranger'
     | 'store-read-only'
     | 'store-full'
     /** `server` does not reach it. */
     | 'store-cut'
-    /** `server` goes on with the former one, and all others with its replacement. */
+    /** A split brain: `server` keeps using the old store while all others use its replacement. */
     | 'store-split'
     /** Somebody alters a command of its log, or a piece of cells. */
     | 'store-edited'

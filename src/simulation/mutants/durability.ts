@@ -111,7 +111,7 @@ const halfNumbered: Mutant = {
   workload: 'alone',
   withinSeeds: 40,
   apply(run) {
-    // The first mark says from where on cells contain what had no number.
+    // Hide the marker that tells from which sequence number the cells include formerly unnumbered writes.
     run.override(CellTable.prototype, 'findNamespace', (original) => {
       return function (this: CellTable, kind, name) {
         return kind === CellKind.numberedFrom ? undefined : original.call(this, kind, name)

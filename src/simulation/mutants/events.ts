@@ -60,7 +60,7 @@ const foldsAreDeposits: Mutant = {
   withinSeeds: 20,
   workload: 'long-lives',
   apply(run) {
-    // Each cell for itself, without those that it takes over.
+    // Sum each cell alone, ignoring the cells that it has folded.
     run.override(StorageChanges.prototype as unknown as { sumsOf(entry: EntryRow): object }, 'sumsOf', () => {
       return function (this: unknown, entry: EntryRow) {
         const { partition, writer } = this as { partition: Partition; writer: ReplicaState }

@@ -6,7 +6,7 @@ import { WriterClocks } from '../../state/partition/writer-clocks.js'
 import { neverFolds } from './folds.js'
 import type { Mutant } from './mutant.js'
 
-/** Those that are private to their class, too. */
+/** A view of a class's methods that includes the private ones. */
 type Methods = Record<string, (...given: never[]) => unknown>
 
 const byWallClock: Mutant = {

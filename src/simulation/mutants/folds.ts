@@ -32,7 +32,7 @@ export const foldMutants: readonly Mutant[] = [
     },
   },
   {
-    // The mark says that all are included.
+    // The fold's marker still claims that every replica is included.
     name: 'a-fold-leaves-out-a-replica',
     invariant: 'C1',
     alsoInvariants: ['W13', 'A1', 'W3'],

@@ -5,7 +5,7 @@ type Methods = Record<string, (...args: never[]) => unknown>
 
 export const freeingMutants: readonly Mutant[] = [
   {
-    // Its other cells still say that items are there, or are not.
+    // Frees a cell as soon as the total is zero, although the entry's other cells still count items.
     name: 'freed-too-early',
     invariant: 'W13',
     alsoInvariants: ['C1', 'A1', 'S1', 'W3', 'W4', 'W9', 'W16', 'C2'],
@@ -26,7 +26,7 @@ export const freeingMutants: readonly Mutant[] = [
     },
   },
   {
-    // Each server frees what came and went there, and nothing else.
+    // Each server frees only the items that were both deposited and withdrawn there.
     name: 'nothing-is-passed',
     invariant: 'M2',
     withinSeeds: 2,

@@ -4,7 +4,7 @@ import { ConfigurationHistory } from '../../structure/raft/configuration.js'
 import { RaftLog } from '../../structure/raft/log.js'
 import type { Mutant } from './mutant.js'
 
-/** What a broken log shows first depends on who looks first. */
+/** The invariants that a broken log may violate first, depending on which checker runs first. */
 const LOG_BROKEN = ['RAFT-2', 'RAFT-5', 'RAFT-6', 'RAFT-11', 'RAFT-12', 'RAFT-13', 'RAFT-14']
 const SNAPSHOT_HUNT = { workload: 'snapshot-hunt', withinSeeds: 12 }
 

@@ -9,7 +9,7 @@ import type { Mutant } from './mutant.js'
 import { everyVoterCounts } from './older-copies.js'
 import { RAFT_DEFECTS, type RaftDefect } from './raft-defects.js'
 
-/** What a broken log shows first depends on who looks first. */
+/** The invariants that a broken log may violate first, depending on which checker runs first. */
 const LOG_BROKEN = ['RAFT-2', 'RAFT-5', 'RAFT-11', 'RAFT-12', 'RAFT-13', 'RAFT-14']
 
 /** A defect of the Raft core, in every member of the run. */
@@ -37,7 +37,7 @@ function raftMutant(
   }
 }
 
-/** A voter that may have lost entries says so after a crash. That would make up for the defect. */
+/** Disables confirmation, which would otherwise mask the defect after a crash. */
 function withoutConfirmation(mutant: Mutant): Mutant {
   return {
     ...mutant,
@@ -141,7 +141,10 @@ const emptiedVoterVotes: Mutant = {
   },
 }
 
-/** One entry in one message at a time: between an old one and the first of the new term there is time to fall. */
+/**
+ * Sends one entry per message, so that a leader can fail between replicating an old entry and the first of its own
+ * term.
+ */
 const ONE_BY_ONE: Partial<RaftOptions> = { maxAppendEntries: 1, maxInflightMessages: 1 }
 
 export const strongMutants: readonly Mutant[] = [

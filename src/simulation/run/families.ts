@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Run } from './run.js'
 
-/** Who has taken over whom: a cell of the successor includes what all of them had. */
+/** Tracks which servers each successor has taken over, since its cells include the totals of all of them. */
 export class Families {
   readonly #taken = new Map<string, Set<string>>()
 

@@ -7,7 +7,10 @@ import type { Run } from './run.js'
 /** A healed mesh passes items on, takes them, and removes the cells within this time. */
 const FREED_MS = 60_000
 
-/** Cells of items that are gone everywhere say nothing, and no server keeps more of them than of others (M2). */
+/**
+ * Checks that the cells of items that are gone everywhere are empty, and do not outnumber a server's other cells
+ * (M2).
+ */
 export async function freed(
   run: Run,
   pass: (ms: number, done: () => boolean) => Promise<void>,

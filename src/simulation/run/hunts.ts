@@ -1,4 +1,4 @@
-/** Workloads in which members of the strong group are hunted: how many servers there are, and how many of them vote. */
+/** The workloads that aim faults at members of the strong group, with their numbers of servers and voters. */
 export const HUNTS: ReadonlyMap<string, { readonly servers: number; readonly voters: number }> = new Map([
   ['leader-hunt', { servers: 3, voters: 3 }],
   ['term-hunt', { servers: 3, voters: 3 }],

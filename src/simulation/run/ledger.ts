@@ -108,7 +108,7 @@ export class Ledger {
     return this.#sums(({ storage, item }) => keyOf(storage, item))
   }
 
-  /** The same for groups of storages between which items are moved: each move counts whole, so not at all. */
+  /** The same bounds for groups of storages. Moves within a group are ignored, since their two halves cancel out. */
   boundsAcross(groupOf: (storage: string) => string): Map<string, Bounds> {
     return this.#sums(({ storage, item, isMove }) => (isMove ? undefined : keyOf(groupOf(storage), item)))
   }

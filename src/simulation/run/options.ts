@@ -74,7 +74,7 @@ export interface RunOptions {
   readonly heldFlushChanges: number
   /** How often a server goes over its cells to free some; less often in production. */
   readonly freeingMs: number
-  /** Nothing delays that for ever: in the end no server has a cell of an item that is gone. */
+  /** Whether nothing in this run blocks garbage collection, so that its completion is checked (M2). */
   readonly freesAll?: boolean
   /** Journal bytes after which a node takes a snapshot; far fewer than in production. */
   readonly snapshotEveryBytes: number
@@ -100,7 +100,7 @@ export interface RunOptions {
   readonly copyOf?: number
   /** The last so many servers come and go while anything may fail, and are gone at the end. */
   readonly guests?: number
-  /** It asks its peers also before the group was founded. */
+  /** Whether the founder asks its peers even before any group has been founded. */
   readonly founderAsks?: boolean
   /** Log sizes of the strong group, far smaller than in production. Default: those of production. */
   readonly raftSizes?: Partial<RaftSizes>

@@ -13,7 +13,7 @@ const TAKEN = 'taken from games'
 export interface Save {
   readonly chest: bigint
   readonly mark: string
-  /** As whom the server wrote then. */
+  /** The server's replica at the time of the save. */
   readonly replica: string
 }
 
@@ -50,14 +50,14 @@ export class SavedGame {
     return [node.storage('vault'), node.storage('bank')]
   }
 
-  /** Nobody can say what followed the save, so the game begins again. */
+  /** Starts a new world, because the operations since the save can no longer be determined. */
   beginAnew(): void {
     this.worlds += 1
     this.chest = ITEMS
     this.save = undefined
   }
 
-  /** The loaded save knows nothing of what was not undone. */
+  /** Applies the operations that were not undone, which the loaded save does not include. */
   correct({ remaining }: Reconciliation): void {
     for (const { deposited, withdrawn } of remaining) this.chest += withdrawn - deposited
   }

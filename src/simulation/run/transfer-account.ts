@@ -16,10 +16,13 @@ export interface MadeMove {
   readonly atUs: number
 }
 
-/** What the harness put into storages that transfers connect, and took out; in which of them it is is theirs to decide. */
+/**
+ * What the harness deposited into and withdrew from the storages that transfers connect. Only the totals are known,
+ * since the transfers decide which storage holds the items.
+ */
 export class TransferAccount {
   readonly storages = new Set<string>()
-  /** The same where worlds have some of them. */
+  /** The connected storages with their worlds, in runs where some belong to worlds. */
   readonly places: Place[] = []
   readonly #entries: Entry[] = []
   readonly #moves = new Map<number, MadeMove[]>()

@@ -37,7 +37,7 @@ const SILENT_SHARE = 0.3
 /** The server notices most broken connections at once, and the others when its call takes too long. */
 const NOTICED_SHARE = 0.8
 const LATE_FACTOR = 200
-/** Former contents that it can go back to lie so far apart. */
+/** The interval between the past states that the store can roll back to. */
 const REMEMBER_EVERY_US = 20_000
 
 /** One place that servers reach: its contents, and how it calls itself. */

@@ -4,8 +4,8 @@ import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
 import type { Run } from '../run/run.js'
 
 /**
- * For which groups a group has ended: by an entry of its log, or by a recovery. The files of its members do not say so. A
- * member may learn of the end from a server that is in a third group by then, and names that one.
+ * Records in favour of which group each group ended, whether by a log entry or by a recovery. The exported files
+ * cannot show this, because a member may learn of the end from a server in a third group and name that one.
  */
 export class GroupEnds {
   private readonly successors = new Map<string, Set<string>>()
@@ -32,7 +32,9 @@ export class GroupEnds {
     }
   }
 
-  /** Of groups that meet, one goes on: so the groups for which others ended never lead back to the first. */
+  /**
+   * Finds a cycle of groups that ended in favour of each other. There must be none, since one group always prevails.
+   */
   findCircle(): string | undefined {
     return [...this.successors.keys()].find((first) => {
       const reached = new Set(this.successors.get(first))

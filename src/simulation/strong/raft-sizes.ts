@@ -6,7 +6,7 @@ import type { Run } from '../run/run.js'
 /** Largest command that a strong workload makes, rounded up. */
 const MAX_COMMAND_BYTES = 4_096
 
-/** Entries in one append, and appends on their way: on a slow disk one of one would be less than what is asked for. */
+/** Pairs of entries per append and appends in flight. One of each would be too slow for the load on a slow disk. */
 const WINDOWS = [
   [1, 64],
   [3, 8],

@@ -5,7 +5,7 @@ import { deltaOf } from '../run/delta-of.js'
 import type { Run } from '../run/run.js'
 
 interface Compensated {
-  /** Of the write. */
+  /** The sequence number of the write. */
   readonly number: number
   readonly amount: bigint
 }
@@ -13,7 +13,7 @@ interface Compensated {
 interface Freed extends Compensated {
   readonly replica: string
   readonly server: number
-  /** Of the last write of the cell that was freed. */
+  /** The sequence number of the freed cell's last write. */
   readonly cell: number
   readonly atUs: number
 }
@@ -87,7 +87,7 @@ export class SweptCompensations {
     }
   }
 
-  /** The server goes on after an older write, since nobody has seen the later ones. */
+  /** Forgets the writes after `after`, because the server has lost them unseen and continues from there. */
   private forget(writes: Writes, replica: string, after: number): void {
     for (const [key, amounts] of writes.cells) {
       writes.cells.set(

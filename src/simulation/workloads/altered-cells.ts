@@ -59,7 +59,7 @@ function play(run: Run, item: string, draw: SeededRandom): void {
   const withChecksum = !isOwn && draw.chance(0.5)
   deposit(run, writer, { place: run.places[0]!, item, amount: BigInt(amount) }, draw)
   run.cluster.after(SEEN_MS, () => {
-    // With two altered copies of one replica nobody may know what the writer wrote.
+    // Alter one cell at a time, because with two altered copies the correct value may be undecidable.
     if (run.over || run.alterations.wrong() !== undefined) return
     const heal = draw.chance(0.4) ? cutBetween(run, [writer], [other, ...rest]) : () => undefined
     const happens = run.alterations.alter(altered, withChecksum)

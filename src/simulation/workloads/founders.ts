@@ -91,7 +91,7 @@ function write(run: Run, server: Server<MeshNode>, node: MeshNode, number: numbe
 class FounderHunt extends Hunt {
   protected play(draw: SeededRandom): void {
     const [founder, ...others] = this.run.cluster.servers as [Server<MeshNode>, ...Server<MeshNode>[]]
-    // Often while it passes its vote on: others have just joined its group.
+    // Often strike while the founder is handing over its vote, just after others have joined its group.
     const isEarly = draw.fork('early').chance(0.4)
     const isDue = ({ server, status }: Leader) =>
       !isEarly || server !== founder || status.configuration.learners.length > 0
@@ -101,7 +101,7 @@ class FounderHunt extends Hunt {
         this.after(isEarly ? draw.integer(100, 700) : draw.integer(0, 8_000), () => {
           if (draw.fork('recovery').chance(0.2)) this.recover(draw)
           else {
-            // It comes back where nobody hears it, and founds, if it does, alone.
+            // Cut the founder off, so that any group it founds after its restart is founded alone.
             if (draw.chance(0.6)) this.cutOff(founder)
             this.forgets(founder, draw)
             const [other] = draw.shuffle(others)
@@ -126,7 +126,7 @@ class FounderHunt extends Hunt {
     }
   }
 
-  /** With its process, or with its disk; the operator has a copy of the key. */
+  /** Makes the founder lose its memory, and sometimes its disk. The operator keeps a copy of its key. */
   private forgets(founder: Server<MeshNode>, draw: SeededRandom): void {
     const { cluster, options } = this.run
     // Asked while it runs: it may be the only member of its group.

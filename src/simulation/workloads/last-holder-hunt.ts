@@ -35,7 +35,7 @@ export const lastHolderHunt: Workload = {
   name: 'last-holder-hunt',
   begin(run) {
     withdrawals.begin(run)
-    // Otherwise the deltas of a moment ago are sent again as they were, and these leave out nothing.
+    // Disable the cache of recent deltas, which would resend them verbatim with no overwritten cell left out.
     run.override(RecentDeltas.prototype, 'find', () => () => undefined)
     const random = run.cluster.kernel.random.fork('last-holder-hunt')
     const writer = run.cluster.servers.at(-1)!

@@ -35,7 +35,7 @@ export const reads: Workload = {
     }
     run.plannedEvents += count
   },
-  /** In a healed mesh every read comes about. */
+  /** In a healed mesh every read succeeds. */
   finish(run) {
     for (const server of run.cluster.servers) {
       run.cluster.within(server, (node) => {

@@ -6,14 +6,14 @@ import { Hunt } from './hunt.js'
 import { strong } from './strong.js'
 import type { Workload } from './workload.js'
 
-/** So soon the leader falls that has entries of an old term to send on, one by one. */
+/** The leader that is replicating old-term entries one by one is cut off within this many round trips. */
 const STRUCK_WITHIN_ROUND_TRIPS = 8
 
 /**
- * The strong workload in the history of figure 8 of the Raft paper, again and again with other delays. A leader is
- * cut off with entries that only it has; the next one with nothing but the first entry of its own term, and then
- * loses its power; the former one leads again, sends on what it had, and is struck down in the midst of it; and the
- * second comes back.
+ * The strong workload, with the history of figure 8 of the Raft paper replayed at varying delays. A leader is cut
+ * off with entries that only it holds. The next leader is cut off with only the first entry of its own term, and
+ * loses power. The first leader is elected again and fails while replicating its old entries, and then the second
+ * returns.
  */
 export const termHunt: Workload = {
   ...strong,
@@ -38,7 +38,7 @@ class TermHunt extends Hunt {
       () => this.leaders().find((leader) => leader.status.term > term),
       (second) => {
         this.cutOff(second.server)
-        // Its own first entry is on its disk by then, or is not.
+        // Vary the delay, so that its first entry is sometimes on disk and sometimes not.
         this.after(draw.integer(50, 400), () => {
           this.fell(second.server)
           this.heal()

@@ -211,13 +211,13 @@ function refused(run: Run, wish: Wish, error: unknown): void {
     run.fail('O2', `${nameOf(wish)} refused: ${textOf(error)}`, wish.server.number)
 }
 
-/** An attempt so far counts, or may; and the server would know of it. */
+/** Whether an earlier attempt has or may have taken effect, and the server has not lost it since. */
 function mayHaveHappened(run: Run, { entries, server }: Wish): boolean {
   const [first] = entries
   return first !== undefined && !first.void && !run.ledger.hasLostSince(server.number, first.atUs)
 }
 
-/** What is counted for the wish from now on: the same as for an attempt before, if that may have happened. */
+/** The ledger entries for this attempt. An earlier attempt's entries are reused if it may have taken effect. */
 function entriesOf(run: Run, wish: Wish): readonly LedgerEntry[] {
   if (mayHaveHappened(run, wish)) return wish.entries
   const { amount, item, kind, place, server, target } = wish
