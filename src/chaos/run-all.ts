@@ -5,8 +5,7 @@ import type { CommandContext } from '../terminal/context.js'
 import { type Figures, figuresOf } from './core/figures.js'
 import { type History, HistoryError, parseHistory } from './core/history/history.js'
 import { judge } from './core/judge/judge.js'
-import { runScenario } from './harness/run-scenario.js'
-import type { StageOptions } from './harness/stage.js'
+import { runScenario, type ScenarioOptions } from './harness/run-scenario.js'
 import { ChaosInputError } from './input-error.js'
 import { ProcessFailure } from './processes/forked-program.js'
 import { printVerdict } from './report/print-verdict.js'
@@ -41,7 +40,7 @@ export interface Summary {
   readonly skipped?: readonly string[]
 }
 
-export interface RunAllOptions extends StageOptions {
+export interface RunAllOptions extends ScenarioOptions {
   /** Default: all that come with the package. */
   readonly names: readonly string[] | undefined
   /** This process has a network namespace of its own. */

@@ -1,15 +1,9 @@
 import type { CommandContext, TextSink } from '../../terminal/context.js'
 import { painter, printTable } from '../../terminal/output.js'
-import type { AuditVerdict } from './audit-verdict.js'
-import type { Convergence } from './convergence.js'
-import type { MovedItems } from './moved-items.js'
-import type { LoggedOperation, Outcome } from './operation-log.js'
-import type { DemoCounts } from './stage.js'
-import type { StructureOperation } from './structure-log.js'
-import type { StructureVerdict } from './structure-verdict.js'
-import { countUpdated, UPDATE } from './update.js'
-import type { Quantities, Verdict } from './verdict.js'
-import type { WithdrawalCounts } from './withdrawal-counts.js'
+import type { DemoResult } from './result.js'
+import { UPDATE } from './update.js'
+
+const MAX_FINDINGS = 10
 
 /** The demo's last line with --json. Later phases add fields; none of these changes its meaning. */
 export interface DemoJson {
@@ -45,46 +39,27 @@ export interface DemoJson {
   readonly seconds: number
 }
 
-export interface DemoResult {
-  readonly servers: readonly {
-    readonly id: string
-    readonly restarts: number
-    readonly log: readonly LoggedOperation[]
-    readonly structureLog: readonly StructureOperation[]
-    readonly quantities: Quantities
-  }[]
-  readonly counts: DemoCounts
-  readonly convergence: Convergence
-  readonly verdict: Verdict
-  readonly structure: StructureVerdict
-  readonly leaderChanges: number
-  readonly movedItems: MovedItems
-  readonly withdrawals: WithdrawalCounts
-  readonly audit: AuditVerdict
-  readonly seconds: number
-}
-
 export function isGood(result: DemoResult): boolean {
-  const { convergence, verdict, structure, withdrawals, audit } = result
-  const isNothingLost = verdict.lost === 0n && verdict.duplicated === 0n && structure.lost === 0
+  const { converged, findings, withdrawals, audit } = result
   const isAllSettled = withdrawals.provisional === withdrawals.confirmed + withdrawals.compensated
-  const isNothingWrong = isNothingLost && isAllSettled && audit.isBalanced && audit.overdrawn === 0
-  return convergence.converged && isNothingWrong && hasHappened(result)
+  const isNothingWrong = findings.length === 0 && isAllSettled && audit.isBalanced && audit.overdrawn === 0
+  return converged && isNothingWrong && hasHappened(result)
 }
 
 /** A run in which nothing happened proves nothing. */
 function hasHappened({ servers, counts, leaderChanges, movedItems, structure }: DemoResult): boolean {
-  const hasPlayed = servers.every(({ log }) => count(log, 'acknowledged') > 0)
+  const hasPlayed = servers.every(({ acknowledged }) => acknowledged > 0)
   return (
-    hasPlayed && structure.acknowledged > 0 && movedItems.moved > 0n && leaderChanges >= counts.leaderKills
+    hasPlayed && structure.acknowledged > 0 && movedItems.moved > 0 && leaderChanges >= counts.leaderKills
   )
 }
 
 export function toJson({
   servers,
   counts,
-  convergence,
-  verdict,
+  converged,
+  convergenceMs,
+  tally,
   structure,
   movedItems,
   withdrawals,
@@ -94,17 +69,17 @@ export function toJson({
 }: DemoResult): DemoJson {
   return {
     servers: servers.length,
-    operations: servers.reduce((sum, { log }) => sum + log.length, 0),
-    acknowledged: servers.reduce((sum, { log }) => sum + count(log, 'acknowledged'), 0),
-    converged: convergence.converged,
-    lost: Number(verdict.lost),
-    duplicated: Number(verdict.duplicated),
+    operations: servers.reduce((sum, { operations }) => sum + operations, 0),
+    acknowledged: servers.reduce((sum, { acknowledged }) => sum + acknowledged, 0),
+    converged,
+    lost: tally.lost,
+    duplicated: tally.duplicated,
     kills: counts.kills,
     cuts: counts.cuts,
     backend_kills: counts.backendKills,
     anchors: structure.anchors,
     transfers: structure.transfers,
-    items_moved: Number(movedItems.moved),
+    items_moved: movedItems.moved,
     strong_acknowledged: structure.acknowledged,
     strong_lost: structure.lost,
     leader_changes: leaderChanges,
@@ -114,7 +89,7 @@ export function toJson({
     withdrawals_compensated: withdrawals.compensated,
     overdrawn: audit.overdrawn,
     audit: audit.isBalanced ? 'balanced' : 'unbalanced',
-    convergence_ms: convergence.convergenceMs,
+    convergence_ms: convergenceMs,
     seconds,
   }
 }
@@ -124,18 +99,24 @@ export function printReport(
   variables: CommandContext['variables'],
   result: DemoResult,
 ): void {
-  const { servers, convergence, verdict, structure, movedItems, leaderChanges, counts, seconds } = result
+  const {
+    servers,
+    converged,
+    convergenceMs,
+    tally,
+    findings,
+    structure,
+    movedItems,
+    renamed,
+    leaderChanges,
+    counts,
+    seconds,
+  } = result
   const paint = painter(sink, variables)
-  const rows = servers.map(({ id, restarts, log, quantities }) => [
-    restarts > 0 ? `${id} (killed, restarted)` : id,
-    number(log.length),
-    number(count(log, 'acknowledged')),
-    number(count(log, 'unknown')),
-    number(count(log, 'refused')),
-    number(items(log, 'deposit')),
-    number(items(log, 'withdraw')),
-    number(quantities.size),
-    number([...quantities.values()].reduce((sum, quantity) => sum + quantity, 0n)),
+  const rows = servers.map(({ id, wasKilled, operations, acknowledged, refused, ...items }) => [
+    wasKilled ? `${id} (killed, restarted)` : id,
+    ...[operations, acknowledged, operations - acknowledged - refused, refused].map(number),
+    ...[items.itemsIn, items.itemsOut, items.kindsSeen, items.itemsSeen].map(number),
   ])
   const head = [
     'server',
@@ -149,7 +130,7 @@ export function printReport(
     'items seen',
   ]
   printTable(sink, head, rows)
-  const { happened, didNot, unclear } = verdict.unknown
+  const { happened, didNot, unclear } = tally.unknown
   if (happened + didNot + unclear > 0) {
     const doubt = unclear > 0 ? `, ${unclear} may or may not have happened` : ''
     sink.write(
@@ -158,9 +139,9 @@ export function printReport(
     )
   }
   sink.write(
-    convergence.converged
-      ? `All servers equal ${convergence.convergenceMs} ms after the last operation: vectors, checksums, and every quantity.\n`
-      : `The servers did ${paint('not', 'bad')} become equal within ${convergence.convergenceMs} ms.\n`,
+    converged
+      ? `All servers equal ${convergenceMs} ms after the last operation: vectors, checksums, and every quantity.\n`
+      : `The servers did ${paint('not', 'bad')} become equal within ${convergenceMs} ms.\n`,
   )
   const { happened: made, didNot: notMade } = structure.unknown
   const open = made + notMade > 0 ? `; of ${made + notMade} without an answer ${made} had happened` : ''
@@ -172,9 +153,6 @@ export function printReport(
   sink.write(
     `Transfers: of ${counted(movedItems.put, 'item')} put into chests ${number(movedItems.moved)} ended in another one.\n`,
   )
-  const [renamed = 0n] = servers
-    .map(({ quantities }) => countUpdated(quantities))
-    .sort((one, two) => Number(one - two))
   sink.write(
     `Update: ${UPDATE.from} got another name while a server was away; every server has ${counted(renamed, 'item')} of it.\n`,
   )
@@ -185,7 +163,7 @@ export function printReport(
       `${number(compensated)} compensated; ${counted(audit.overdrawn, 'item')} overdrawn; the audit is ` +
       `${audit.isBalanced ? 'balanced' : paint('unbalanced', 'bad')}.\n`,
   )
-  for (const line of [...verdict.wrong, ...audit.wrong]) sink.write(`  ${line}\n`)
+  for (const line of [...findings.slice(0, MAX_FINDINGS), ...audit.wrong]) sink.write(`  ${line}\n`)
   if (!hasHappened(result))
     sink.write('  Too little has happened to judge: run it for longer, with --seconds.\n')
   const disturbance =
@@ -194,32 +172,20 @@ export function printReport(
       : `${counted(counts.cuts, 'link')} cut`
   const word = isGood(result) ? paint('PASSED', 'good') : paint('FAILED', 'bad')
   sink.write(
-    `${paint(word, 'strong')}: ${counted(verdict.lost, 'item')} lost, ${number(verdict.duplicated)} duplicated, by the servers' own logs ` +
+    `${paint(word, 'strong')}: ${counted(tally.lost, 'item')} lost, ${number(tally.duplicated)} duplicated, by the servers' own logs ` +
       `(${disturbance}, ${counted(counts.kills, 'server')} killed, ${seconds} s).\n`,
   )
 }
 
-function count(log: readonly { readonly outcome: Outcome }[], outcome: Outcome): number {
-  return log.reduce((sum, operation) => sum + Number(operation.outcome === outcome), 0)
-}
-
-function items(log: readonly LoggedOperation[], kind: LoggedOperation['kind']): number {
-  return log.reduce(
-    (sum, operation) =>
-      operation.kind === kind && operation.outcome === 'acknowledged' ? sum + operation.amount : sum,
-    0,
-  )
-}
-
 /** One item, two items. */
-function counted(value: number | bigint, noun: string): string {
-  return `${number(value)} ${noun}${BigInt(value) === 1n ? '' : 's'}`
+function counted(value: number, noun: string): string {
+  return `${number(value)} ${noun}${value === 1 ? '' : 's'}`
 }
 
 function times(count: number): string {
   return count === 1 ? 'once' : `${number(count)} times`
 }
 
-function number(value: number | bigint): string {
+function number(value: number): string {
   return value.toLocaleString('en')
 }

@@ -1,112 +1,66 @@
-import { readTextFile } from '../../base/util/text-file.js'
-import { makeTemporaryDirectory, removeTree } from '../../platform/temporary-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
-import { PRIVATE_BACKENDS, type PrivateBackend } from '../backends/private-backend.js'
-import { ProgressReport } from '../processes/progress.js'
-import { judgeAudits } from './audit-verdict.js'
-import { awaitConvergence } from './convergence.js'
-import { DemoFailure } from './game-server.js'
+import { historyOf } from '../core/history/history.js'
+import { moduleBeside } from '../harness/chaos-server.js'
+import { collectHistory, converge, rest } from '../harness/finish.js'
+import { MeshChaos } from '../harness/mesh-chaos.js'
+import { onStage } from '../harness/run-scenario.js'
+import { type Cast, PATIENCE_MS, type Stage } from '../harness/stage.js'
+import { ChaosInputError } from '../input-error.js'
+import type { AuditRow } from './audit-verdict.js'
 import { LOOT_DATA_SOURCE } from './loot.js'
-import { countMoved } from './moved-items.js'
-import { parseOperationLog } from './operation-log.js'
-import { phasesOf } from './phases.js'
-import type { DemoResult } from './report.js'
-import { type DemoOptions, Stage } from './stage.js'
-import { parseStructureLog } from './structure-log.js'
-import { judgeStructure } from './structure-verdict.js'
-import { updated } from './update.js'
-import { judge } from './verdict.js'
-import { countWithdrawals } from './withdrawal-counts.js'
+import { type DemoResult, resultOf } from './result.js'
+import { playDemo } from './scenario.js'
+import type { DemoMethods } from './server-process.js'
 
-const MAX_LOG_BYTES = 512 * 1024 * 1024
+const CAST: Cast = {
+  cluster: 'demo',
+  servers: ['lobby-1', 'lobby-2', 'lobby-3'],
+  module: moduleBeside(import.meta.url, './server-process'),
+  counted: 'operations acknowledged',
+}
 
-export interface RunOptions extends Omit<DemoOptions, 'backend'> {
-  /** One of `PRIVATE_BACKENDS`, which the demo starts for itself; without it, links connect the servers. */
-  readonly backend?: string | undefined
-  /** Leave the directory with data and logs. */
+export interface DemoOptions {
+  /** How long the players play. */
+  readonly seconds: number
+  readonly seed: number
+  /** One of `PRIVATE_BACKENDS`, which the demo starts for itself. Without it, links connect the servers. */
+  readonly backend?: string
+  /** Whether to keep the directory with the data and the witness logs. */
   readonly keep: boolean
 }
 
-/** Plays the demo. @throws DemoFailure, AbortedError on Ctrl-C */
-export async function runDemo(context: CommandContext, options: RunOptions): Promise<DemoResult> {
-  const { environment, stderr } = context
-  const { signal, release } = context.interruption()
-  const directory = await makeTemporaryDirectory('silo-mesh-demo-')
-  const progress = await ProgressReport.create(context)
-  const backend = await openBackend(environment, directory, options.backend).catch(async (error: unknown) => {
-    await removeTree(directory)
-    release()
-    throw error
-  })
-  const stage = new Stage(environment, directory, { ...options, backend }, progress, signal)
-  stderr.write(`items and drop chances: ${LOOT_DATA_SOURCE}; seed ${options.seed}\n`)
+/** Plays the demo on the chaos harness. @throws ProcessFailure, or AbortedError on Ctrl-C */
+export async function runDemo(context: CommandContext, options: DemoOptions): Promise<DemoResult> {
+  context.stderr.write(`items and drop chances: ${LOOT_DATA_SOURCE}; seed ${options.seed}\n`)
   try {
-    return await play(stage)
+    return await onStage(context, CAST, options, play)
   } catch (error) {
-    progress.failed()
-    throw error
-  } finally {
-    await stage.tearDown()
-    if (options.keep) stderr.write(`data and operation logs stay in ${directory}\n`)
-    else await removeTree(directory)
-    release()
+    // A backend that cannot start fails the demo with its own error. CHAOS_INPUT has the exit code of `chaos`.
+    throw error instanceof ChaosInputError ? (error.cause ?? error) : error
   }
-}
-
-async function openBackend(
-  { disk }: CommandContext['environment'],
-  directory: string,
-  name: string | undefined,
-): Promise<PrivateBackend | undefined> {
-  if (name === undefined) return undefined
-  const place = `${directory}/${name}`
-  await disk.makeDirectory(place)
-  return PRIVATE_BACKENDS[name]!(place)
 }
 
 async function play(stage: Stage): Promise<DemoResult> {
-  const { environment, progress } = stage
-  const startedMs = environment.clock.monotonicMs()
-  for (const phase of phasesOf(stage.options)) {
-    progress.begin(phase.title(stage))
-    await phase.run(stage)
-    progress.done()
-  }
-  progress.begin('all servers compare what they have')
-  const convergence = await awaitConvergence(stage)
-  const servers = await stage.all(async ({ id, restarts, operationLog, structureLog }) => {
-    const text = async (path: string) => {
-      const found = await readTextFile(environment.disk, path, MAX_LOG_BYTES)
-      // Without its witness nothing can be judged.
-      if (found === undefined) throw new DemoFailure(`${path} is gone: somebody else has removed it`)
-      return found
-    }
-    return {
-      id,
-      restarts,
-      log: updated(parseOperationLog(await text(operationLog))),
-      structureLog: parseStructureLog(await text(structureLog)),
-    }
+  const { options, progress } = stage
+  const where = options.backend ? ` on ${options.backend}, with no link between them` : ''
+  await progress.step(`three servers start${where}: ${CAST.servers.join(', ')}`, () => stage.open())
+  const counts = await playDemo(new MeshChaos(stage), stage)
+  const rested = await progress.step('the players rest', () => rest(stage))
+  return progress.step('all servers compare what they have', async () => {
+    const ending = await converge(stage, rested)
+    const audits = await readAudits(stage)
+    const history = historyOf(await collectHistory(stage, { name: 'demo', title: 'the demo' }, ending))
+    await stage.all((server) => server.stop())
+    return resultOf(history, { counts, audits, seconds: Math.round(stage.now() / 100) / 10 })
   })
-  const logs = servers.map(({ log }) => log)
-  const verdict = judge(logs, convergence.finals)
-  const structure = judgeStructure(
-    servers.map(({ structureLog }) => structureLog),
-    convergence.structures,
-  )
-  progress.done()
-  const { leaderChanges } = stage
-  await stage.all((server) => server.stop())
-  return {
-    servers: servers.map((server, position) => ({ ...server, quantities: convergence.finals[position]! })),
-    counts: stage.counts,
-    convergence,
-    verdict,
-    structure,
-    movedItems: countMoved(logs, convergence.finals),
-    withdrawals: countWithdrawals(logs),
-    audit: judgeAudits(convergence.audits),
-    leaderChanges,
-    seconds: Math.round((environment.clock.monotonicMs() - startedMs) / 100) / 10,
-  }
+}
+
+/** An audit takes time, and a transfer that moves an item meanwhile makes two audits differ. They are then read again. */
+async function readAudits(stage: Stage): Promise<readonly (readonly AuditRow[])[]> {
+  let audits: (readonly AuditRow[])[] = []
+  await stage.becomes(PATIENCE_MS, async () => {
+    audits = await stage.all((server) => server.calling<DemoMethods>().call('audit', undefined))
+    return new Set(audits.map((rows) => JSON.stringify(rows))).size === 1
+  })
+  return audits
 }

@@ -17,7 +17,7 @@ export class ChaosBackend {
     private readonly environment: Environment,
     private readonly directory: RunDirectory,
     private readonly settings: BackendSettings,
-    private readonly program: ServerProgram,
+    private readonly program: ServerProgram | undefined,
   ) {}
 
   /** Not started yet. @throws ChaosInputError when its programs are missing */
@@ -27,15 +27,21 @@ export class ChaosBackend {
     const { program, settings } = await PRIVATE_BACKENDS[type]!(path).catch((cause: Error) => {
       throw new ChaosInputError(`--backend ${type}: ${cause.message}`, { cause })
     })
-    return new ChaosBackend(environment, directory, settings, program!)
+    return new ChaosBackend(environment, directory, settings, program)
   }
 
-  get port(): number {
-    return Number(new URL(String(this.settings.url)).port)
+  /** SQLite is a file, so it has no server to kill and no port to put a proxy in front of. */
+  get hasServer(): boolean {
+    return this.program !== undefined
+  }
+
+  get port(): number | undefined {
+    return this.hasServer ? Number(new URL(String(this.settings.url)).port) : undefined
   }
 
   /** For a server that reaches it through that proxy. */
   settingsBy(proxy: string): BackendSettings {
+    if (!this.hasServer) return this.settings
     const url = new URL(String(this.settings.url))
     url.port = new URL(proxy).port
     return { ...this.settings, url: url.href }
@@ -44,7 +50,7 @@ export class ChaosBackend {
   /** @throws ProcessFailure, as when its port is taken */
   async start(attempts = START_ATTEMPTS): Promise<void> {
     try {
-      await this.program.start()
+      await this.program?.start()
     } catch (error) {
       if (attempts <= 1) throw new ProcessFailure((error as Error).message)
       await pause(this.environment.scheduler, RETRY_MS)
@@ -55,19 +61,19 @@ export class ChaosBackend {
 
   async freeze(): Promise<void> {
     await this.record()
-    await this.program.signal('SIGSTOP')
+    await this.program?.signal('SIGSTOP')
   }
 
-  thaw(): Promise<void> {
-    return this.program.signal('SIGCONT')
+  async thaw(): Promise<void> {
+    await this.program?.signal('SIGCONT')
   }
 
   async kill(): Promise<void> {
-    await this.program.signal('SIGKILL')
-    await this.program.kill()
+    await this.program?.signal('SIGKILL')
+    await this.program?.kill()
   }
 
   private async record(): Promise<void> {
-    for (const pid of await this.program.processes()) await this.directory.add(pid)
+    for (const pid of (await this.program?.processes()) ?? []) await this.directory.add(pid)
   }
 }

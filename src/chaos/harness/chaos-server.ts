@@ -2,13 +2,18 @@ import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Environment } from '../../base/ports/environment.js'
 import { copyTree } from '../../platform/temporary-directory.js'
+import type { MethodTable } from '../processes/calls.js'
 import { ForkedProgram, type ProcessFailure } from '../processes/forked-program.js'
 import type { Methods, Progress, StartParams } from '../servers/messages.js'
 
-const MODULE = fileURLToPath(new URL(`../servers/server-process${extname(import.meta.url)}`, import.meta.url))
+/** Returns the path of a module relative to another one, with the same extension, whether compiled or not. */
+export function moduleBeside(url: string, name: string): string {
+  return fileURLToPath(new URL(`${name}${extname(url)}`, url))
+}
 
 export interface ChaosServerOptions {
   readonly environment: Environment
+  readonly module: string
   readonly params: Omit<StartParams, 'routes' | 'found' | 'isToRepeat'>
   readonly ways: () => Pick<StartParams, 'routes' | 'backend'>
   /** Gets the id of each process as soon as it runs, so that it can be ended whatever happens. */
@@ -32,12 +37,12 @@ export class ChaosServer {
   private readonly program: ForkedProgram<Methods, Progress>
 
   constructor(private readonly options: ChaosServerOptions) {
-    const { environment, params, onUnexpectedEnd } = options
+    const { environment, module, params, onUnexpectedEnd } = options
     const onNews = ({ operations }: Progress) => {
       this.operationsNow = operations
       this.lastNewsMs = environment.clock.monotonicMs()
     }
-    const program = { id: params.serverId, module: MODULE, onNews, onUnexpectedEnd }
+    const program = { id: params.serverId, module, onNews, onUnexpectedEnd }
     this.program = new ForkedProgram(environment, program)
   }
 
@@ -116,6 +121,11 @@ export class ChaosServer {
   thaw(): void {
     this.isFrozen = false
     this.program.signal('SIGCONT')
+  }
+
+  /** Gives access to the calls that only the workload of this server answers. */
+  calling<Own extends MethodTable>(): Pick<ForkedProgram<Own, Progress>, 'call'> {
+    return this.program as unknown as ForkedProgram<Own, Progress>
   }
 
   call<Name extends keyof Methods & string>(

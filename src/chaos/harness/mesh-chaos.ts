@@ -23,10 +23,8 @@ export class MeshChaos implements Chaos {
     for (const end of [...this.lasting].reverse()) await end()
   }
 
-  async play(share: number): Promise<void> {
-    this.stage.progress.begin('the clients work')
-    await this.stage.play(share)
-    this.stage.progress.done()
+  play(share: number): Promise<void> {
+    return this.stage.progress.step('the clients work', () => this.stage.play(share))
   }
 
   async leader(): Promise<string> {

@@ -47,6 +47,12 @@ export class RunDirectory {
     return written
   }
 
+  /** Removes only the record of processes. Without a record, later runs leave the directory alone. */
+  async keep(disk: Disk): Promise<void> {
+    await this.record.close()
+    await disk.remove(`${this.path}/${RECORD}`)
+  }
+
   async remove(): Promise<void> {
     await this.record.close()
     await removeTree(this.path)

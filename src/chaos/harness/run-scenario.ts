@@ -5,59 +5,75 @@ import { ChaosInputError } from '../input-error.js'
 import { ProcessFailure } from '../processes/forked-program.js'
 import { ProgressReport } from '../processes/progress.js'
 import type { Scenario } from '../script.js'
-import { collectLogs, finish } from './finish.js'
+import { moduleBeside } from './chaos-server.js'
+import { collectHistory, converge, rest } from './finish.js'
 import { MeshChaos } from './mesh-chaos.js'
 import { clearOldRuns, RunDirectory } from './run-directory.js'
-import { Stage, type StageOptions } from './stage.js'
+import { type Cast, Stage, type StageOptions } from './stage.js'
 
-/** Plays a scenario on real processes. Gives the text of its history. @throws ProcessFailure, AbortedError on Ctrl-C */
-export async function runScenario(
+export interface ScenarioOptions extends StageOptions {
+  readonly servers: number
+}
+
+/** Plays a scenario on real processes, and returns the text of its history. @throws ProcessFailure, or AbortedError on Ctrl-C */
+export function runScenario(
   context: CommandContext,
-  { name, title, run, startsPrevious }: Scenario,
-  options: StageOptions,
+  scenario: Scenario,
+  options: ScenarioOptions,
 ): Promise<string> {
+  const cast: Cast = {
+    cluster: 'chaos',
+    servers: Array.from({ length: options.servers }, (_, index) => `s${index + 1}`),
+    module: moduleBeside(import.meta.url, '../servers/server-process'),
+    counted: 'operations',
+  }
+  return onStage(context, cast, options, async (stage) => {
+    const { progress } = stage
+    if (scenario.startsPrevious)
+      for (const server of stage.servers.values()) server.previous = options.previous ?? ''
+    await progress.step(`${options.servers} servers start`, () => stage.open())
+    const chaos = new MeshChaos(stage)
+    await stage.orEnd(playScript(scenario, chaos))
+    await chaos.mendAll()
+    const ending = await progress.step(
+      'all faults have ended; the servers compare what they have',
+      async () => converge(stage, await rest(stage)),
+    )
+    return formatHistory(await collectHistory(stage, scenario, ending))
+  })
+}
+
+/** Gives `play` a stage in a directory of its own, and ends all of its processes afterwards, whatever happens. */
+export async function onStage<Result>(
+  context: CommandContext,
+  cast: Cast,
+  options: StageOptions,
+  play: (stage: Stage) => Promise<Result>,
+): Promise<Result> {
   const { environment, stderr } = context
   const { signal, release } = context.interruption()
   const progress = await ProgressReport.create(context)
   const left = await clearOldRuns(environment.disk)
   if (left > 0) stderr.write(`ended ${left} processes that a killed run had left\n`)
   const directory = await RunDirectory.make(environment.disk)
-  const stage = new Stage(environment, directory, options, progress, signal)
+  const stage = new Stage(environment, directory, cast, options, progress, signal)
   try {
-    progress.begin(`${options.servers} servers start`)
-    if (startsPrevious) for (const server of stage.servers.values()) server.previous = options.previous ?? ''
-    await stage.open()
-    progress.done()
-    const chaos = new MeshChaos(stage)
-    await stage.orEnd(playScript(run, chaos, name))
-    await chaos.mendAll()
-    progress.begin('everything is mended; the servers compare what they have')
-    const { reads, ...times } = await finish(stage)
-    progress.done()
-    const { seed, seconds } = options
-    const facts = {
-      type: 'run',
-      scenario: name,
-      title,
-      seed,
-      servers: chaos.servers,
-      seconds,
-      ...(options.backend && { backend: options.backend }),
-      ...times,
-    } as const
-    return formatHistory([facts, ...stage.faults, ...(await collectLogs(stage)), ...reads])
+    return await play(stage)
   } catch (error) {
     progress.failed()
     throw error
   } finally {
     await stage.tearDown()
-    await directory.remove()
+    if (options.keep) {
+      await directory.keep(environment.disk)
+      stderr.write(`data and operation logs stay in ${directory.path}\n`)
+    } else await directory.remove()
     release()
   }
 }
 
-/** @throws ChaosInputError when the script itself is wrong, and not what it has played with */
-async function playScript(run: Scenario['run'], chaos: MeshChaos, name: string): Promise<void> {
+/** @throws ChaosInputError if the script itself fails, as opposed to a server */
+async function playScript({ name, run }: Scenario, chaos: MeshChaos): Promise<void> {
   try {
     await run(chaos)
   } catch (error) {

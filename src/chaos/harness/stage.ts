@@ -12,7 +12,6 @@ import { ChaosServer } from './chaos-server.js'
 import { BACKEND, Links } from './links.js'
 import type { RunDirectory } from './run-directory.js'
 
-const CLUSTER = 'chaos'
 const SECRET_BYTES = 32
 const LOOK_MS = 50
 const DETAIL_MS = 100
@@ -23,8 +22,19 @@ const WHOLE_STEP = 0.1
 /** What takes longer on a machine with other work is stuck. */
 export const PATIENCE_MS = 60_000
 
+/** The servers of a run, and the workload that they run. */
+export interface Cast {
+  readonly cluster: string
+  readonly servers: readonly string[]
+  /** The path of the module that each server process runs. It calls `serveNode`. */
+  readonly module: string
+  /** What the progress line calls the operations that the workload has completed. */
+  readonly counted: string
+}
+
 export interface StageOptions {
-  readonly servers: number
+  /** Whether to keep the directory with the data and the witness logs. */
+  readonly keep?: boolean
   /** How long the clients work. */
   readonly seconds: number
   readonly seed: number
@@ -48,14 +58,14 @@ export class Stage {
   constructor(
     readonly environment: Environment,
     readonly directory: RunDirectory,
+    private readonly cast: Cast,
     readonly options: StageOptions,
     readonly progress: ProgressReport,
     interrupted: AbortSignal,
   ) {
     onAbort(interrupted, () => this.end(new AbortedError('the run was interrupted')))
     this.secret = Buffer.from(environment.random.bytes(SECRET_BYTES)).toString('hex')
-    const names = Array.from({ length: options.servers }, (_, index) => `s${index + 1}`)
-    this.servers = new Map(names.map((name) => [name, this.create(name, name)]))
+    this.servers = new Map(cast.servers.map((name) => [name, this.create(name, name)]))
     this.network = new Links(
       (name) => (name === BACKEND ? this.backend : this.server(name))?.port,
       options.seed,
@@ -76,8 +86,9 @@ export class Stage {
     const { directory, environment, options, originMs, secret } = this
     return new ChaosServer({
       environment,
+      module: this.cast.module,
       params: {
-        clusterId: CLUSTER,
+        clusterId: this.cast.cluster,
         serverId,
         secret,
         dataDir: `${directory.path}/${name}`,
@@ -125,6 +136,11 @@ export class Stage {
     return server
   }
 
+  /** Runs the work for every server at once. */
+  all<T>(work: (server: ChaosServer) => Promise<T>): Promise<T[]> {
+    return this.orEnd(Promise.all([...this.servers.values()].map(work)))
+  }
+
   /** Starts all servers, and their clients once all are linked. */
   async open(): Promise<void> {
     const names = [...this.servers.keys()]
@@ -143,7 +159,7 @@ export class Stage {
       )
     })
     await this.orEnd(first!.call('setUp', undefined))
-    await this.orEnd(Promise.all(this.awake.map((server) => server.call('play', undefined))))
+    await this.all((server) => server.call('play', undefined))
   }
 
   /** @throws ProcessFailure when it has not become true in time */
@@ -176,7 +192,7 @@ export class Stage {
     const untilMs = startMs + share * this.options.seconds * 1000
     while (machineMs() < untilMs || !(isEnough() || machineMs() > untilMs + PATIENCE_MS)) {
       await this.pause(DETAIL_MS)
-      this.progress.detail(`${this.operations.toLocaleString('en')} operations`)
+      this.progress.detail(`${this.operations.toLocaleString('en')} ${this.cast.counted}`)
     }
   }
 

@@ -5,6 +5,7 @@ import { wantsColour } from '../../terminal/output.js'
 /** Says on stderr what is going on: a spinner on a terminal, plain lines elsewhere. */
 export class ProgressReport {
   private title = ''
+  private isInStep = false
 
   private constructor(
     private readonly stderr: TextSink,
@@ -22,7 +23,20 @@ export class ProgressReport {
     return new ProgressReport(stderr, ora({ stream: process.stderr, discardStdin: false }))
   }
 
+  /** Shows the work as one step. The steps within it stay silent, so a script can describe faults in its own words. */
+  async step<Result>(title: string, work: () => Promise<Result>): Promise<Result> {
+    if (this.isInStep) return work()
+    this.begin(title)
+    this.isInStep = true
+    const result = await work().finally(() => {
+      this.isInStep = false
+    })
+    this.done()
+    return result
+  }
+
   begin(title: string): void {
+    if (this.isInStep) return
     this.title = title
     if (this.spinner) this.spinner.start(title)
     else this.stderr.write(`  ${title}\n`)
@@ -32,9 +46,8 @@ export class ProgressReport {
     if (this.spinner) this.spinner.text = `${this.title}  ${text}`
   }
 
-  done(text = this.title): void {
-    if (this.spinner) this.spinner.succeed(text)
-    else if (text !== this.title) this.stderr.write(`  ${text}\n`)
+  done(): void {
+    if (!this.isInStep) this.spinner?.succeed(this.title)
   }
 
   /** The current step did not end well. */

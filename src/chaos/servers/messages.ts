@@ -46,6 +46,8 @@ export type Methods = {
   readonly play: { params: undefined; result: unknown }
   /** The clients stop; resolves when all that they began has ended, and is settled and durable. */
   readonly rest: { params: undefined; result: unknown }
+  /** Finishes what faults have left open, once all servers rest. */
+  readonly conclude: { params: undefined; result: unknown }
   readonly state: { params: undefined; result: ServerState }
   /** How many different events its subscriber has got, in all starts. */
   readonly events: { params: undefined; result: number }

@@ -12,6 +12,7 @@ import type {
   Outcome,
   StateUse,
 } from '../core/history/records.js'
+import { PendingWork } from './pending-work.js'
 import { changeAnchor, changeTransfer, STRONG_TIMEOUT_MS, useKey } from './structure-operations.js'
 import type { Witness } from './witness.js'
 
@@ -25,13 +26,15 @@ type Known = Readonly<Record<string, unknown>>
 /** Gives operations to a node, and writes down what comes of each. */
 export class Operations {
   count = 0
-  private readonly unsettled = new Set<Promise<void>>()
+  private readonly unsettled: PendingWork
 
   constructor(
     private readonly environment: Environment,
     private readonly node: MeshNode,
     private readonly witness: Witness,
-  ) {}
+  ) {
+    this.unsettled = new PendingWork(environment)
+  }
 
   /** Resolves when it has ended. One that an earlier process has begun is made again, by the same id. */
   async perform(operation: Operation, { isRepeated = false } = {}): Promise<void> {
@@ -54,8 +57,8 @@ export class Operations {
   }
 
   /** Resolves when every provisional withdrawal is settled. */
-  async settled(): Promise<void> {
-    while (this.unsettled.size > 0) await Promise.all(this.unsettled)
+  settled(): Promise<void> {
+    return this.unsettled.wait()
   }
 
   private make(operation: Operation): Promise<Known> {
@@ -122,10 +125,6 @@ export class Operations {
   /** `settled` waits for it, and reports its failure. */
   track(work: Promise<void>): void {
     this.unsettled.add(work)
-    work.then(
-      () => this.unsettled.delete(work),
-      () => undefined,
-    )
   }
 
   private async batch({ id, changes }: Batch): Promise<Known> {

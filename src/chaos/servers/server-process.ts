@@ -1,181 +1,43 @@
-import { readTextFile } from '../../base/util/text-file.js'
-import { NODE_OPTIONS } from '../../node/config/node-options.js'
-import type { MeshNode } from '../../node/mesh-node.js'
-import { machineMs } from '../../platform/machine-time.js'
-import { createRealEnvironment } from '../../platform/real-environment.js'
-import { processContext } from '../../terminal/context.js'
-import { createLogger } from '../../terminal/logs.js'
-import type { HistoryLine, Operation } from '../core/history/records.js'
-import { readWitnessLog } from '../core/history/witness-log.js'
-import type { Handlers } from '../processes/calls.js'
-import { serveCalls } from '../processes/serve-calls.js'
-import { describeState, everyId } from '../processes/server-state.js'
-import { type Build, loadBuild } from './build.js'
-import { Clients, STATE_KEYS } from './clients.js'
-import { FaultyDisk } from './faulty-disk.js'
-import type { Methods, Progress, StartParams } from './messages.js'
-import { EVENT_TYPE, Operations, readState } from './operations.js'
-import { type RoutedEnvironment, routedEnvironment } from './routed-environment.js'
-import { SlowTicks } from './slow-ticks.js'
+/** The process that the harness forks for each server of a chaos run. */
+import { isOperation, type Operation } from '../core/history/records.js'
+import { Clients } from './clients.js'
+import { Operations } from './operations.js'
+import { serveNode } from './serve-node.js'
 import { setUp } from './structure-operations.js'
-import { Witness } from './witness.js'
+import type { Workload, WorkloadContext } from './workload.js'
 
-/** A process of its own that the harness forks: a game server with an embedded node, and the clients of that server. */
-const PROGRESS_INTERVAL_MS = 200
-const MAX_LOG_BYTES = 512 * 1024 * 1024
+serveNode(openClients, () => ({}))
 
-const real = createRealEnvironment()
-const slowTicks = new SlowTicks(real.scheduler)
-
-let running:
-  | {
-      readonly environment: RoutedEnvironment
-      readonly build: Build
-      readonly faulty: FaultyDisk
-      readonly node: MeshNode
-      readonly operations: Operations
-      readonly clients: Clients
-      readonly events: ReadonlySet<string>
-    }
-  | undefined
-
-const handlers: Handlers<Methods> = {
-  start: async (params) => {
-    await start(params)
-    reportProgress()
-    return { port: required().environment.port() }
-  },
-  setUp: () => setUp(required().node),
-  play: async () => required().clients.play(),
-  rest: async () => {
-    const { node, clients } = required()
-    await clients.rest()
-    await node.flush()
-  },
-  state: async () => describeState(required().node),
-  events: async () => required().events.size,
-  read: async () => {
-    const { node } = required()
-    const quantities = node
-      .storageIds()
-      .flatMap(({ id }) =>
-        [...node.storage(id).items()].map(({ item, quantity }) => [id, item, quantity.toString()] as const),
-      )
-    const state = Object.fromEntries(STATE_KEYS.map((key) => [key, readState(node, key)]))
-    return {
-      quantities,
-      state,
-      anchors: await everyId(node.anchors),
-      transfers: await everyId(node.transfers),
-    }
-  },
-  clock: async ({ offsetMs }) => required().environment.setClockOffset(offsetMs),
-  disk: async (condition) => required().faulty.set(condition),
-  tear: () => required().faulty.tear(),
-  slowTicks: async (isSlow) => slowTicks.set(isSlow),
-  retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
-  takeOver: () => succeeds(required().node.members.takeOver()),
-  stop: async () => required().node.stop(),
-}
-
-async function start(params: StartParams): Promise<void> {
-  const { serverId: server, originMs, witnessLog, seed, isToRepeat, isClone = false } = params
-  const build = await loadBuild(params.previous)
-  const ofBuild = build.createRealEnvironment()
-  const faulty = new FaultyDisk(ofBuild, build)
-  const environment = routedEnvironment({ ...ofBuild, disk: faulty.disk }, params.routes)
-  const now = () => Math.round((machineMs() - originMs) * 10) / 10
-  const before = readWitnessLog((await readTextFile(real.disk, witnessLog, MAX_LOG_BYTES)) ?? '')
-  const witness = await Witness.open(real.disk, witnessLog, now)
-  const node = await startNode(build, params, environment)
-  await witness.write({ type: 'start', server, at: now() })
+function openClients({ environment, node, witness, params, before, lastNumber }: WorkloadContext): Workload {
+  const { serverId: server, seed, isToRepeat, isClone = false } = params
   const operations = new Operations(environment, node, witness)
-  const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
-  if (!isClone) observe(node, witness, events)
-  const own = before.filter(isOperation)
-  const lastNumber = own.reduce(
-    (last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))),
-    0,
-  )
-  const clients = new Clients(environment, operations, { server, isClone, seed, lastNumber, now })
-  running = { environment, build, faulty, node, operations, clients, events }
-  if (isToRepeat) for (const operation of own.filter(isUnfinished)) repeat(operation)
-}
-
-/** Writes down what the node reports by itself. */
-function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
-  const { now } = witness
-  const server = node.identity.serverId
-  node.events.listen({
-    name: 'witness',
-    types: [EVENT_TYPE],
-    onEvent: async ({ entityId: subject }) => {
-      if (events.has(subject)) return
-      await witness.write({ type: 'event', server, at: now(), subject })
-      events.add(subject)
+  const clients = new Clients(environment, operations, {
+    server,
+    isClone,
+    seed,
+    lastNumber,
+    now: witness.now,
+  })
+  const repeat = (operation: Operation) => operations.perform(operation, { isRepeated: true })
+  // A retry under the same id reveals whether the operation had taken effect before the crash.
+  if (isToRepeat)
+    for (const operation of before.filter(isOperation).filter(isUnfinished))
+      operations.track(repeat(operation))
+  return {
+    get completed() {
+      return operations.count
     },
-  })
-  node.on('compensated', async ({ id }) => {
-    await witness.write({ type: 'compensation', server, at: now(), subject: id })
-    // Only after the log says that the player gave the items back: after a crash before that, it is reported again.
-    node.withdrawals.acknowledge(id)
-  })
-  node.on('leader', ({ serverId = '' }) =>
-    witness.write({ type: 'leader', server, at: now(), subject: serverId }),
-  )
-  const sample = async () => {
-    const view = node.raft.view()
-    if (view?.groupId)
-      await witness.write({ type: 'raft', server, at: now(), term: view.term, commit: view.commitIndex })
-    real.scheduler.after(PROGRESS_INTERVAL_MS, sample)
-  }
-  void sample()
-}
-
-/** So it becomes known whether it had happened. */
-function repeat(operation: Operation): void {
-  const { operations } = required()
-  operations.track(operations.perform(operation, { isRepeated: true }))
-}
-
-async function startNode(
-  build: Build,
-  params: StartParams,
-  environment: RoutedEnvironment,
-): Promise<MeshNode> {
-  const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend, previous } = params
-  return build.MeshNode.start({
-    clusterId,
-    serverId,
-    secret: Uint8Array.from(Buffer.from(secret, 'hex')),
-    dataDir,
-    ...(backend
-      ? { backend }
-      : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
-    ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
-    environment,
-    logger: await createLogger(processContext(), 'error', 'text'),
-  })
-}
-
-/** False: the harness should ask again. Every other error ends the run with its cause. */
-async function succeeds(work: Promise<unknown>): Promise<boolean> {
-  try {
-    await work
-    return true
-  } catch (error) {
-    if (!(error instanceof required().build.SiloMeshError)) throw error
-    const isStillAlive = error.code === 'CONFLICT' || ('reason' in error && error.reason === 'alive')
-    if (isStillAlive || error.retryable || error.indeterminate) return false
-    throw error
+    setUp: () => setUp(node),
+    play: () => clients.play(),
+    rest: () => clients.rest(),
+    conclude: async () => {
+      const own = (await witness.read()).filter(isOperation)
+      await Promise.all(own.filter(isLeftToUndo).map(repeat))
+    },
   }
 }
 
-function isOperation(line: HistoryLine): line is Operation {
-  return 'id' in line
-}
-
-/** A lock is gone with its holder. Events and keys have no id of the caller's, so a repetition would be another write. */
+/** A lock dies with its holder. Events and keys take no operation id, so a retry would be a second write. */
 function isUnfinished(operation: Operation): boolean {
   const { type, outcome } = operation
   if (type === 'lock' || type === 'publish' || 'key' in operation) return false
@@ -183,15 +45,7 @@ function isUnfinished(operation: Operation): boolean {
   return outcome === 'unknown' || isOpen
 }
 
-function required(): NonNullable<typeof running> {
-  if (!running) throw new Error('the node has not been started')
-  return running
+/** A fault may refuse an undo, as a full disk does. An application would try again, so the clients do too. */
+function isLeftToUndo(operation: Operation): boolean {
+  return operation.type === 'checkpoint' && operation.mark !== undefined && !operation.undone
 }
-
-function reportProgress(): void {
-  const { environment, operations } = required()
-  say({ operations: operations.count })
-  environment.scheduler.after(PROGRESS_INTERVAL_MS, reportProgress)
-}
-
-const say = serveCalls<Methods, Progress>(handlers)

@@ -54,7 +54,7 @@ There must also have been something to lose: every server has played and built, 
     // Loaded on demand, because no other command needs the harness.
     const { runDemo } = await import('../../chaos/demo/run-demo.js')
     const { isGood, printReport, toJson } = await import('../../chaos/demo/report.js')
-    const result = await runDemo(context, { backend, seconds, seed, keep })
+    const result = await runDemo(context, { ...(backend && { backend }), seconds, seed, keep })
     printReport(json ? context.stderr : context.stdout, context.variables, result)
     if (json) printJson(context.stdout, { ...toJson(result) })
     setExitCode(isGood(result) ? ExitCode.ok : ExitCode.failed)

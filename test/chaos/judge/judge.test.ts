@@ -422,7 +422,11 @@ t.test('what nobody can know is held against nobody', async (t) => {
   } as const
   t.equal(findings({ operations: [unknown] }).verdict, 'pass')
   t.equal(findings({ operations: [unknown], quantities: { gem: 5 } }).verdict, 'pass')
-  t.equal(findings({ operations: [unknown], quantities: { gem: 4 } }).verdict, 'pass', 'between the two')
+  t.equal(
+    findings({ operations: [unknown], quantities: { gem: 4 } }).verdict,
+    'fail',
+    'a deposit cannot happen in part',
+  )
   t.equal(findings({ operations: [unknown], quantities: { gem: 6 } }).verdict, 'fail')
   const notices = [300, 310].map((at) => ({ type: 'compensation', server: 's1', at, subject: 'w' }) as const)
   const back = {

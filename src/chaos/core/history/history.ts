@@ -55,6 +55,15 @@ export function parseHistory(text: string): History {
   const last = lines.pop() as unknown as { type: string; lines: number } | undefined
   if (last?.type !== 'end' || last.lines !== lines.length)
     throw new HistoryError(`the history is cut off after line ${lines.length + 1}: its last line is missing`)
+  return byType(lines)
+}
+
+/** Returns the history that these lines would give if they were written and parsed again. @throws HistoryError */
+export function historyOf(lines: readonly HistoryLine[]): History {
+  return byType(lines.map((line, index) => ({ ...line, line: index + 1 })))
+}
+
+function byType(lines: readonly Numbered<HistoryLine>[]): History {
   const [run] = lines
   if (run?.type !== 'run') throw new HistoryError('line 1: a history begins with the facts of its run')
   const ofType = <Line extends HistoryLine>(...types: string[]) =>

@@ -140,6 +140,8 @@ export interface RaftSample {
   readonly at: number
   readonly term: number
   readonly commit: number
+  /** The leader of that term, if this server knows it. */
+  readonly leader?: string
 }
 
 /** A process began to serve. */
@@ -195,3 +197,17 @@ export interface RunFacts {
 }
 
 export type HistoryLine = RunFacts | Operation | Notice | RaftSample | Start | Fault | FinalRead
+
+export function isOperation(line: HistoryLine): line is Operation {
+  return 'id' in line
+}
+
+/** Returns whether the operation is an acknowledged provisional withdrawal that is neither confirmed nor compensated. */
+export function isUnsettled<Line extends Operation>(operation: Line): operation is Line & Withdrawal {
+  return (
+    operation.type === 'withdraw' &&
+    operation.outcome === 'ok' &&
+    !operation.backed &&
+    operation.settled === undefined
+  )
+}

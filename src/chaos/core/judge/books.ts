@@ -14,6 +14,9 @@ export interface ItemBook {
   readonly changes: { operation: Numbered<Operation>; amount: number; isCertain: boolean }[]
 }
 
+/** With more uncertain changes of one item, any quantity between the bounds is accepted, instead of trying each subset. */
+const MAX_UNCERTAIN = 12
+
 export function keyOf({ storage, item }: Pick<ItemAmount, 'storage' | 'item'>): string {
   return `${storage}\n${item}`
 }
@@ -47,6 +50,36 @@ export function bookItems(history: History): Map<string, ItemBook> {
     }
   }
   return books
+}
+
+/**
+ * Returns each final quantity that some subset of the uncertain changes explains, with the sizes of those subsets, or
+ * undefined if there are too many to try.
+ */
+export function outcomesOf({ changes }: ItemBook): Map<number, Set<number>> | undefined {
+  const uncertain = changes.filter(({ isCertain }) => !isCertain)
+  if (uncertain.length > MAX_UNCERTAIN) return undefined
+  const certain = changes.reduce((sum, { amount, isCertain }) => (isCertain ? sum + amount : sum), 0)
+  let subsets = [{ quantity: certain, size: 0 }]
+  for (const { amount } of uncertain)
+    subsets = subsets.flatMap((subset) => [
+      subset,
+      { quantity: subset.quantity + amount, size: subset.size + 1 },
+    ])
+  const outcomes = new Map<number, Set<number>>()
+  for (const { quantity, size } of subsets)
+    outcomes.set(quantity, (outcomes.get(quantity) ?? new Set<number>()).add(size))
+  return outcomes
+}
+
+/** Returns how far a final quantity is above the nearest one that the history explains. It is negative if items are lost. */
+export function deviationOf(book: ItemBook, quantity: number): number {
+  if (quantity <= book.least) return quantity - book.least
+  if (quantity >= book.most) return quantity - book.most
+  const distances = [...(outcomesOf(book)?.keys() ?? [quantity])].map((possible) => quantity - possible)
+  return distances.reduce((nearest, distance) =>
+    Math.abs(distance) < Math.abs(nearest) ? distance : nearest,
+  )
 }
 
 function changesOf(operation: Operation): readonly ItemAmount[] {

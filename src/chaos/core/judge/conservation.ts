@@ -1,4 +1,4 @@
-import { bookItems, type ItemBook, shownBy } from './books.js'
+import { bookItems, deviationOf, type ItemBook, shownBy } from './books.js'
 import { type Check, type CheckResult, type Finding, failIfAny, linesOf, MAX_NAMED, named } from './check.js'
 
 /** Per item: the quantity at the end is what was put in, less what was taken out. */
@@ -9,8 +9,9 @@ export const conservation: Check = (history): CheckResult => {
     const shown = shownBy({ quantities })
     for (const [key, book] of books) {
       const quantity = shown.get(key) ?? 0
-      const isLost = quantity < book.least && book.isWithdrawn
-      if (isLost || quantity > book.most) findings.push(explain(server, line, book, quantity))
+      // The check of durability reports the loss of items that nobody has withdrawn.
+      if (quantity < book.least && !book.isWithdrawn) continue
+      if (deviationOf(book, quantity) !== 0) findings.push(explain(server, line, book, quantity))
     }
     for (const [key, quantity] of shown) {
       if (quantity === 0 || books.has(key)) continue
@@ -22,15 +23,18 @@ export const conservation: Check = (history): CheckResult => {
 }
 
 function explain(server: string, line: number, book: ItemBook, quantity: number): Finding {
-  const isLost = quantity < book.least
-  const bound = isLost ? book.least : book.most
-  const missing = Math.abs(quantity - bound)
+  const deviation = deviationOf(book, quantity)
+  const isLost = deviation < 0
+  const missing = Math.abs(deviation)
   // Lost: a deposit is gone, or a withdrawal counts twice. Too many: the other way round.
   const fitting = book.changes.filter(({ amount }) => Math.abs(amount) === missing)
   const suspects = (fitting.length > 0 ? fitting : book.changes.slice(-MAX_NAMED)).map(
     ({ operation }) => operation,
   )
-  const expected = book.least === book.most ? `${bound}` : `${book.least} to ${book.most}`
+  const expected =
+    book.least === book.most
+      ? `${book.least}`
+      : `${book.least} to ${book.most}, at the nearest ${quantity - deviation}`
   const what = isLost ? `${missing} lost` : `${missing} too many`
   const text = `${server} shows ${quantity} of ${book.storage}/${book.item} where the history gives ${expected}: ${what}. Look at ${named(suspects)}`
   return { text, lines: [line, ...linesOf(suspects)] }

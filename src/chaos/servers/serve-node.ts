@@ -1,0 +1,190 @@
+import { NODE_OPTIONS } from '../../node/config/node-options.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { machineMs } from '../../platform/machine-time.js'
+import { createRealEnvironment } from '../../platform/real-environment.js'
+import { processContext } from '../../terminal/context.js'
+import { createLogger } from '../../terminal/logs.js'
+import { isOperation } from '../core/history/records.js'
+import type { Handlers } from '../processes/calls.js'
+import { serveCalls } from '../processes/serve-calls.js'
+import { describeState, everyId } from '../processes/server-state.js'
+import { type Build, loadBuild } from './build.js'
+import { STATE_KEYS } from './clients.js'
+import { FaultyDisk } from './faulty-disk.js'
+import type { Methods, Progress, StartParams } from './messages.js'
+import { EVENT_TYPE, readState } from './operations.js'
+import { type RoutedEnvironment, routedEnvironment } from './routed-environment.js'
+import { SlowTicks } from './slow-ticks.js'
+import { Witness } from './witness.js'
+import type { Workload, WorkloadContext } from './workload.js'
+
+const PROGRESS_INTERVAL_MS = 200
+
+const real = createRealEnvironment()
+const slowTicks = new SlowTicks(real.scheduler)
+
+let running:
+  | {
+      readonly environment: RoutedEnvironment
+      readonly build: Build
+      readonly faulty: FaultyDisk
+      readonly node: MeshNode
+      readonly workload: Workload
+      readonly events: ReadonlySet<string>
+    }
+  | undefined
+
+/**
+ * Makes this process a server of the harness: it starts a node on request, runs a workload on it and injects faults.
+ * `ownHandlers` returns the calls that only this workload answers.
+ */
+export function serveNode<Own extends Workload>(
+  open: (context: WorkloadContext) => Own,
+  ownHandlers: (workload: () => Own) => object,
+): void {
+  const report = serveCalls<Methods, Progress>({
+    ...handlers,
+    ...ownHandlers(() => required().workload as Own),
+    start: async (params) => {
+      await start(params, open)
+      reportProgress()
+      return { port: required().environment.port() }
+    },
+  })
+  const reportProgress = () => {
+    report({ operations: required().workload.completed })
+    real.scheduler.after(PROGRESS_INTERVAL_MS, reportProgress)
+  }
+}
+
+const handlers: Handlers<Omit<Methods, 'start'>> = {
+  setUp: async () => required().workload.setUp?.(),
+  play: async () => required().workload.play(),
+  rest: async () => {
+    await required().workload.rest()
+    await required().node.flush()
+  },
+  conclude: async () => {
+    await required().workload.conclude()
+    await required().node.flush()
+  },
+  state: async () => describeState(required().node),
+  events: async () => required().events.size,
+  read: async () => {
+    const { node } = required()
+    const quantities = node
+      .storageIds()
+      .flatMap(({ id }) =>
+        [...node.storage(id).items()].map(({ item, quantity }) => [id, item, quantity.toString()] as const),
+      )
+    const state = Object.fromEntries(STATE_KEYS.map((key) => [key, readState(node, key)]))
+    return {
+      quantities,
+      state,
+      anchors: await everyId(node.anchors),
+      transfers: await everyId(node.transfers),
+    }
+  },
+  clock: async ({ offsetMs }) => required().environment.setClockOffset(offsetMs),
+  disk: async (condition) => required().faulty.set(condition),
+  tear: () => required().faulty.tear(),
+  slowTicks: async (isSlow) => slowTicks.set(isSlow),
+  retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
+  takeOver: () => succeeds(required().node.members.takeOver()),
+  stop: async () => required().node.stop(),
+}
+
+async function start(params: StartParams, open: (context: WorkloadContext) => Workload): Promise<void> {
+  const { serverId: server, originMs, witnessLog, isClone = false } = params
+  const build = await loadBuild(params.previous)
+  const ofBuild = build.createRealEnvironment()
+  const faulty = new FaultyDisk(ofBuild, build)
+  const environment = routedEnvironment({ ...ofBuild, disk: faulty.disk }, params.routes)
+  const now = () => Math.round((machineMs() - originMs) * 10) / 10
+  const witness = await Witness.open(real.disk, witnessLog, now)
+  const before = await witness.read()
+  const node = await startNode(build, params, environment)
+  await witness.write({ type: 'start', server, at: now() })
+  const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
+  if (!isClone) observe(node, witness, events)
+  const lastNumber = before
+    .filter(isOperation)
+    .reduce((last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))), 0)
+  const workload = open({ environment, node, witness, params, before, lastNumber })
+  running = { environment, build, faulty, node, workload, events }
+}
+
+/** Writes down what the node reports by itself. */
+function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
+  const { now } = witness
+  const server = node.identity.serverId
+  node.events.listen({
+    name: 'witness',
+    types: [EVENT_TYPE],
+    onEvent: async ({ entityId: subject }) => {
+      if (events.has(subject)) return
+      await witness.write({ type: 'event', server, at: now(), subject })
+      events.add(subject)
+    },
+  })
+  node.on('compensated', async ({ id }) => {
+    await witness.write({ type: 'compensation', server, at: now(), subject: id })
+    // Only after the log says that the player gave the items back: after a crash before that, it is reported again.
+    node.withdrawals.acknowledge(id)
+  })
+  node.on('leader', ({ serverId = '' }) =>
+    witness.write({ type: 'leader', server, at: now(), subject: serverId }),
+  )
+  const sample = async () => {
+    const view = node.raft.view()
+    if (view?.groupId)
+      await witness.write({
+        type: 'raft',
+        server,
+        at: now(),
+        term: view.term,
+        commit: view.commitIndex,
+        ...(view.leader !== undefined && { leader: view.leader }),
+      })
+    real.scheduler.after(PROGRESS_INTERVAL_MS, sample)
+  }
+  void sample()
+}
+
+async function startNode(
+  build: Build,
+  params: StartParams,
+  environment: RoutedEnvironment,
+): Promise<MeshNode> {
+  const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend, previous } = params
+  return build.MeshNode.start({
+    clusterId,
+    serverId,
+    secret: Uint8Array.from(Buffer.from(secret, 'hex')),
+    dataDir,
+    ...(backend
+      ? { backend }
+      : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
+    ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
+    environment,
+    logger: await createLogger(processContext(), 'error', 'text'),
+  })
+}
+
+/** False: the harness should ask again. Every other error ends the run with its cause. */
+async function succeeds(work: Promise<unknown>): Promise<boolean> {
+  try {
+    await work
+    return true
+  } catch (error) {
+    if (!(error instanceof required().build.SiloMeshError)) throw error
+    const isStillAlive = error.code === 'CONFLICT' || ('reason' in error && error.reason === 'alive')
+    if (isStillAlive || error.retryable || error.indeterminate) return false
+    throw error
+  }
+}
+
+function required(): NonNullable<typeof running> {
+  if (!running) throw new Error('the node has not been started')
+  return running
+}
