@@ -4,7 +4,7 @@ import { readTextFile, writeTextFile } from '../base/util/text-file.js'
 import type { CommandContext } from '../terminal/context.js'
 import { type Figures, figuresOf } from './core/figures.js'
 import { type History, HistoryError, parseHistory } from './core/history/history.js'
-import { judge } from './core/judge/judge.js'
+import { judge, type Verdict } from './core/judge/judge.js'
 import { runScenario, type ScenarioOptions } from './harness/run-scenario.js'
 import { ChaosInputError } from './input-error.js'
 import { ProcessFailure } from './processes/forked-program.js'
@@ -20,6 +20,9 @@ const MAX_HISTORY_BYTES = 512 * 1024 * 1024
 export type RunSummary = {
   readonly scenario: string
   readonly verdict: 'pass' | 'fail' | 'unknown'
+  /** Items; null if the scenario could not be played. */
+  readonly lost: number | null
+  readonly duplicated: number | null
   readonly operations: number
   readonly acknowledged: number
   readonly faults: number
@@ -103,17 +106,17 @@ function whyUnfit({ name, needs }: Scenario, options: RunAllOptions): string | u
 }
 
 async function summarize(context: CommandContext, history: History, path: string): Promise<RunSummary> {
-  const { verdict, checks } = judge(history)
-  const directory = dirname(path)
-  const name = `${basename(path, '.jsonl')}.html`
-  await writeReport(context.environment.disk, { directory, name }, history, { verdict, checks })
-  const report = join(directory, name)
-  printVerdict(context, history, { verdict, checks }, report)
+  const judged = judge(history)
+  const { verdict, checks, tally } = judged
+  const report = await tryToReport(context, history, judged, path)
+  printVerdict(context, history, judged, report ?? path)
   const { run, operations, faults } = history
   const { rested, converged } = run
   return {
     scenario: run.scenario,
     verdict,
+    lost: tally.lost,
+    duplicated: tally.duplicated,
     operations: operations.length,
     acknowledged: operations.filter(({ outcome }) => outcome === 'ok').length,
     faults: faults.length,
@@ -124,8 +127,28 @@ async function summarize(context: CommandContext, history: History, path: string
   }
 }
 
+/** Returns the path of the report, or null if it cannot be written. That must not cost the verdict of a long run. */
+async function tryToReport(
+  context: CommandContext,
+  history: History,
+  verdict: Verdict,
+  path: string,
+): Promise<string | null> {
+  const directory = dirname(path)
+  const name = `${basename(path, '.jsonl')}.html`
+  try {
+    await writeReport(context.environment.disk, { directory, name }, history, verdict)
+    return join(directory, name)
+  } catch (error) {
+    context.stderr.write(`  the report could not be written: ${String(error)}\n`)
+    return null
+  }
+}
+
 function notPlayed(scenario: string, { message }: Error): RunSummary {
   const nothing = {
+    lost: null,
+    duplicated: null,
     operations: 0,
     acknowledged: 0,
     faults: 0,

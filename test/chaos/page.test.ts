@@ -31,9 +31,13 @@ t.test(TITLE, { skip: withoutChromium }, async (t) => {
   for (const colorScheme of ['light', 'dark'] as const) {
     for (const [size, viewport] of Object.entries(SIZES)) {
       const { page, complaints } = await open(browser, path, { colorScheme, viewport })
-      t.match(await page.locator('#verdict').textContent(), /^Failed.*5 of vault\/<b>gold/)
+      t.match(
+        await page.locator('#verdict').textContent(),
+        /^0 items lost, 5 duplicated\. Failed.*5 of vault\/<b>gold/,
+      )
       t.equal(await page.locator('.lane canvas').count(), history.run.servers.length + 3)
       t.same(await page.locator('#ledger td').allTextContents(), ['825', '0', '825', '825', '825', '825'])
+      t.same(await page.locator('#accepted small').allTextContents(), ['side A', 'side B', 'side B'])
       for (const server of [...history.run.servers, 'term', 'commit'])
         t.ok(await page.locator('.lane h3', { hasText: server }).isVisible(), `${server} has a lane`)
       const overflow = await page.evaluate('document.documentElement.scrollWidth - innerWidth')

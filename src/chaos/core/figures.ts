@@ -8,7 +8,7 @@ export type Figures = Record<string, string | number | null>
 export function figuresOf(history: History): Figures {
   const { faults, operations, run } = history
   const { converged, rested } = run
-  const { checks, verdict } = judge(history)
+  const { checks, tally, verdict } = judge(history)
   const spans = new Map<string, number[]>()
   for (const { end, outcome, start, type } of operations)
     if (outcome === 'ok' && end !== undefined) addTo(spans, type, end - start)
@@ -16,6 +16,8 @@ export function figuresOf(history: History): Figures {
     scenario: run.scenario,
     backend: run.backend ?? 'links',
     verdict,
+    lost: tally.lost,
+    duplicated: tally.duplicated,
     failed_checks: checks.filter((check) => check.verdict === 'fail').length,
     servers: run.servers.length,
     faults: faults.length,

@@ -40,9 +40,8 @@ export interface DemoJson {
 }
 
 export function isGood(result: DemoResult): boolean {
-  const { converged, findings, withdrawals, audit } = result
-  const isAllSettled = withdrawals.provisional === withdrawals.confirmed + withdrawals.compensated
-  const isNothingWrong = findings.length === 0 && isAllSettled && audit.isBalanced && audit.overdrawn === 0
+  const { converged, findings, audit } = result
+  const isNothingWrong = findings.length === 0 && audit.isBalanced && audit.overdrawn === 0
   return converged && isNothingWrong && hasHappened(result)
 }
 

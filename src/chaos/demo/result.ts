@@ -7,6 +7,8 @@ import type { Check } from '../core/judge/check.js'
 import { conservation } from '../core/judge/conservation.js'
 import { convergence } from '../core/judge/convergence.js'
 import { durability } from '../core/judge/durability.js'
+import { finalState } from '../core/judge/final-state.js'
+import { withdrawalsSettle } from '../core/judge/settlements.js'
 import { type Tally, tallyItems } from '../core/judge/tally.js'
 import { type AuditRow, type AuditVerdict, judgeAudits } from './audit-verdict.js'
 import { isChest } from './chests.js'
@@ -14,7 +16,14 @@ import type { DemoCounts } from './scenario.js'
 import { UPDATE } from './update.js'
 
 /** The checks of the harness that apply to what players and builders do. */
-const CHECKS: readonly Check[] = [convergence, conservation, durability, backedWithdrawals]
+const CHECKS: readonly Check[] = [
+  convergence,
+  conservation,
+  durability,
+  backedWithdrawals,
+  withdrawalsSettle,
+  finalState,
+]
 const ALL_CHESTS = 'all-chests'
 
 /** The item operations of one server, and what it shows at the end. */

@@ -9,6 +9,7 @@ export interface Deed {
   readonly down?: readonly string[]
   readonly lostDisk?: readonly string[]
   readonly cloned?: string
+  readonly sides?: readonly [readonly string[], readonly string[]]
   /** Does it, and gives the way back, which says what was seen of the fault. */
   begin(): Promise<() => Promise<readonly string[]>>
 }
@@ -29,7 +30,7 @@ export class LastingFault implements Fault {
 
   async begin(): Promise<() => Promise<void>> {
     const { stage, lasting, deed } = this
-    const { title, servers, down = [], lostDisk = [], cloned } = deed
+    const { title, servers, down = [], lostDisk = [], cloned, sides } = deed
     stage.progress.begin(title)
     const start = stage.now()
     const mend = await stage.orEnd(deed.begin())
@@ -47,6 +48,7 @@ export class LastingFault implements Fault {
           down,
           lostDisk,
           ...(cloned && { cloned }),
+          ...(sides && { sides }),
           effects,
         })
         stage.progress.done()

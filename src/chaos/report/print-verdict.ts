@@ -3,6 +3,8 @@ import { painter } from '../../terminal/output.js'
 import type { History } from '../core/history/history.js'
 import type { CheckVerdict } from '../core/judge/check.js'
 import type { Verdict } from '../core/judge/judge.js'
+import { describeTally } from '../core/judge/tally.js'
+import { refusalsOf } from '../core/refusals.js'
 
 const MAX_FINDINGS = 5
 const TONES = { pass: 'good', fail: 'bad', unknown: 'doubtful', none: 'dim' } as const
@@ -13,19 +15,29 @@ const WORDS: Readonly<Record<CheckVerdict, string>> = {
   none: 'nothing to check',
 }
 
-/** For people, on stderr: what was checked, and what speaks against it. */
+/** Prints on stderr the items lost and duplicated, each check with its findings, the refusals and the verdict. */
 export function printVerdict(
   { stderr, variables }: CommandContext,
-  { operations, faults }: History,
-  { verdict, checks }: Verdict,
+  history: History,
+  { verdict, checks, tally }: Verdict,
   path: string,
 ): void {
   const paint = painter(stderr, variables)
+  stderr.write(`  ${paint(describeTally(tally), tally.lost + tally.duplicated > 0 ? 'bad' : 'strong')}\n`)
+  const width = Math.max(...checks.map((check) => WORDS[check.verdict].length))
   for (const { name, verdict, checked, findings } of checks) {
-    stderr.write(`  ${paint(WORDS[verdict], TONES[verdict])}  ${name} (${checked.toLocaleString('en')})\n`)
+    stderr.write(`  ${paint(WORDS[verdict].padEnd(width), TONES[verdict])}  ${name} (${number(checked)})\n`)
     for (const { text } of findings.slice(0, MAX_FINDINGS)) stderr.write(`        ${text}\n`)
     if (findings.length > MAX_FINDINGS) stderr.write(`        and ${findings.length - MAX_FINDINGS} more\n`)
   }
-  const count = `${operations.length.toLocaleString('en')} operations, ${faults.length} faults`
+  for (const { code, count, duringFaults, reason, types } of refusalsOf(history))
+    stderr.write(
+      `  ${number(count)} refused with ${code} (${types.join(', ')}; ${number(duringFaults)} during faults)${reason && `: ${reason}`}\n`,
+    )
+  const count = `${number(history.operations.length)} operations, ${history.faults.length} faults`
   stderr.write(`  ${paint(WORDS[verdict].toUpperCase(), TONES[verdict])}: ${count}; ${path}\n`)
+}
+
+function number(value: number): string {
+  return value.toLocaleString('en')
 }

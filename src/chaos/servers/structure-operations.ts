@@ -4,6 +4,7 @@ import {
   type KeyUse,
   MOVED_FROM,
   MOVED_TO,
+  SHARED_ENTITIES,
   type TransferChange,
 } from '../core/history/records.js'
 
@@ -12,11 +13,7 @@ export const STRONG_TIMEOUT_MS = 4_000
 const OPTIONS = { timeoutMs: STRONG_TIMEOUT_MS }
 const SET_UP = { timeoutMs: 60_000 }
 
-const [FROM, TO, TRANSFER] = [1, 2, 3].map((last) => `00000000-0000-4000-8000-00000000000${last}`) as [
-  string,
-  string,
-  string,
-]
+const { from: FROM, to: TO, transfer: TRANSFER } = SHARED_ENTITIES
 const ROUTE = { from: FROM, to: TO, items: ['parcel:*'], rate: 1_000 }
 
 /** Two anchors and a transfer between them, which all clients share. */

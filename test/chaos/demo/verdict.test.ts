@@ -132,8 +132,8 @@ t.test(
         (leader, term) => ({ type: 'raft', server: 's1', at: 0, commit: 0, term, leader }) as const,
       ),
     ]
-    const ending = (quantity: number, anchors = ['a']): DemoResult => ({
-      ...result(lines, { quantities: [['s', 'a:b', String(quantity)]], anchors }),
+    const ending = (quantity: number, anchors = ['a'], more: readonly HistoryLine[] = []): DemoResult => ({
+      ...result([...lines, ...more], { quantities: [['s', 'a:b', String(quantity)]], anchors }),
       movedItems: { put: 64, moved: 60 },
     })
     const base = ending(10)
@@ -180,7 +180,7 @@ t.test(
     t.equal(isGood(ending(10, [])), false, 'the anchor is lost')
     t.equal(isGood({ ...base, audit: { ...base.audit, overdrawn: 1 } }), false)
     t.equal(isGood({ ...base, audit: { ...base.audit, isBalanced: false } }), false)
-    t.equal(isGood({ ...base, withdrawals: { ...base.withdrawals, provisional: 1 } }), false, 'one is open')
+    t.equal(isGood(ending(9, ['a'], [change(-1, { backed: false })])), false, 'one is open')
     t.equal(isGood({ ...base, leaderChanges: 0 }), false, 'the kill of a leader changes it')
     t.equal(isGood({ ...base, movedItems: { put: 64, moved: 0 } }), false, 'nothing moved')
     t.equal(isGood({ ...base, structure: { ...base.structure, acknowledged: 0 } }), false, 'nothing built')

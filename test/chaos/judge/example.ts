@@ -23,6 +23,7 @@ export interface Planted {
   /** Storage, item and quantity outside of the vault. */
   readonly elsewhere?: FinalRead['quantities']
   readonly anchors?: readonly string[]
+  readonly state?: FinalRead['state']
   readonly effects?: readonly string[]
 }
 
@@ -47,9 +48,23 @@ export function example(planted: Planted = {}): History {
   const read = (server: string): HistoryLine => {
     const shown = { bread: bread.length, ...quantities, ...(server === 's3' && planted.quantitiesOfS3) }
     const rows = Object.entries(shown).map(([item, quantity]) => ['vault', item, String(quantity)] as const)
-    return { type: 'read', server, at: 2_000, quantities: [...rows, ...(planted.elsewhere ?? [])], anchors }
+    return {
+      type: 'read',
+      server,
+      at: 2_000,
+      quantities: [...rows, ...(planted.elsewhere ?? [])],
+      anchors,
+      state: planted.state ?? {},
+    }
   }
-  const fault = { servers: ['s1'], down: [], lostDisk: [], effects, ...FAULT }
+  const fault = {
+    servers: SERVERS,
+    sides: [['s1'], ['s2', 's3']],
+    down: [],
+    lostDisk: [],
+    effects,
+    ...FAULT,
+  } as const
   return parseHistory(
     formatHistory([
       {

@@ -10,6 +10,19 @@ import { example, FAULT, type Planted } from './example.js'
 
 const VAULT = { storage: 'vault' } as const
 
+const OPEN_WITHDRAWAL = {
+  type: 'withdraw',
+  id: 's1-open',
+  item: 'bread',
+  amount: 10,
+  mode: 'optimistic',
+  backed: false,
+  withdrawal: 'w',
+  ...VAULT,
+} as const
+const CHECKPOINT = { type: 'checkpoint', id: 's1-save', item: 'gem', amount: 3, mark: 'm', ...VAULT } as const
+const SET_STATE = { type: 'set-state', id: 's1-set', key: 'motd' } as const
+
 function findings(planted: Planted): {
   readonly verdict: string
   readonly failed: string[]
@@ -70,6 +83,60 @@ const DEFECTS: readonly (readonly [
   names: readonly string[],
   planted: Planted,
 ])[] = [
+  [
+    'a withdrawal that never settles',
+    'provisional withdrawals settle',
+    ['s1-open (withdraw', 'never settled', '10 too many'],
+    { operations: [OPEN_WITHDRAWAL] },
+  ],
+  [
+    'a withdrawal that never settles, though its items are gone',
+    'provisional withdrawals settle',
+    ['s1-open (withdraw'],
+    { operations: [OPEN_WITHDRAWAL], quantities: { bread: 815 } },
+  ],
+  [
+    'a checkpoint that is never undone',
+    'checkpoints are undone',
+    ['s1-save (checkpoint', '3 too many'],
+    { operations: [{ ...CHECKPOINT, undone: false }], quantities: { gem: 3 } },
+  ],
+  [
+    'a checkpoint whose undo is refused for good',
+    'checkpoints are undone',
+    ['s1-save (checkpoint'],
+    { operations: [{ ...CHECKPOINT, outcome: 'failed' }], quantities: { gem: 3 } },
+  ],
+  [
+    'a final value that nobody wrote',
+    'the final state was written',
+    ['s9-1 as motd'],
+    { state: { motd: 's9-1' } },
+  ],
+  [
+    'a final value that was written to another key',
+    'the final state was written',
+    ['s1-set as weather'],
+    { operations: [SET_STATE], state: { weather: 's1-set' } },
+  ],
+  [
+    'a final value whose write was refused',
+    'the final state was written',
+    ['s1-set as motd'],
+    { operations: [{ ...SET_STATE, outcome: 'failed' }], state: { motd: 's1-set' } },
+  ],
+  [
+    'a written key that ends empty',
+    'the final state was written',
+    ['s1-set (set-state'],
+    { operations: [SET_STATE], state: { motd: '' } },
+  ],
+  [
+    'an anchor that nobody created',
+    'the final state was written',
+    ['nobody created, such as ghost'],
+    { anchors: ['ghost'] },
+  ],
   [
     'a stale linearizable read',
     'strong keys are linearizable',
@@ -476,6 +543,29 @@ t.test('a lost disk excuses only what no majority held', async (t) => {
   t.equal(noneEnough({ ...during, operations: [gem], quantities: {} }), 'pass', 'only that disk had it')
   t.equal(noneEnough({ ...during, operations: [gem, later] }), 'fail', 'a majority held what came later')
   t.equal(noneEnough({ operations: [gem] }), 'fail', 'no disk was lost')
+})
+
+t.test('only the loss of its own disk excuses a server from settling and undoing', async (t) => {
+  const failed = (server: string, start: number) => {
+    const names = { servers: [server], down: [server], lostDisk: [server] }
+    const loss: Fault = { type: 'fault', title: 'lost', start, end: start + 5, effects: ['files'], ...names }
+    const operations = [OPEN_WITHDRAWAL, { ...CHECKPOINT, outcome: 'unknown' } as const]
+    return findings({ operations, lines: [loss], quantities: { gem: 3 } }).failed.filter((name) =>
+      /settle|undone/.test(name),
+    )
+  }
+  t.same(failed('s1', 1_101), [])
+  t.equal(failed('s2', 1_101).length, 2, 'the disk of another server')
+  t.equal(failed('s1', 10).length, 2, 'a loss before the operations')
+})
+
+t.test('an ending that the operations explain passes', async (t) => {
+  const verdict = (planted: Planted) => findings(planted).verdict
+  t.equal(verdict({ operations: [{ ...CHECKPOINT, undone: true }] }), 'pass')
+  t.equal(verdict({ operations: [{ ...CHECKPOINT, outcome: 'failed' }] }), 'pass', 'it made no deposit')
+  t.equal(verdict({ operations: [SET_STATE], state: { motd: 's1-set', weather: '' } }), 'pass')
+  for (const motd of ['', 's1-set'])
+    t.equal(verdict({ operations: [{ ...SET_STATE, outcome: 'unknown' }], state: { motd } }), 'pass')
 })
 
 t.test('a run that shows nothing is unknown', async (t) => {

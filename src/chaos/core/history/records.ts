@@ -80,6 +80,13 @@ export interface TransferChange extends Attempt {
 export const MOVED_FROM = 'hopper'
 export const MOVED_TO = 'chest'
 
+/** The ids of the two anchors and the transfer that exist before the clients start. */
+export const SHARED_ENTITIES = {
+  from: '00000000-0000-4000-8000-000000000001',
+  to: '00000000-0000-4000-8000-000000000002',
+  transfer: '00000000-0000-4000-8000-000000000003',
+} as const
+
 /** A linearizable operation on an anchor or a transfer that all clients share. A write stores its own id. */
 export interface KeyUse extends Attempt {
   readonly type: 'write-key' | 'read-key'
@@ -164,6 +171,8 @@ export interface Fault {
   readonly lostDisk: readonly string[]
   /** The server whose name a second process had. */
   readonly cloned?: string
+  /** The two groups that a cut separates, in one direction or in both. */
+  readonly sides?: readonly [readonly string[], readonly string[]]
   /** What the harness has seen of it. Empty: perhaps it has disturbed nobody. */
   readonly effects: readonly string[]
 }

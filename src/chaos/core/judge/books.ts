@@ -1,6 +1,6 @@
 import type { History, Numbered } from '../history/history.js'
 import { type FinalRead, type ItemAmount, MOVED_FROM, MOVED_TO, type Operation } from '../history/records.js'
-import { lostDisks } from './lost-disks.js'
+import { forgottenWithDisk, lostDisks } from './lost-disks.js'
 
 /** What the history says of one item in one storage. */
 export interface ItemBook {
@@ -34,12 +34,13 @@ export function shownBy({ quantities }: Pick<FinalRead, 'quantities'>): Map<stri
 export function bookItems(history: History): Map<string, ItemBook> {
   const books = new Map<string, ItemBook>()
   const mayBeLost = lostDisks(history)
+  const isForgotten = forgottenWithDisk(history)
   for (const operation of history.operations) {
-    const certainty = certaintyOf(operation)
+    const certainty = certaintyOf(operation, isForgotten(operation))
     // A compensation may be gone with its disk, while others have the withdrawal.
     if (certainty === 'no' && (operation.outcome === 'failed' || !mayBeLost(operation))) continue
     const isCertain = certainty === 'yes' && !mayBeLost(operation)
-    for (const { storage, item, amount } of changesOf(operation)) {
+    for (const { storage, item, amount } of changesOf(operation, isForgotten(operation))) {
       const key = keyOf({ storage, item })
       const book = books.get(key) ?? { storage, item, least: 0, most: 0, isWithdrawn: false, changes: [] }
       books.set(key, book)
@@ -82,21 +83,24 @@ export function deviationOf(book: ItemBook, quantity: number): number {
   )
 }
 
-function changesOf(operation: Operation): readonly ItemAmount[] {
+function changesOf(operation: Operation, isForgotten: boolean): readonly ItemAmount[] {
   if (operation.type === 'deposit') return [operation]
   if (operation.type === 'withdraw') return [{ ...operation, amount: -operation.amount }]
   if (operation.type === 'checkpoint')
-    return operation.undone ? [operation, { ...operation, amount: -operation.amount }] : [operation]
+    return operation.undone || !isForgotten
+      ? [operation, { ...operation, amount: -operation.amount }]
+      : [operation]
   return operation.type === 'batch' ? operation.changes : []
 }
 
 /** Whether it has changed quantities for good. */
-function certaintyOf(operation: Operation): 'yes' | 'no' | 'perhaps' {
-  // It has several steps, and any of them may have been the last.
-  if (operation.type === 'checkpoint') return operation.undone ? 'yes' : 'perhaps'
+function certaintyOf(operation: Operation, isForgotten: boolean): 'yes' | 'no' | 'perhaps' {
+  // Its deposit and the undo must cancel out, unless the server lost its disk between the two.
+  if (operation.type === 'checkpoint') return operation.undone || !isForgotten ? 'yes' : 'perhaps'
   if (operation.outcome === 'failed') return 'no'
   if (operation.outcome === 'unknown') return 'perhaps'
   if (operation.type !== 'withdraw' || operation.backed) return 'yes'
-  if (operation.settled === undefined) return 'perhaps'
+  // Until a withdrawal is compensated, the player has the items.
+  if (operation.settled === undefined) return isForgotten ? 'perhaps' : 'yes'
   return operation.settled === 'confirmed' ? 'yes' : 'no'
 }

@@ -9,14 +9,18 @@ import { durability } from './durability.js'
 import { eventOrder } from './event-order.js'
 import { events } from './events.js'
 import { evidence } from './evidence.js'
+import { finalState } from './final-state.js'
 import { locks } from './locks.js'
 import { moves } from './moves.js'
+import { checkpointsUndone, withdrawalsSettle } from './settlements.js'
 import { sharedState } from './shared-state.js'
 import { strongKeys } from './strong-keys.js'
+import { type Tally, tallyItems } from './tally.js'
 
 export interface Verdict {
   /** 'unknown': nothing is wrong, and the run is too weak to say that all is well. */
   readonly verdict: 'pass' | 'fail' | 'unknown'
+  readonly tally: Tally
   readonly checks: readonly CheckResult[]
 }
 
@@ -25,11 +29,14 @@ const CHECKS: readonly Check[] = [
   conservation,
   durability,
   backedWithdrawals,
+  withdrawalsSettle,
   compensations,
+  checkpointsUndone,
   moves,
   strongKeys,
   locks,
   sharedState,
+  finalState,
   events,
   eventOrder,
   availability,
@@ -41,5 +48,9 @@ const CHECKS: readonly Check[] = [
 export function judge(history: History): Verdict {
   const checks = CHECKS.map((check) => check(history))
   const has = (verdict: CheckResult['verdict']) => checks.some((check) => check.verdict === verdict)
-  return { verdict: has('fail') ? 'fail' : has('unknown') ? 'unknown' : 'pass', checks }
+  return {
+    verdict: has('fail') ? 'fail' : has('unknown') ? 'unknown' : 'pass',
+    tally: tallyItems(history),
+    checks,
+  }
 }

@@ -27,3 +27,11 @@ export function lostDisks({ faults, operations }: History): (operation: Operatio
     )
   }
 }
+
+/**
+ * Returns whether an operation's server lost its disk afterwards. The server then cannot report how the operation
+ * settled, or undo it, even if other servers hold its writes.
+ */
+export function forgottenWithDisk({ faults }: History): (operation: Operation) => boolean {
+  return ({ server, start }) => faults.some(({ end, lostDisk }) => lostDisk.includes(server) && start <= end)
+}

@@ -35,3 +35,7 @@ export function tallyItems(history: History): Tally {
   }
   return { lost, duplicated, unknown }
 }
+
+export function describeTally({ lost, duplicated }: Tally): string {
+  return `${lost.toLocaleString('en')} ${lost === 1 ? 'item' : 'items'} lost, ${duplicated.toLocaleString('en')} duplicated`
+}

@@ -29,9 +29,17 @@ function shade(server) {
     for (const fault of data.faults) {
       if (server !== undefined && !fault.servers.includes(server)) continue
       const from = chart.valToPos(fault.start, 'x', true), to = chart.valToPos(fault.end, 'x', true)
+      const side = fault.sides.findIndex((servers) => servers.includes(server))
       ctx.globalAlpha = 0.45
-      ctx.fillStyle = colour(fault.down.includes(server) ? 'down' : 'shade')
+      ctx.fillStyle = colour(fault.down.includes(server) ? 'down' : side === 1 ? 'side' : 'shade')
       ctx.fillRect(from, bbox.top, Math.max(2, to - from), bbox.height)
+      if (side < 0 || to - from < 44 * devicePixelRatio) continue
+      ctx.globalAlpha = 1
+      ctx.fillStyle = colour('ink')
+      ctx.font = 11 * devicePixelRatio + 'px system-ui, sans-serif'
+      ctx.textAlign = 'left'
+      ctx.textBaseline = 'top'
+      ctx.fillText('side ' + 'AB'[side], Math.max(from, bbox.left) + 4 * devicePixelRatio, bbox.top + 5 * devicePixelRatio)
     }
     ctx.globalAlpha = 1
     ctx.fillStyle = colour('leader')

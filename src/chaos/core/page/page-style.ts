@@ -3,11 +3,11 @@ export const PAGE_STYLE = `
 :root { color-scheme: light dark; font: 14px/1.45 system-ui, sans-serif; color: var(--ink); background: var(--paper);
   --ink: #1c2430; --paper: #fff; --faint: #5b6675; --line: #d8dde5; --button: #f5f7fa; --edge: #b6bfcc;
   --ok: #2e7d32; --failed: #e65100; --unknown: #c62828; --wash-ok: #e9f6ec; --wash-failed: #fdecea; --wash-unknown: #fff4e0;
-  --median: #1565c0; --slowest: #ad1457; --shade: #f6c6c6; --down: #9aa4b2; --mark: #6a1b9a; --leader: #00838f }
+  --median: #1565c0; --slowest: #ad1457; --shade: #f6c6c6; --side: #b9d3f5; --down: #9aa4b2; --mark: #6a1b9a; --leader: #00838f }
 @media (prefers-color-scheme: dark) { :root {
   --ink: #e4e8ee; --paper: #14181f; --faint: #9aa5b5; --line: #303947; --button: #222934; --edge: #46505f;
   --ok: #66bb6a; --failed: #ffa040; --unknown: #ef6c6c; --wash-ok: #16301b; --wash-failed: #3a1a1a; --wash-unknown: #382a10;
-  --median: #64b0f5; --slowest: #f078a8; --shade: #7a3b3b; --down: #5c6675; --mark: #c58be0; --leader: #4dd0e1 } }
+  --median: #64b0f5; --slowest: #f078a8; --shade: #7a3b3b; --side: #34557f; --down: #5c6675; --mark: #c58be0; --leader: #4dd0e1 } }
 body { margin: 0 }
 header { padding: 12px 20px; border-bottom: 1px solid var(--line) }
 h1 { font-size: 18px; margin: 0 0 6px }
@@ -45,8 +45,10 @@ b.pass, b.fail, b.unknown { background: none; border: 0 }
 b.pass { color: var(--ok) } b.fail { color: var(--unknown) } b.unknown { color: var(--failed) } b.none { color: var(--faint) }
 .scroll { overflow-x: auto }
 table { border-collapse: collapse; font-size: 12px; font-variant-numeric: tabular-nums }
-.scroll th, .scroll td { border-bottom: 1px solid var(--line); padding: 2px 10px 2px 0; text-align: right; vertical-align: top; white-space: nowrap }
-.scroll th:first-child { text-align: left; font-weight: 400; white-space: normal; min-width: 160px }
+.scroll th, .scroll td { border-bottom: 1px solid var(--line); border-left: 1px solid var(--line); padding: 2px 12px; text-align: right; vertical-align: top; white-space: nowrap }
+.scroll th:first-child { border-left: 0; padding-left: 0; text-align: left; font-weight: 400; white-space: normal; min-width: 160px }
+.side-A { box-shadow: inset 0 -3px var(--shade) } .side-B { box-shadow: inset 0 -3px var(--side) }
+small { color: var(--faint) }
 .u-legend { font-size: 12px }
 @media (max-width: 900px) { main { flex-direction: column; padding: 12px } aside { width: auto; max-height: none } header { padding: 12px } }
 `

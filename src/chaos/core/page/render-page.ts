@@ -1,10 +1,13 @@
 import type { History } from '../history/history.js'
 import type { CheckResult } from '../judge/check.js'
 import type { Verdict } from '../judge/judge.js'
+import { describeTally } from '../judge/tally.js'
+import { refusalsOf } from '../refusals.js'
 import { escapeHtml } from './escape-html.js'
 import { ledgerOf } from './ledger.js'
 import { PAGE_SCRIPT } from './page-script.js'
 import { PAGE_STYLE } from './page-style.js'
+import { sideOf } from './sides.js'
 import { acceptedDuringFaults, leadershipsOf, raftSeriesOf, timeSeriesOf } from './time-series.js'
 
 /** The library that draws, as text. */
@@ -22,7 +25,7 @@ const SENTENCES = {
 const WORDS = { pass: 'holds', fail: 'fails', unknown: 'unknown', none: 'nothing to check' } as const
 
 /** One HTML file with everything in it: no request leaves it, so it can be sent to anybody. */
-export function renderPage(history: History, { verdict, checks }: Verdict, plotter: Plotter): string {
+export function renderPage(history: History, { verdict, checks, tally }: Verdict, plotter: Plotter): string {
   const { run, faults } = history
   const title = `${run.scenario}: ${run.title}`
   const first = checks.find((check) => check.verdict === 'fail')?.findings[0]?.text ?? ''
@@ -37,7 +40,7 @@ export function renderPage(history: History, { verdict, checks }: Verdict, plott
 <style>${PAGE_STYLE}</style>
 <header>
 <h1>${escapeHtml(title)}</h1>
-<p class="verdict ${verdict}" id="verdict"><b>${SENTENCES[verdict]}</b> ${escapeHtml(first)}</p>
+<p class="verdict ${verdict}" id="verdict"><b>${describeTally(tally)}.</b> ${SENTENCES[verdict]} ${escapeHtml(first)}</p>
 <dl>${Object.entries(factsOf(history)).map(fact).join('')}</dl>
 </header>
 <main>
@@ -49,7 +52,8 @@ export function renderPage(history: History, { verdict, checks }: Verdict, plott
 <span id="range"></span>
 <span class="legend">
 <i style="background:var(--ok)"></i>ok <i style="background:var(--failed)"></i>refused
-<i style="background:var(--unknown)"></i>unknown <i style="background:var(--shade)"></i>fault
+<i style="background:var(--unknown)"></i>unknown <i style="background:var(--shade)"></i>fault, or side A of a split
+<i style="background:var(--side)"></i>side B
 <i style="background:var(--down)"></i>cannot work <i style="background:var(--mark)"></i>all mended, all equal
 <i style="background:var(--leader)"></i>leads the strong group
 </span>
@@ -61,7 +65,9 @@ ${history.raft.length > 0 ? `<h2>Strong group</h2>${lane('term', 'Raft term of e
 ${lane('ms', 'latency of successful operations over time')}
 <p class="help">Drag over a chart: zoom. A fault in the list shows its time.</p>
 <h2>Accepted during faults</h2>
-<div class="scroll" tabindex="0">${acceptedTable(history)}</div>
+<div class="scroll" id="accepted" tabindex="0">${acceptedTable(history)}</div>
+<h2>Why operations were refused</h2>
+<div class="scroll" id="refusals" tabindex="0">${refusalsTable(history)}</div>
 <h2>Conservation ledger</h2>
 <div class="scroll" id="ledger" tabindex="0">${ledgerTable(history)}</div>
 </section>
@@ -109,11 +115,27 @@ function checkItem({ name, verdict, checked, findings }: CheckResult): string {
 function acceptedTable(history: History): string {
   const { run, faults } = history
   const rows = acceptedDuringFaults(history).map((row, index) => {
-    const cells = row.map(({ ok, all }) => `<td>${all === 0 ? '–' : `${ok} of ${all}`}</td>`)
+    const cells = row.map(({ ok, all }, column) => {
+      const side = sideOf(faults[index]!, run.servers[column]!)
+      const count = all === 0 ? '–' : `${ok} of ${all}`
+      return side ? `<td class="side-${side}">${count} <small>side ${side}</small></td>` : `<td>${count}</td>`
+    })
     return `<tr><th scope="row">${escapeHtml(faults[index]!.title)}</th>${cells.join('')}</tr>`
   })
   const head = run.servers.map((server) => `<th scope="col">${escapeHtml(server)}</th>`)
   return `<table><tr><th scope="col">while</th>${head.join('')}</tr>${rows.join('\n')}</table>`
+}
+
+function refusalsTable(history: History): string {
+  const rows = refusalsOf(history).map(({ code, count, duringFaults, reason, types }) => {
+    const cells = [count, duringFaults, escapeHtml(types.join(', '))].map((cell) => `<td>${cell}</td>`)
+    return `<tr><th scope="row">${escapeHtml(reason ? `${code}: ${reason}` : code)}</th>${cells.join('')}</tr>`
+  })
+  if (rows.length === 0) return 'No operation was refused.'
+  const head = ['reason', 'refused', 'during faults', 'operations'].map(
+    (name) => `<th scope="col">${name}</th>`,
+  )
+  return `<table><tr>${head.join('')}</tr>${rows.join('\n')}</table>`
 }
 
 function ledgerTable(history: History): string {
@@ -142,11 +164,12 @@ function dataOf(history: History): string {
     latency: [median, slowest],
     marks: [run.rested, run.converged].flatMap((time) => (time === undefined ? [] : [time / 1000])),
     leaders: leadershipsOf(history).map(({ server, start, end }) => [server, start / 1000, end / 1000]),
-    faults: faults.map(({ start, end, servers: concerned, down }) => ({
+    faults: faults.map(({ start, end, servers: concerned, down, sides = [] }) => ({
       start: start / 1000,
       end: end / 1000,
       servers: concerned,
       down,
+      sides,
     })),
   }
   // Inside a script element only '<' could end the data early.

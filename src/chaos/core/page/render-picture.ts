@@ -1,11 +1,13 @@
 import type { History } from '../history/history.js'
 import type { Verdict } from '../judge/judge.js'
+import { describeTally } from '../judge/tally.js'
 import { escapeHtml } from './escape-html.js'
+import { sideOf } from './sides.js'
 import { leadershipsOf, timeSeriesOf } from './time-series.js'
 
 const WIDTH = 960
 const LEFT = 48
-const TOP = 64
+const TOP = 84
 const LANE = 56
 const MARGIN = 16
 const TICKS = 6
@@ -18,9 +20,13 @@ const COLOURS = {
   'cannot work': '#d2d7de',
   leader: '#00838f',
 }
+/** The second side of a split. The first one has the colour of any other fault. */
+const SIDE_B = '#dce9fb'
+/** A narrower band has no room for the name of its side. */
+const LABEL_WIDTH = 44
 
 /** The timeline as an SVG file. The page's library draws only on the canvas of a browser. */
-export function renderPicture(history: History, { verdict }: Verdict): string {
+export function renderPicture(history: History, { tally, verdict }: Verdict): string {
   const { faults, operations, run } = history
   const { servers, times } = timeSeriesOf(history)
   const [first, span] = [times[0]!, Math.max(0.1, times.at(-1)! - times[0]!)]
@@ -44,7 +50,13 @@ export function renderPicture(history: History, { verdict }: Verdict): string {
       `<g transform="translate(0 ${TOP + index * LANE})">`,
       ...faults
         .filter((fault) => fault.servers.includes(server))
-        .map((fault) => band(fault, LANE - 2, COLOURS.fault)),
+        .map((fault) => {
+          const side = sideOf(fault, server)
+          const [from, to] = [x(fault.start / 1000), x(fault.end / 1000)]
+          const label =
+            side && to - from >= LABEL_WIDTH ? `<text x="${from + 4}" y="16">side ${side}</text>` : ''
+          return band(fault, LANE - 2, side === 'B' ? SIDE_B : COLOURS.fault) + label
+        }),
       ...faults
         .filter(({ down }) => down.includes(server))
         .map((fault) => band(fault, LANE - 2, COLOURS['cannot work'])),
@@ -61,14 +73,15 @@ export function renderPicture(history: History, { verdict }: Verdict): string {
     .map((time) => `<text x="${x(time)}" y="${height - 10}" text-anchor="middle">${time} s</text>`)
   const legend = Object.entries(COLOURS).map(
     ([name, fill], index) =>
-      `<g transform="translate(${350 + 104 * index} 39)"><rect width="12" height="10" fill="${fill}"/><text x="16" y="9">${name}</text></g>`,
+      `<g transform="translate(${350 + 104 * index} 59)"><rect width="12" height="10" fill="${fill}"/><text x="16" y="9">${name}</text></g>`,
   )
   const title = escapeHtml(`${run.scenario}: ${run.title} (${verdict})`)
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img" font-family="Helvetica, Arial, DejaVu Sans, sans-serif" font-size="12" fill="#5b6675">
 <title>${title}</title>
 <rect width="100%" height="100%" fill="#fff"/>
 <text x="${MARGIN}" y="26" font-size="16" font-weight="600" fill="#1c2430">${title}</text>
-<text x="${MARGIN}" y="48">${operations.length.toLocaleString('en')} operations; up to ${Math.round(most)} a second and server</text>
+<text x="${MARGIN}" y="48" font-size="14" font-weight="600" fill="#1c2430">${describeTally(tally)}</text>
+<text x="${MARGIN}" y="68">${operations.length.toLocaleString('en')} operations; up to ${Math.round(most)} a second and server</text>
 ${[...legend, ...lanes, ...axis].join('\n')}
 </svg>
 `

@@ -91,14 +91,11 @@ export function troubleDisks(stage: Stage, servers: readonly string[], condition
 export function clone(stage: Stage, name: string, others: readonly string[]): Deed {
   const original = stage.server(name)
   const servers = [...stage.servers.keys()]
+  const sides = [servers.filter((each) => !others.includes(each)), others] as const
   const begin = async () => {
     const twin = await stage.addClone(name, others)
     await original.copyTo(twin.dataDir)
-    const heal = await split(
-      stage,
-      servers.filter((each) => !others.includes(each)),
-      others,
-    ).begin()
+    const heal = await split(stage, ...sides).begin()
     await twin.resume()
     return async () => {
       await twin.call('rest', undefined)
@@ -118,7 +115,7 @@ export function clone(stage: Stage, name: string, others: readonly string[]): De
       return seen(twin.operations, 'deposits through the clone')
     }
   }
-  return { title: `a clone of ${name} runs with ${list(others)}`, servers, cloned: name, begin }
+  return { title: `a clone of ${name} runs with ${list(others)}`, servers, sides, cloned: name, begin }
 }
 
 async function wipe({ dataDir }: ChaosServer): Promise<string[]> {

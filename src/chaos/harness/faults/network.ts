@@ -15,21 +15,13 @@ type Names = readonly string[]
 /** A backend is on the side of `some`. */
 export function split(stage: Stage, some: Names, others: Names): Deed {
   const near = stage.backend ? [...some, BACKEND] : some
-  return cut(
-    `${theyAre(near)} cut off from ${list(others)}`,
-    [...some, ...others],
-    bothWays(stage, near, others),
-  )
+  return cut(`${theyAre(near)} cut off from ${list(others)}`, [some, others], bothWays(stage, near, others))
 }
 
 /** A backend is on the side of `to`. */
 export function cutOneWay({ backend, network }: Stage, from: Names, to: Names): Deed {
   const far = backend ? [BACKEND] : to
-  return cut(
-    `nothing from ${list(from)} arrives at ${list(far)}`,
-    [...from, ...to],
-    network.between(from, far),
-  )
+  return cut(`nothing from ${list(from)} arrives at ${list(far)}`, [from, to], network.between(from, far))
 }
 
 export function slow(stage: Stage, servers: Names, random: SeededRandom): Deed {
@@ -80,7 +72,7 @@ export function losePackets({ servers }: Stage, share: number): Deed {
   return { title: `the kernel drops ${100 * share} % of all packets`, servers: [...servers.keys()], begin }
 }
 
-function cut(title: string, servers: Names, lanes: readonly Lane[]): Deed {
+function cut(title: string, sides: readonly [Names, Names], lanes: readonly Lane[]): Deed {
   const bytes = () => sum(lanes.map(({ heldBytes }) => heldBytes))
   const connections = () => sum(lanes.map(({ heldConnections }) => heldConnections))
   const begin = async () => {
@@ -94,7 +86,7 @@ function cut(title: string, servers: Names, lanes: readonly Lane[]): Deed {
       ]
     }
   }
-  return { title, servers, begin }
+  return { title, servers: sides.flat(), sides, begin }
 }
 
 /** Returns the way back. */

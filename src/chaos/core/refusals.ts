@@ -1,0 +1,41 @@
+import type { History } from './history/history.js'
+import { addTo } from './judge/groups.js'
+
+/** The operations that were refused with one error code. */
+export interface Refusals {
+  readonly code: string
+  /** Empty for a code that the workload is not expected to meet. */
+  readonly reason: string
+  readonly count: number
+  /** How many of them overlapped a fault. */
+  readonly duringFaults: number
+  readonly types: readonly string[]
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  INSUFFICIENT_QUANTITY: 'the server saw too few items',
+  INSUFFICIENT_RIGHTS: 'other servers held the rights to the items',
+  NO_QUORUM: 'the server reached no majority',
+  NOT_FOUND: 'the anchor or transfer did not exist',
+  TIMEOUT: 'the time limit of the call ran out',
+  LOCK_TIMEOUT: 'the lock did not become free in time',
+  LOCK_LOST: 'the lease ended while the lock was held',
+  DISK_FULL: 'the disk was full',
+}
+
+/** Groups the refused operations by their error code, the most frequent first. */
+export function refusalsOf({ faults, operations }: History): Refusals[] {
+  const byCode = new Map<string, History['operations'][number][]>()
+  for (const each of operations) if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
+  return [...byCode]
+    .map(([code, refused]) => ({
+      code,
+      reason: Object.hasOwn(REASONS, code) ? REASONS[code]! : '',
+      count: refused.length,
+      duringFaults: refused.filter(({ start, end = start }) =>
+        faults.some((fault) => fault.start <= end && start <= fault.end),
+      ).length,
+      types: [...new Set(refused.map(({ type }) => type))].sort(),
+    }))
+    .sort((left, right) => right.count - left.count)
+}
