@@ -29,6 +29,7 @@ export const SLOW = [
   'backends/sql/mariadb-restarts',
   'backends/sql/postgres-restarts',
   'backends/sql/sqlite',
+  'node/config/backend-settings',
   // Real processes: the command line, killed servers and the examples of the manual.
   'cli/',
   'docs/examples',

@@ -16,11 +16,11 @@ import type { Scenario } from './script.js'
 
 const MAX_HISTORY_BYTES = 512 * 1024 * 1024
 
-/** One run, for scripts. */
+/** The result of one run, as `--json` prints it. */
 export type RunSummary = {
   readonly scenario: string
   readonly verdict: 'pass' | 'fail' | 'unknown'
-  /** Items; null if the scenario could not be played. */
+  /** The numbers of items lost and duplicated, or null if the scenario could not be played. */
   readonly lost: number | null
   readonly duplicated: number | null
   readonly operations: number
@@ -28,25 +28,25 @@ export type RunSummary = {
   readonly faults: number
   /** From the end of the clients' work until all servers were equal; null when they did not become equal. */
   readonly convergence_ms: number | null
-  /** What speaks against it, or for doubt. */
+  /** The reasons for a verdict of 'fail' or 'unknown'. */
   readonly findings: readonly string[]
-  /** Files: the history, and the report for people. */
+  /** The paths of the history and the HTML report, or null for a file that was not written. */
   readonly history: string | null
   readonly report: string | null
 }
 
 export interface Summary {
-  /** The worst of all. */
+  /** The worst verdict of all runs. */
   readonly verdict: RunSummary['verdict']
   readonly runs: readonly RunSummary[]
-  /** Of `--all`: the scenarios that do not fit the options, each with the reason. */
+  /** The scenarios that `--all` skipped because they do not fit the options, each with the reason. */
   readonly skipped?: readonly string[]
 }
 
 export interface RunAllOptions extends ScenarioOptions {
-  /** Default: all that come with the package. */
+  /** The scenarios to play, or undefined for all built-in ones. */
   readonly names: readonly string[] | undefined
-  /** This process has a network namespace of its own. */
+  /** Whether this process has a network namespace of its own. */
   readonly namespace?: boolean
   readonly out: string
 }
@@ -99,7 +99,7 @@ async function readHistory({ environment }: CommandContext, path: string): Promi
   }
 }
 
-/** Undefined: it fits. */
+/** Returns why the scenario cannot be played with these options, or undefined if it can. */
 function whyUnfit({ name, needs }: Scenario, options: RunAllOptions): string | undefined {
   if (needs === 'links') return options.backend ? `${name} needs links, and no --backend` : undefined
   return needs && !options[needs] ? `${name} needs --${needs}` : undefined

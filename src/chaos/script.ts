@@ -1,85 +1,105 @@
-/** What a chaos script is, and what it can do. */
+/** The interface for chaos scripts. */
 
-/** Something that goes wrong. Nothing has happened yet when a method of `Chaos` gives one. */
+/** A fault that a script can inject. The methods of `Chaos` only describe a fault; `for` or `begin` starts it. */
 export interface Fault {
-  /** It happens, lasts for this share of the run while the clients go on, and is mended. */
+  /** Injects the fault, lets the clients work for this share of the run, and then ends the fault. */
   for(share: number): Promise<void>
-  /** It happens, and lasts until the returned function is called. What still lasts at the end of the script is mended then. */
+  /** Injects the fault and returns a function that ends it. The harness ends any fault that outlasts the script. */
   begin(): Promise<() => Promise<void>>
 }
 
-/** A mesh of real processes, and what can be done to it. Servers go by their names. */
+/** A mesh of real processes, and the faults that a script can inject into it. Servers are identified by name. */
 export interface Chaos {
-  /** Names of all servers. */
+  /** The names of all servers. */
   readonly servers: readonly string[]
-  /** The clients work on for a share of the run. The shares of a script add up to 1. */
+  /** Lets the clients work for a share of the run. The shares of a script should add up to 1. */
   play(share: number): Promise<void>
-  /** The leader of the strong group; waits until there is one. */
+  /** Returns the Raft leader, waiting for an election if there is none. */
   leader(): Promise<string>
-  /** All servers in two groups, drawn by the seed. The first one has one server more when their number is odd. */
+  /**
+   * Divides the servers into two groups, chosen by the seed. If their number is odd, the first group is the larger.
+   */
   halves(): readonly [readonly string[], readonly string[]]
-  /** One of them, drawn by the seed. */
+  /** Returns one of the values, chosen by the seed. */
   pick<Value>(values: readonly Value[]): Value
-  /** Nothing passes between these servers and those. A backend is on the side of the first. */
+  /** Holds back all traffic between the two groups. A backend is on the side of `some`. */
   split(some: readonly string[], others: readonly string[]): Fault
-  /** Nothing that these servers send arrives at those; what those send arrives. */
+  /** Holds back all traffic from `from` to `to`. Traffic in the other direction still arrives. */
   cutOneWay(from: readonly string[], to: readonly string[]): Fault
-  /** All that these servers send and receive takes a tenth of a second, and sometimes much longer, on a thin line. */
+  /** Delays the traffic of these servers by 100 ms, and sometimes much longer, and limits its bandwidth. */
   slow(servers: readonly string[]): Fault
-  /** All connections of these servers are reset once. */
+  /** Resets all connections of these servers once. */
   reset(servers: readonly string[]): Fault
-  /** SIGKILL for all of them at once; mended by starting them again. */
+  /** Kills the servers with SIGKILL, all at once. They restart when the fault ends. */
   kill(servers: readonly string[]): Fault
-  /** The servers stop properly, as for an update; mended by starting them again. */
+  /** Stops the servers cleanly, as for an update. They restart when the fault ends. */
   stop(servers: readonly string[]): Fault
-  /** SIGSTOP: the servers stand still and do not know it; mended by SIGCONT. */
+  /** Suspends the servers with SIGSTOP, which they cannot notice. They get SIGCONT when the fault ends. */
   freeze(servers: readonly string[]): Fault
-  /** SIGKILL, and the disk is gone but for the key of the server; mended by starting it with an empty one. */
+  /**
+   * Kills the server and deletes its data, except for its key. It restarts with the empty disk when the fault ends.
+   */
   loseDisk(server: string): Fault
-  /** Copies the disk of the server as it is at one moment, for `restoreDisk`. */
+  /** Takes a snapshot of the server's data directory, for `restoreDisk`. */
   backUp(server: string): Promise<void>
-  /** SIGKILL, and the disk is again as it was at the last `backUp`; mended by starting the server. */
+  /** Kills the server and restores its data from the last `backUp`. It restarts when the fault ends. */
   restoreDisk(server: string): Fault
-  /** The wall clock of the server is wrong by so much. */
+  /** Shifts the server's wall clock by `offsetMs`. */
   setClock(server: string, offsetMs: number): Fault
-  /** The connections of these servers are reset, and each new one waits for up to two seconds. */
+  /**
+   * Resets the connections of these servers and delays each new one by up to two seconds, so that they arrive out of
+   * order.
+   */
   reorder(servers: readonly string[]): Fault
-  /** The kernel drops this share of all packets, such as 0.05. It needs `--namespace`. */
+  /** Makes the kernel drop this share of all packets, such as 0.05. This fault needs `--namespace`. */
   dropPackets(share: number): Fault
-  /** Their games block the event loop, and leave it five short turns a second. */
+  /** Blocks the event loops of these servers, leaving each five short turns a second. */
   slowTicks(servers: readonly string[]): Fault
-  /** Each write takes 150 ms longer. */
+  /** Adds 150 ms to each disk write of these servers. */
   slowDisks(servers: readonly string[]): Fault
-  /** Each write fails halfway, as when a quota is used up. */
+  /** Makes each disk write of these servers fail halfway, as when a quota is used up. */
   fillDisks(servers: readonly string[]): Fault
-  /** SIGKILL when half of a write has reached the disk; mended by starting the server. */
+  /** Kills the server when half of a write has reached the disk. It restarts when the fault ends. */
   tearWrite(server: string): Fault
-  /** SIGKILL, and a byte of its journal is inverted; mended as a lost disk, when the server has refused to start. */
+  /**
+   * Kills the server and inverts a byte of its journal. The server must refuse to start, and then gets an empty
+   * disk.
+   */
   flipByte(server: string): Fault
-  /** SIGKILL, and the others retire it; mended by starting a new server under its name. It needs a majority. */
+  /**
+   * Kills the server and has the others retire it, which needs a majority. A new server takes its name when the
+   * fault ends.
+   */
   retire(server: string): Fault
-  /** A copy of the running server works with those others, which are cut off from the rest. Once for each server. */
+  /**
+   * Cuts `others` off from the rest, and runs a copy of the server on their side. Each server can be cloned once.
+   */
   clone(server: string, others: readonly string[]): Fault
-  /** The server stops, and starts with the present protocol version. */
+  /** Stops the server, and restarts it with the current protocol version when the fault ends. */
   upgrade(server: string): Fault
-  /** The server stops, and starts with the protocol version before: see `--previous`. */
+  /** Stops the server, and restarts it with the previous protocol version (see `--previous`) when the fault ends. */
   downgrade(server: string): Fault
-  /** SIGKILL for the server of `--backend`; mended by starting it. */
+  /** Kills the server of `--backend` with SIGKILL. It restarts when the fault ends. */
   killBackend(): Fault
-  /** SIGSTOP for the server of `--backend`. */
+  /** Suspends the server of `--backend` with SIGSTOP until the fault ends. */
   freezeBackend(): Fault
 }
 
-/** A chaos script. A module of your own has one as its default export, for `silo-mesh chaos run ./mine.ts`. */
+/**
+ * A chaos script. To play your own with `silo-mesh chaos run ./mine.ts`, make it the default export of that module.
+ */
 export interface Scenario {
-  /** For the command line and for file names: lower-case letters, digits and hyphens. */
+  /** The name on the command line and in file names: lower-case letters, digits and hyphens. */
   readonly name: string
   /** What happens, in a few words. */
   readonly title: string
-  /** 'links': no `--backend`. The other two name their option. `--all` skips a scenario that does not fit. */
+  /**
+   * What the scenario requires: `--backend`, `--namespace`, or links, which rules out `--backend`. `--all` skips
+   * scenarios whose requirement is not met.
+   */
   readonly needs?: 'links' | 'backend' | 'namespace'
-  /** True: all servers start with the protocol version before. */
+  /** Whether all servers start with the previous protocol version. */
   readonly startsPrevious?: boolean
-  /** Does it. The mesh runs and its clients work when it is called. */
+  /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

@@ -2,12 +2,12 @@ import { freePort } from '../../platform/free-port.js'
 import { isRoot, runProgram, ServerProgram } from '../../platform/server-program.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
-/** With its default durability: a commit waits for the disk. */
+/** Prepares a MariaDB server with its default durability, in which a commit waits for the disk. */
 export const openMariaDb: OpenPrivateBackend = async (directory) => {
   const port = await freePort()
-  // At its start it removes all temporary tables in `tmpdir`, also those of other servers.
+  // At startup MariaDB deletes all temporary tables in `tmpdir`, including those of other servers.
   const data = [`--datadir=${directory}/mariadb`, `--tmpdir=${directory}`]
-  // Without this it refuses to run as root.
+  // MariaDB refuses to run as root without this option.
   const user = isRoot() ? ['--user=root'] : []
   const install = [
     '--no-defaults',

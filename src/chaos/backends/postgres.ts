@@ -3,7 +3,7 @@ import { runProgram, ServerProgram, userInsteadOfRoot } from '../../platform/ser
 import { giveDirectoryTo } from '../../platform/temporary-directory.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
-/** With its default durability: a commit waits for the disk. */
+/** Prepares a PostgreSQL server with its default durability, in which a commit waits for the disk. */
 export const openPostgres: OpenPrivateBackend = async (directory) => {
   const port = await freePort()
   const data = `${directory}/postgres`

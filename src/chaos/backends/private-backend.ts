@@ -6,18 +6,18 @@ import { openPostgres } from './postgres.js'
 import { openRedis } from './redis.js'
 import { openSqlite } from './sqlite.js'
 
-/** A backend of the demo's own. */
+/** A backend that belongs to a single run. */
 export interface PrivateBackend {
-  /** What the game servers get. */
+  /** The `backend` option for the nodes. */
   readonly settings: BackendSettings
-  /** Not started yet. Absent: there is no server to kill, since the backend is a file. */
+  /** The backend's server, which has not been started. It is absent if the backend is a file. */
   readonly program?: ServerProgram
 }
 
-/** Makes a backend whose data is in the directory, which exists. */
+/** Prepares a backend that keeps its data in an existing directory. */
 export type OpenPrivateBackend = (directory: string) => Promise<PrivateBackend>
 
-/** Backends that the demo can run on. A new one takes a file in this folder, and a row here. */
+/** The backends that the harness can start. To add one, add a file to this folder and a row here. */
 export const PRIVATE_BACKENDS: Readonly<Record<string, OpenPrivateBackend>> = {
   redis: openRedis,
   postgres: openPostgres,

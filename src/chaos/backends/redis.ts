@@ -2,7 +2,7 @@ import { freePort } from '../../platform/free-port.js'
 import { ServerProgram } from '../../platform/server-program.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
-/** As a careful owner runs it: it writes a log, and syncs that every second. */
+/** Prepares a Redis server with an append-only file that is synced every second, as is usual in production. */
 export const openRedis: OpenPrivateBackend = async (directory) => {
   const port = await freePort()
   const place = ['--bind', '127.0.0.1', '--port', String(port), '--dir', directory]

@@ -2,8 +2,8 @@ import { BACKEND_TYPES } from '../../node/config/backend-types.js'
 import type { OpenPrivateBackend } from './private-backend.js'
 
 /**
- * A file that all servers of this machine open. There is nothing to kill but the servers.
- * @throws ConfigError when this Node has no driver
+ * Prepares a SQLite file that all servers open.
+ * @throws ConfigError if this version of Node.js has no SQLite driver
  */
 export const openSqlite: OpenPrivateBackend = async (directory) => {
   const url = `sqlite:${directory}/mesh.sqlite`

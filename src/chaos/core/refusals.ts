@@ -17,7 +17,6 @@ const REASONS: Readonly<Record<string, string>> = {
   INSUFFICIENT_RIGHTS: 'other servers held the rights to the items',
   NO_QUORUM: 'the server reached no majority',
   NOT_FOUND: 'the anchor or transfer did not exist',
-  TIMEOUT: 'the time limit of the call ran out',
   LOCK_TIMEOUT: 'the lock did not become free in time',
   LOCK_LOST: 'the lease ended while the lock was held',
   DISK_FULL: 'the disk was full',

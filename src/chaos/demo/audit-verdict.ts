@@ -2,11 +2,14 @@
 export type AuditRow = readonly [string, string, string, string, string, string, string]
 
 export interface AuditVerdict {
-  /** Every server: rights = quantity = deposited − withdrawn + compensated, nothing provisional; and all agree. */
+  /**
+   * Whether all servers agree that nothing is provisional and that rights = quantity = deposited − withdrawn +
+   * compensated.
+   */
   readonly isBalanced: boolean
-  /** Items whose true sum is negative somewhere. */
+  /** How many items have a negative quantity on some server. */
   readonly overdrawn: number
-  /** For people, at most a few. */
+  /** Descriptions of the first few discrepancies. */
   readonly wrong: readonly string[]
 }
 

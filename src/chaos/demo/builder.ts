@@ -8,13 +8,13 @@ import { CARGOES, chestOf } from './chests.js'
 import type { Game } from './game.js'
 import { stackSizeOf } from './loot.js'
 
-/** Between two strong operations of one server. */
+/** The pause between two strong operations of one server. */
 const PAUSE_MS = 120
-/** Shorter than an election on a busy machine: the demo shall see refusals and unknown outcomes, too. */
+/** This is shorter than an election on a busy machine, so that the demo also meets refusals and unknown outcomes. */
 const STRONG_TIMEOUT_MS = 2_000
-/** How often an unknown outcome is asked for again, under the same id. */
+/** How often an operation with an unknown outcome is tried under the same id. */
 const MAX_TRIES = 3
-/** A stack takes about two seconds, so that a kill comes in the middle of many of them. */
+/** At this rate a stack takes about two seconds, so a kill interrupts many transfers. */
 const ITEMS_PER_SECOND = 32
 
 interface Place {
@@ -51,7 +51,7 @@ export class Builder {
     if (!this.isResting) return
     this.isResting = false
     this.building = this.run()
-    // `rest` reports its failure, and is always called.
+    // `rest` is always called, and reports the failure.
     this.building.catch(() => undefined)
   }
 
@@ -84,7 +84,7 @@ export class Builder {
   private async link(): Promise<void> {
     const [from, to] = this.places.slice(-2)
     const item = this.random.pick(CARGOES)
-    // Whether or not the transfer comes to be: without it the stack stays.
+    // If the transfer is never created, the stack simply stays in this chest.
     await this.game.perform([{ kind: 'deposit', storage: from!.chest, item, amount: stackSizeOf(item) }])
     const id = uuidV7(this.context.environment)
     const transfer = { id, from: from!.anchor, to: to!.anchor, items: [item], rate: ITEMS_PER_SECOND }

@@ -1,11 +1,11 @@
 const PREFIX = 'chest-'
 
-/** What builders send from chest to chest: what blocks of the loot table drop. A stack at a time. */
+/** The items that builders send from chest to chest, one stack at a time. */
 export const CARGOES: readonly string[] = ['cobblestone', 'raw_iron', 'raw_copper', 'coal'].map(
   (name) => `minecraft:${name}`,
 )
 
-/** The storage of a builder's anchor. Players keep away from these: transfers move what is in them. */
+/** Returns the storage of a builder's anchor. Players leave these storages to the transfers. */
 export function chestOf(serverId: string, number: number): string {
   return `${PREFIX}${serverId}-${number}`
 }

@@ -11,7 +11,10 @@ const FEWEST_SLOTS = 9
 const TOOL_SHARE = 0.3
 const TOOLS = ['diamond_pickaxe', 'iron_sword', 'bow', 'fishing_rod'] as const
 
-/** A whole inventory, which goes into the storage as one batch: tools, each in its own condition, and stacks of blocks. */
+/**
+ * A player deposits a whole inventory as one batch: stacks of blocks, and tools with different damage and
+ * enchantments.
+ */
 export function unload(): Activity {
   let inventories = 0
   return (random) => {

@@ -27,7 +27,9 @@ const MOST_BROUGHT = 8
 /** How many of an item the players of a server see at the moment. */
 export type View = (storage: string, item: string) => number
 
-/** What this server may take out with a good conscience: what it is known to have put in and not taken out. */
+/**
+ * The items that this server is known to have deposited and has not withdrawn, which its players can safely take.
+ */
 export class OwnShare {
   private readonly shares = new Map<
     string,
@@ -35,7 +37,7 @@ export class OwnShare {
   >()
   private readonly order: { readonly storage: string; readonly item: string; amount: number }[] = []
 
-  /** What builders put into chests is nobody's to take: transfers move it on. */
+  /** Ignores chests, whose items are left to the transfers. */
   add(storage: string, item: string, amount: number): void {
     if (isChest(storage)) return
     const key = `${storage}\n${item}`
@@ -48,7 +50,7 @@ export class OwnShare {
     share.amount += amount
   }
 
-  /** A share that holds something, or undefined when a few looks found none. */
+  /** Returns a random share that is not empty, or undefined if a few tries find none. */
   pick(
     random: SeededRandom,
   ): { readonly storage: string; readonly item: string; readonly amount: number } | undefined {
@@ -60,7 +62,7 @@ export class OwnShare {
   }
 }
 
-/** One thing that a player does in a tick: the operations that come of it. */
+/** Something that a player does in a tick. It returns the resulting operations. */
 export type Activity = (random: SeededRandom, share: OwnShare) => PlannedOperation[]
 
 /** Some blocks are everywhere and some are rare, the same ones on every server, so that servers share items. */
@@ -89,7 +91,7 @@ const takeOwn: Activity = (random, share) => {
   const found = share.pick(random)
   if (!found) return []
   const amount = random.integer(1, Math.min(found.amount, stackSizeOf(found.item)))
-  // Taken off the share at once: until the outcome is known, these may be gone.
+  // The share shrinks at once, because the items may be gone before the outcome is known.
   share.add(found.storage, found.item, -amount)
   return [{ kind: 'withdraw', storage: found.storage, item: found.item, amount }]
 }
@@ -99,7 +101,9 @@ const bringTreasure: Activity = (random) => {
   return [{ kind: 'deposit', storage: HOARD, item, amount: random.integer(1, MOST_BROUGHT) }]
 }
 
-/** At least half of what is to be seen, while the players of other servers see the same. */
+/**
+ * A player takes at least half of the visible items. Players on other servers see the same items, so they contend.
+ */
 function grabTreasure(view: View): Activity {
   return (random, share) => {
     const item = random.pick(TREASURES)
@@ -111,7 +115,7 @@ function grabTreasure(view: View): Activity {
   }
 }
 
-/** The simulated players of one server: seeded, so that one seed is one sequence of wishes. */
+/** The simulated players of one server, whose choices are drawn from the seed. */
 export class Players {
   private readonly activities: readonly { readonly weight: number; readonly act: Activity }[]
 

@@ -5,34 +5,34 @@ import { UPDATE } from './update.js'
 
 const MAX_FINDINGS = 10
 
-/** The demo's last line with --json. Later phases add fields; none of these changes its meaning. */
+/** The demo's last line with --json. Fields may be added, but none changes its meaning. */
 export interface DemoJson {
   readonly servers: number
-  /** Given to the mesh, according to the servers' own logs; `acknowledged` of them were said to be durable. */
+  /** The item operations in the servers' own logs, and how many of them were acknowledged as durable. */
   readonly operations: number
   readonly acknowledged: number
   readonly converged: boolean
-  /** Items. */
+  /** The numbers of items lost and duplicated. */
   readonly lost: number
   readonly duplicated: number
   readonly kills: number
   readonly cuts: number
   readonly backend_kills: number
-  /** In the strong group at the end. */
+  /** The anchors and transfers that exist at the end. */
   readonly anchors: number
   readonly transfers: number
-  /** Ended in a chest into which nobody had put them: moved there by transfers, at least so many. */
+  /** A lower bound on the items that transfers moved: those that ended in a chest into which nobody had put them. */
   readonly items_moved: number
-  /** Acknowledged, according to the servers' own logs; `strong_lost` of them are missing somewhere at the end. */
+  /** The acknowledged strong operations, and how many of them are missing on some server at the end. */
   readonly strong_acknowledged: number
   readonly strong_lost: number
   readonly leader_changes: number
-  /** Withdrawals that stand and were backed; provisional ones, and what became of them. */
+  /** The backed and the provisional withdrawals, and how the provisional ones settled. */
   readonly withdrawals_backed: number
   readonly withdrawals_provisional: number
   readonly withdrawals_confirmed: number
   readonly withdrawals_compensated: number
-  /** Items whose true sum is negative at the end. */
+  /** How many items have a negative quantity at the end. */
   readonly overdrawn: number
   readonly audit: 'balanced' | 'unbalanced'
   readonly convergence_ms: number
@@ -176,7 +176,7 @@ export function printReport(
   )
 }
 
-/** One item, two items. */
+/** Formats a count with its noun, as in "1 item" and "2 items". */
 function counted(value: number, noun: string): string {
   return `${number(value)} ${noun}${value === 1 ? '' : 's'}`
 }

@@ -7,11 +7,11 @@ import { ChaosInputError } from '../input-error.js'
 import { ProcessFailure } from '../processes/forked-program.js'
 import type { RunDirectory } from './run-directory.js'
 
-/** PostgreSQL does not start while processes of its former start are left. */
+/** PostgreSQL does not start while processes of its killed predecessor remain. */
 const START_ATTEMPTS = 5
 const RETRY_MS = 500
 
-/** A server of a backend that belongs to one run. */
+/** The private backend of one run. */
 export class ChaosBackend {
   private constructor(
     private readonly environment: Environment,
@@ -20,7 +20,7 @@ export class ChaosBackend {
     private readonly program: ServerProgram | undefined,
   ) {}
 
-  /** Not started yet. @throws ChaosInputError when its programs are missing */
+  /** Prepares the backend without starting it. @throws ChaosInputError if its programs are missing */
   static async make(environment: Environment, directory: RunDirectory, type: string): Promise<ChaosBackend> {
     const path = `${directory.path}/backend`
     await environment.disk.makeDirectory(path)
@@ -39,7 +39,7 @@ export class ChaosBackend {
     return this.hasServer ? Number(new URL(String(this.settings.url)).port) : undefined
   }
 
-  /** For a server that reaches it through that proxy. */
+  /** Returns the settings for a node that reaches the backend through this proxy. */
   settingsBy(proxy: string): BackendSettings {
     if (!this.hasServer) return this.settings
     const url = new URL(String(this.settings.url))

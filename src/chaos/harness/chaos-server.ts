@@ -16,21 +16,23 @@ export interface ChaosServerOptions {
   readonly module: string
   readonly params: Omit<StartParams, 'routes' | 'found' | 'isToRepeat'>
   readonly ways: () => Pick<StartParams, 'routes' | 'backend'>
-  /** Gets the id of each process as soon as it runs, so that it can be ended whatever happens. */
+  /**
+   * Receives the id of each process as soon as it runs, so that the process can be ended even if the harness dies.
+   */
   readonly onLaunch: (pid: number) => Promise<void>
   readonly onUnexpectedEnd: (error: ProcessFailure) => void
 }
 
 /** One server: its process, which may be killed, frozen and started again. */
 export class ChaosServer {
-  /** Where it listens; undefined while it does not. */
+  /** The port at which the server listens, or undefined while it does not. */
   port: number | undefined
   isFrozen = false
-  /** Its clients wait for a full disk. */
+  /** Whether the server's clients are blocked by a full disk. */
   isStalled = false
-  /** See `StartParams`; it counts from the next start. */
+  /** See `StartParams`. A change takes effect at the next start. */
   previous: string | undefined
-  /** When it last gave a sign of life, by the clock of the environment. */
+  /** When the server last reported progress, by the monotonic clock. */
   lastNewsMs = 0
   private operationsBefore = 0
   private operationsNow = 0
@@ -81,20 +83,20 @@ export class ChaosServer {
     this.port = port
   }
 
-  /** Starts it again, with its clients. */
+  /** Restarts the server and its workload. */
   async resume({ isToRepeat = true } = {}): Promise<void> {
     await this.start({ isToRepeat })
     await this.call('play', undefined)
   }
 
-  /** Properly, as for an update. */
+  /** Stops the server cleanly, as for an update. */
   async stop(): Promise<void> {
     await this.call('rest', undefined)
     await this.call('stop', undefined)
     await this.kill()
   }
 
-  /** A copy of one moment, as that of a volume. */
+  /** Copies the data directory while the process is frozen, which is equivalent to a snapshot of a volume. */
   async copyTo(path: string): Promise<void> {
     this.freeze()
     try {
@@ -104,7 +106,7 @@ export class ChaosServer {
     }
   }
 
-  /** SIGKILL, in the middle of whatever it does; resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process is gone. */
   async kill(): Promise<void> {
     await this.program.kill()
     this.port = undefined

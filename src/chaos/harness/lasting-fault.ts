@@ -1,16 +1,16 @@
 import type { Fault } from '../script.js'
 import type { Stage } from './stage.js'
 
-/** What a fault does. */
+/** The description and the implementation of a fault. */
 export interface Deed {
-  /** After "while": `s1 is frozen`. */
+  /** A clause that can follow "while", such as `s1 is frozen`. */
   readonly title: string
   readonly servers: readonly string[]
   readonly down?: readonly string[]
   readonly lostDisk?: readonly string[]
   readonly cloned?: string
   readonly sides?: readonly [readonly string[], readonly string[]]
-  /** Does it, and gives the way back, which says what was seen of the fault. */
+  /** Injects the fault. The returned function ends it and lists the effects that were observed. */
   begin(): Promise<() => Promise<readonly string[]>>
 }
 

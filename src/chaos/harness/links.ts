@@ -1,14 +1,14 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import { Lane, LinkProxy } from '../../platform/link-proxy.js'
 
-/** A local network, with now and then a late packet. */
+/** The delays of a local network, in which an occasional packet is late. */
 const TYPICAL_DELAY_MS = 0.5
 const MOST_DELAY_MS = 40
 
-/** Its name among those of the servers. */
+/** The name under which the backend appears among the servers. */
 export const BACKEND = 'the backend'
 
-/** Every way from one server to another or to the backend, each through a proxy of its own. */
+/** The network of a run, with one proxy for each route from a server to another server or to the backend. */
 export class Links {
   private readonly lanes = new Map<string, Lane>()
   private readonly proxies: (readonly [from: string, to: string, proxy: LinkProxy])[] = []
@@ -18,7 +18,7 @@ export class Links {
     private readonly seed: number,
   ) {}
 
-  /** Lets each of these dial each of those. */
+  /** Opens a proxy from each of `some` to each of `others`. */
   async open(some: readonly string[], others: readonly string[]): Promise<void> {
     for (const [from, to] of this.pairs(some, others)) {
       const proxy = await LinkProxy.open(this.lane(from, to), this.lane(to, from), () => this.portOf(to))
@@ -26,23 +26,23 @@ export class Links {
     }
   }
 
-  /** What the servers advertise leads nowhere but through the proxies. */
+  /** Returns an address that does not resolve, so that servers can reach each other only through the proxies. */
   static advertised(server: string): string {
     return `ws://${server.replaceAll(' ', '-')}.invalid:1`
   }
 
-  /** For one server: where to dial instead of what the others advertise. */
+  /** Returns the proxy that this server must dial for each advertised address. */
   routesOf(server: string): Record<string, string> {
     const own = this.proxies.filter(([from]) => from === server)
     return Object.fromEntries(own.map(([, to, proxy]) => [Links.advertised(to), proxy.address]))
   }
 
-  /** The ways from each of these servers to each of those, without the ways to themselves. */
+  /** Returns the lanes from each server in `from` to each other server in `to`. */
   between(from: readonly string[], to: readonly string[]): Lane[] {
     return this.pairs(from, to).map(([one, other]) => this.lane(one, other))
   }
 
-  /** Resets all connections between these and those. Returns how many there were. */
+  /** Resets all connections between the two groups, and returns how many there were. */
   reset(some: readonly string[], others: readonly string[]): number {
     const concerned = this.proxies.filter(
       ([from, to]) =>

@@ -6,7 +6,7 @@ import * as processes from './faults/processes.js'
 import { type Deed, LastingFault } from './lasting-fault.js'
 import type { Stage } from './stage.js'
 
-/** What a script can do to the servers of a stage. */
+/** Implements the interface for scripts on the servers of a stage. */
 export class MeshChaos implements Chaos {
   readonly servers: readonly string[]
   private readonly random: SeededRandom
@@ -18,7 +18,7 @@ export class MeshChaos implements Chaos {
     this.random = new SeededRandom(stage.options.seed).fork('script')
   }
 
-  /** Mends what the script has left, the latest first. */
+  /** Ends the faults that the script has left, the latest first. */
   async mendAll(): Promise<void> {
     for (const end of [...this.lasting].reverse()) await end()
   }

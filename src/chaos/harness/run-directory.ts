@@ -17,8 +17,8 @@ const RECORD = 'processes'
 const MAX_RECORD_BYTES = 1024 * 1024
 
 /**
- * The directory of one run, with a record of its processes. A server ends with its harness, but a frozen one cannot. So
- * the next run ends what a killed harness has left.
+ * The directory of one run, with a record of its processes. A server exits when its harness dies, but a frozen one
+ * cannot, so the next run uses the record to end such processes.
  */
 export class RunDirectory {
   /** The file takes one write at a time. */
@@ -36,13 +36,13 @@ export class RunDirectory {
     return directory
   }
 
-  /** Writes a process down; by default this one. */
+  /** Records a process, by default the current one. */
   add(pid?: number): Promise<void> {
     const recorded = recordProcess(pid)
     if (!recorded) return Promise.resolve()
     const line = Buffer.from(`${JSON.stringify(recorded)}\n`)
     const written = this.last.then(() => this.record.append([line], { durable: false }))
-    // A failure is its caller's.
+    // The caller handles a failure, which must not affect later writes.
     this.last = written.catch(() => undefined)
     return written
   }
@@ -65,7 +65,7 @@ export async function clearOldRuns(disk: Disk): Promise<number> {
   for (const path of await temporaryDirectories(PREFIX)) {
     const text = await readTextFile(disk, `${path}/${RECORD}`, MAX_RECORD_BYTES)
     const [harness, ...servers] = (text ?? '').split('\n').flatMap(parse)
-    // Without a first line it has just begun.
+    // A run whose record has no first line is just starting, or has been kept on purpose.
     if (!harness || isRunning(harness)) continue
     ended += servers.filter(killRecorded).length
     await removeTree(path)
@@ -78,7 +78,7 @@ function parse(line: string): RecordedProcess[] {
     const { pid, start } = JSON.parse(line)
     return Number.isInteger(pid) && pid > 1 && typeof start === 'string' ? [{ pid, start }] : []
   } catch {
-    // Cut off by the death of the harness.
+    // The harness died in the middle of this line.
     return []
   }
 }

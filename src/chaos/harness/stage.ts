@@ -15,11 +15,14 @@ import type { RunDirectory } from './run-directory.js'
 const SECRET_BYTES = 32
 const LOOK_MS = 50
 const DETAIL_MS = 100
-/** Of each server in a step. More than the judge asks for: some have begun before the step. */
+/**
+ * The operations that each server makes in a step. The judge needs fewer, but does not count those begun before the
+ * step.
+ */
 const OPERATIONS_A_STEP = 1.5 * MIN_OPERATIONS
-/** Steps that are shorter than this share need fewer. */
+/** A step that is shorter than this share of the run needs proportionally fewer operations. */
 const WHOLE_STEP = 0.1
-/** What takes longer on a machine with other work is stuck. */
+/** Anything that takes longer than this is stuck, even on a busy machine. */
 export const PATIENCE_MS = 60_000
 
 /** The servers of a run, and the workload that they run. */
@@ -40,11 +43,11 @@ export interface StageOptions {
   readonly seed: number
   /** Type of a backend that the servers share instead of links. */
   readonly backend?: string
-  /** Directory of a built package that speaks the protocol version before. */
+  /** The directory of a built package that speaks the previous protocol version. */
   readonly previous?: string
 }
 
-/** The servers of a run with the links between them, and what has gone wrong so far. */
+/** The servers of a run, the links between them, and the faults so far. */
 export class Stage {
   readonly servers: ReadonlyMap<string, ChaosServer>
   readonly faults: Fault[] = []
@@ -72,7 +75,7 @@ export class Stage {
     )
   }
 
-  /** A second process for that server, which reaches only those others. Not started yet. */
+  /** Creates a second process for the server, which reaches only `others`. The caller starts it. */
   async addClone(serverId: string, others: readonly string[]): Promise<ChaosServer> {
     if (this.clones.some(({ id }) => id === serverId))
       throw new ProcessFailure(`${serverId} has been cloned before`)
@@ -114,7 +117,7 @@ export class Stage {
     if (!this.ended.signal.aborted) this.ended.abort(reason)
   }
 
-  /** Of the servers that can answer. */
+  /** The servers that are running and not frozen. */
   get awake(): ChaosServer[] {
     return [...this.servers.values()].filter(({ isRunning, isFrozen }) => isRunning && !isFrozen)
   }
@@ -178,8 +181,8 @@ export class Stage {
   }
 
   /**
-   * Lets the clients work for a share of the run. On a machine with other work it takes longer. Then every server that can
-   * work first does its share of the operations that a verdict needs.
+   * Lets the workload run for a share of the run. On a busy machine this takes longer, until every working server
+   * has made the operations that a verdict needs.
    */
   async play(share: number): Promise<void> {
     const startMs = machineMs()
@@ -196,13 +199,13 @@ export class Stage {
     }
   }
 
-  /** Whatever still runs, dies. */
+  /** Kills all remaining processes. */
   async tearDown(): Promise<void> {
     await Promise.all([...this.servers.values(), ...this.clones, this.backend].map((each) => each?.kill()))
     this.network.close()
   }
 
-  /** The work's result, unless the run is interrupted or a server dies unasked before. */
+  /** Returns the result of the work, but rejects as soon as the run is interrupted or a server dies unexpectedly. */
   orEnd<T>(work: Promise<T>): Promise<T> {
     const { signal } = this.ended
     return new Promise((resolve, reject) => {

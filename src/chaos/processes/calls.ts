@@ -1,6 +1,6 @@
-/** What a parent process and the programs that it starts say to each other over Node's IPC channel. */
+/** The messages between the harness and its child processes, over Node's IPC channel. */
 
-/** By name: what a method gets, and what it gives. */
+/** The parameters and the result of each method, by name. */
 export type MethodTable = Readonly<Record<string, { readonly params: unknown; readonly result: unknown }>>
 
 export interface Call {
@@ -12,7 +12,7 @@ export interface Call {
 export type Answer<News> =
   | { readonly id: number; readonly result: unknown }
   | { readonly id: number; readonly error: string }
-  /** Said without being asked. */
+  /** A notification, which answers no call. */
   | { readonly news: News }
 
 export type Handlers<Methods> = {

@@ -3,17 +3,17 @@ import type { Environment } from '../../base/ports/environment.js'
 import { Deadline } from '../../base/util/deadline.js'
 import type { Answer, Call, MethodTable } from './calls.js'
 
-/** A program that gives no answer for so long is taken for hung, also on a machine with other work. */
+/** A program that does not answer for this long has hung, even on a busy machine. */
 const ANSWER_TIMEOUT_MS = 90_000
 const MAX_COMPLAINT_LENGTH = 4_000
 
-/** What must not happen: a program died unasked, or did not answer. */
+/** A process died unexpectedly, did not answer, or could not do what the run requires. */
 export class ProcessFailure extends Error {
   override readonly name = 'ProcessFailure'
 }
 
 export interface ForkedProgramOptions<News> {
-  /** For messages. */
+  /** The name of the program in error messages. */
   readonly id: string
   /** Path of its module, which calls `serveCalls`. */
   readonly module: string
@@ -26,7 +26,7 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** A program of ours in a process of its own, which may be killed and launched again. */
+/** A module that runs in a child process, which may be killed and launched again. */
 export class ForkedProgram<Methods extends MethodTable, News> {
   private child: ChildProcess | undefined
   private readonly waiting = new Map<number, Waiting>()
@@ -73,7 +73,7 @@ export class ForkedProgram<Methods extends MethodTable, News> {
     const id = ++this.lastId
     const answer = new Promise((resolve, reject) => this.waiting.set(id, { resolve, reject }))
     const call: Call = { id, method, params }
-    // A failed send shows as the end of the process.
+    // A send fails only if the process has ended, which the exit handler reports.
     child.send(call, () => undefined)
     const deadline = new Deadline({
       environment: this.environment,
@@ -89,12 +89,12 @@ export class ForkedProgram<Methods extends MethodTable, News> {
     }
   }
 
-  /** SIGSTOP freezes it in the middle of whatever it does, SIGCONT lets it go on. */
+  /** Suspends or resumes the process. */
   signal(name: 'SIGSTOP' | 'SIGCONT'): void {
     this.child?.kill(name)
   }
 
-  /** SIGKILL, in the middle of whatever it does; resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process is gone. */
   async kill(): Promise<void> {
     const { child } = this
     if (!child) return

@@ -16,10 +16,10 @@ export class ProgressReport {
     // A terminal may say that it has no columns (a bare pty); the spinner would divide by them.
     const isWide = stderr.isTTY === true && process.stderr.isTTY && process.stderr.columns > 0
     if (!isWide) return new ProgressReport(stderr, undefined)
-    // Its colours are decided when it is loaded, and it does not know NO_COLOR.
+    // Ora decides on colours when it is loaded, and ignores NO_COLOR.
     if (!wantsColour(stderr, variables)) process.env.FORCE_COLOR = '0'
     const { default: ora } = await import('ora')
-    // stdin stays alone, so that Ctrl-C is a signal as everywhere.
+    // Ora must leave stdin alone, so that Ctrl-C still raises SIGINT.
     return new ProgressReport(stderr, ora({ stream: process.stderr, discardStdin: false }))
   }
 
@@ -50,7 +50,7 @@ export class ProgressReport {
     if (!this.isInStep) this.spinner?.succeed(this.title)
   }
 
-  /** The current step did not end well. */
+  /** Marks the current step as failed. */
   failed(): void {
     if (this.spinner?.isSpinning) this.spinner.fail(this.title)
   }

@@ -1,6 +1,6 @@
 import type { Answer, Call, Handlers } from './calls.js'
 
-/** In the program that was started: answers its parent, and ends with it. Returns how to say something unasked. */
+/** Answers the parent's calls in a child process, and returns a function that sends the parent a notification. */
 export function serveCalls<Methods, News>(handlers: Handlers<Methods>): (news: News) => void {
   const say = (message: Answer<News>) => {
     if (process.connected) process.send?.(message, undefined, undefined, () => undefined)
@@ -13,7 +13,7 @@ export function serveCalls<Methods, News>(handlers: Handlers<Methods>): (news: N
         say({ id, error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
     )
   })
-  // Without its parent it has no business; Ctrl-C reaches both, and the parent decides.
+  // The child exits with its parent. Ctrl-C reaches both, and only the parent acts on it.
   process.on('disconnect', () => process.exit())
   process.on('SIGINT', () => undefined)
   return (news) => say({ news })

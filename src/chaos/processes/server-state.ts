@@ -4,14 +4,14 @@ import type { MeshNode } from '../../node/mesh-node.js'
 export interface ServerState {
   readonly linked: readonly string[]
   readonly replica: string
-  /** Of the shared partition. */
+  /** The version vector of the shared partition. */
   readonly vector: Readonly<Record<string, number>>
   readonly takesWrites: boolean
   readonly numberingHeld: boolean
   readonly settled: boolean
   /** Equal on two servers when their vectors and their state are. */
   readonly fingerprint: string
-  /** Server id of the leader of the strong group as seen here, and in which term. */
+  /** The Raft leader that this server knows of in `term`. */
   readonly leader: string | undefined
   readonly term: number
   readonly voters: readonly string[]
@@ -38,7 +38,7 @@ export function describeState(node: MeshNode): ServerState {
   }
 }
 
-/** Equal vectors and checksums, with nothing under way to any of them. */
+/** Returns whether the servers have equal version vectors and checksums, and none of them is catching up. */
 export function areEqual(states: readonly ServerState[]): boolean {
   return (
     new Set(states.map(({ fingerprint }) => fingerprint)).size === 1 &&

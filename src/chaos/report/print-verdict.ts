@@ -34,7 +34,7 @@ export function printVerdict(
     stderr.write(
       `  ${number(count)} refused with ${code} (${types.join(', ')}; ${number(duringFaults)} during faults)${reason && `: ${reason}`}\n`,
     )
-  const count = `${number(history.operations.length)} operations, ${history.faults.length} faults`
+  const count = `${number(history.operations.length)} operations, ${history.faults.length} ${history.faults.length === 1 ? 'fault' : 'faults'}`
   stderr.write(`  ${paint(WORDS[verdict].toUpperCase(), TONES[verdict])}: ${count}; ${path}\n`)
 }
 

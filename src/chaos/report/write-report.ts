@@ -7,8 +7,8 @@ import { renderPage } from '../core/page/render-page.js'
 import { renderPicture } from '../core/page/render-picture.js'
 
 /**
- * Writes the HTML file of a run, and its timeline as SVG and PNG under the same name.
- * @throws DiskError; what an import throws when uPlot or resvg is not installed
+ * Writes the HTML report of a run, and its timeline as SVG and PNG under the same name.
+ * @throws DiskError, or an import error if uPlot or resvg is not installed
  */
 export async function writeReport(
   disk: Disk,

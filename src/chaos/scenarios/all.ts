@@ -20,7 +20,7 @@ import { rollingUpgrade } from './rolling-upgrade.js'
 import { slowDisks } from './slow-disks.js'
 import { slowTicks } from './slow-ticks.js'
 
-/** The scenarios that come with the package. A new one takes a file in this folder, and a row here. */
+/** The built-in scenarios. To add one, add a file to this folder and a row here. */
 export const SCENARIOS: readonly Scenario[] = [
   halves,
   minority,

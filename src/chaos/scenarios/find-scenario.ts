@@ -5,7 +5,10 @@ import { SCENARIOS } from './all.js'
 
 const NAME = /^[a-z0-9][a-z0-9-]{0,63}$/
 
-/** One that comes with the package, by its name, or the default export of a module, by its path. @throws ChaosInputError */
+/**
+ * Returns the built-in scenario of that name, or the default export of the module at that path. @throws
+ * ChaosInputError
+ */
 export async function findScenario(nameOrPath: string): Promise<Scenario> {
   const known = SCENARIOS.find(({ name }) => name === nameOrPath)
   if (known) return known

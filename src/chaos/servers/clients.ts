@@ -5,23 +5,28 @@ import { uuidV7 } from '../../base/util/uuid.js'
 import { MOVED_FROM, type Operation } from '../core/history/records.js'
 import type { Operations } from './operations.js'
 
-/** Between two operations of one client. */
+/** The pause between two operations of one client. */
 const THINK_MS = 40
 const MAX_THINK_MS = 400
 const PLAYERS = 12
 const ITEMS = ['diamond', 'iron_ingot', 'elytra', 'beacon', 'bread'].map((name) => `minecraft:${name}`)
 const VAULT = 'vault'
-/** Each thing in it is put in once, and never taken out: what is missing names its deposit. */
+/**
+ * Each item in this storage is deposited once and never withdrawn, so a missing item identifies the lost deposit.
+ */
 const MUSEUM = 'museum'
 const LOCKS = ['market', 'auction']
 export const STATE_KEYS = ['weather', 'motd']
 const MOST = 16
 
-/** An operation before anybody has made it. */
+/** An operation that a client has chosen and not yet begun. */
 type Wish = Operation extends infer Kind ? (Kind extends Operation ? Omit<Kind, Common> : never) : never
 type Common = 'id' | 'server' | 'client' | 'start' | 'end' | 'outcome' | 'error'
 
-/** The clients of one server: players with items, and a builder with what is strongly consistent. */
+/**
+ * The clients of one server. Players trade items, and the others use strong keys, locks, events, state and
+ * checkpoints.
+ */
 export class Clients {
   private isResting = true
   private working: Promise<unknown> = Promise.resolve()
@@ -36,10 +41,10 @@ export class Clients {
     private readonly operations: Operations,
     private readonly options: {
       readonly server: string
-      /** It runs on a copy of the server's directory, and only deposits. */
+      /** A clone runs on a copy of the server's directory, and only deposits. */
       readonly isClone: boolean
       readonly seed: number
-      /** Of an earlier process. */
+      /** The number of the last operation of this server's earlier processes. */
       readonly lastNumber: number
       readonly now: () => number
     },
@@ -69,7 +74,7 @@ export class Clients {
           this.work('cashier', () => this.cashierWish()),
         ]
     this.working = Promise.all([...players, ...others])
-    // `rest` reports its failure, and is always called.
+    // `rest` is always called, and reports the failure.
     this.working.catch(() => undefined)
   }
 
@@ -91,7 +96,7 @@ export class Clients {
     }
   }
 
-  /** Of the operation that is being drawn. */
+  /** The id of the operation that is being chosen. */
   private get id(): string {
     return `${this.options.isClone ? 'clone-' : ''}${this.options.server}-${this.number}`
   }

@@ -2,7 +2,7 @@ import type { AppendFile, Disk, Environment } from '../../base/ports/environment
 import { pause } from '../../base/util/deadline.js'
 import type { Build } from './build.js'
 
-/** 'full': a quota, which needs no mount and so no root. */
+/** A full disk is simulated as a quota, which needs neither a mount nor root. */
 export type DiskCondition = 'good' | 'slow' | 'full'
 
 const SLOW_WRITE_MS = 150
@@ -26,7 +26,7 @@ export class FaultyDisk {
     })
   }
 
-  /** Returns how many writes the former condition has met. */
+  /** Changes the condition, and returns how many writes the previous one affected. */
   set(condition: DiskCondition): number {
     const { affected } = this
     this.condition = condition
@@ -34,7 +34,10 @@ export class FaultyDisk {
     return affected
   }
 
-  /** Half of the next write reaches the file, and that write never ends. Resolves with those bytes. */
+  /**
+   * Lets only half of the next write reach the file, and never completes it. Resolves with the number of bytes
+   * written.
+   */
   tear(): Promise<number> {
     return new Promise((resolve) => {
       this.onTorn = resolve

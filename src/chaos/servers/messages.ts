@@ -3,65 +3,71 @@ import type { FinalRead } from '../core/history/records.js'
 import type { ServerState } from '../processes/server-state.js'
 import type { DiskCondition } from './faulty-disk.js'
 
-/** What the harness and a game server under chaos say to each other over Node's IPC channel. */
+/** What the harness tells a server process when it starts it. */
 
 export interface StartParams {
   readonly clusterId: string
   readonly serverId: string
-  /** Hex. Over the channel, so that it is in no process list. */
+  /** The cluster secret in hex. It is sent over IPC so that it does not appear in the process list. */
   readonly secret: string
   readonly dataDir: string
-  /** Outside of the data directory: what its clients did and saw. */
+  /** The path of the witness log, which is outside the data directory so that disk faults leave it intact. */
   readonly witnessLog: string
   /** Beginning of the run, by the clock that all processes of the machine share. */
   readonly originMs: number
-  /** The address that this server gives the others. Only the routes lead there. */
+  /** The address that this server advertises. Other servers reach it only through their routes. */
   readonly advertise: string
-  /** Where to dial instead, by advertised address: a proxy for each way between two servers. */
+  /** The proxy to dial for each advertised address. */
   readonly routes: Readonly<Record<string, string>>
-  /** Instead of links. Its address is that of a proxy. */
+  /** The backend that replaces the links, with the address of a proxy. */
   readonly backend?: BackendSettings
-  /** It speaks the protocol version before: as the built package in this directory, or with '' as this one. */
+  /**
+   * If set, the server speaks the previous protocol version, using the package in this directory or, for '', this
+   * package.
+   */
   readonly previous?: string | undefined
   readonly isClone?: boolean
   readonly seed: number
   /** This start founds the strong group of the mesh. */
   readonly found: boolean
-  /** Operations that a killed process left unfinished are made again, by the same ids. Not after a lost disk. */
+  /**
+   * Whether to retry the operations that a killed process left unfinished, under the same ids. This is false after a
+   * lost disk.
+   */
   readonly isToRepeat: boolean
 }
 
 export interface Progress {
-  /** Operations begun and ended by the clients of this process. */
+  /** How many operations this process has completed. */
   readonly operations: number
 }
 
-// A type, since only that can stand for a table of methods.
+// This is a type alias because an interface cannot satisfy the index signature of `MethodTable`.
 export type Methods = {
   /** Starts the node; resolves with the port at which it listens. */
   readonly start: { params: StartParams; result: { readonly port: number | undefined } }
   /** Creates what the clients of all servers share. */
   readonly setUp: { params: undefined; result: unknown }
-  /** The clients begin; they work until `rest`. */
+  /** Starts the workload, which runs until `rest`. */
   readonly play: { params: undefined; result: unknown }
-  /** The clients stop; resolves when all that they began has ended, and is settled and durable. */
+  /** Stops the workload, and resolves when its operations have ended and are durable. */
   readonly rest: { params: undefined; result: unknown }
   /** Finishes what faults have left open, once all servers rest. */
   readonly conclude: { params: undefined; result: unknown }
   readonly state: { params: undefined; result: ServerState }
-  /** How many different events its subscriber has got, in all starts. */
+  /** Counts the distinct events that the server's subscriber has received, across restarts. */
   readonly events: { params: undefined; result: number }
   readonly read: {
     params: undefined
     result: Pick<FinalRead, 'quantities' | 'anchors' | 'transfers' | 'state'>
   }
-  /** Sets the wall clock of the server off. */
+  /** Shifts the wall clock of the server. */
   readonly clock: { params: { readonly offsetMs: number }; result: unknown }
-  /** These three give a count of what the fault has met: writes, bytes, ticks. */
+  /** These three return how many writes, bytes or ticks the fault has affected. */
   readonly disk: { params: DiskCondition; result: number }
   readonly tear: { params: undefined; result: number }
   readonly slowTicks: { params: boolean; result: number }
-  /** These two give false when the mesh refuses for now. */
+  /** These two return false if the mesh refuses for now. */
   readonly retire: { params: string; result: boolean }
   readonly takeOver: { params: undefined; result: boolean }
   readonly stop: { params: undefined; result: unknown }

@@ -36,7 +36,7 @@ export class Operations {
     this.unsettled = new PendingWork(environment)
   }
 
-  /** Resolves when it has ended. One that an earlier process has begun is made again, by the same id. */
+  /** Performs and logs an operation. `isRepeated` marks a retry of one that is already in the log. */
   async perform(operation: Operation, { isRepeated = false } = {}): Promise<void> {
     const { id } = operation
     if (!isRepeated) await this.witness.write({ ...operation, ownStart: this.environment.clock.wallMs() })
@@ -99,7 +99,7 @@ export class Operations {
       return { majority: true }
     } catch (error) {
       if (!isRefusal(error)) throw error
-      // It is durable here all the same.
+      // The deposit is durable on this server even without a majority.
       return { majority: false }
     }
   }
@@ -115,14 +115,14 @@ export class Operations {
     return { backed: false, withdrawal: taken.id, ...(isHeld && { numberingHeld: true }) }
   }
 
-  /** The client goes on meanwhile: during a cut it may take as long as the cut. */
+  /** The client does not wait for the settlement, which may take as long as a cut lasts. */
   private settleLater(id: string, taken: Withdrawal): void {
     this.track(
       taken.settled.then((settled) => this.witness.write({ id, settled, settledAt: this.witness.now() })),
     )
   }
 
-  /** `settled` waits for it, and reports its failure. */
+  /** Adds background work, for which `settled` waits. */
   track(work: Promise<void>): void {
     this.unsettled.add(work)
   }
@@ -163,7 +163,7 @@ export class Operations {
     return {}
   }
 
-  /** After a crash the mark in the witness log is the one of the loaded save. */
+  /** On a retry, the mark in the witness log stands for the mark in the save that the game has loaded. */
   private async checkpoint({ amount, id, item, mark: loaded, storage }: Checkpoint): Promise<Known> {
     const { checkpoints } = this.node
     const scope = { world: `world-${id}` }
@@ -182,7 +182,7 @@ export class Operations {
   private async publish(id: string): Promise<Known> {
     const { receipt } = this.node.events.publish({ type: EVENT_TYPE, entityType: 'operation', entityId: id })
     await receipt.durable
-    // A write that waits for its number may get it from a later replica.
+    // While numbering is held, a later replica may number the write, so its replica is not known yet.
     const { numberingHeld, replica } = this.node.status()
     return numberingHeld ? {} : { replica }
   }
@@ -194,18 +194,19 @@ export function readState(node: MeshNode, key: string): string {
   return Buffer.from(node.state.get(key) ?? []).toString()
 }
 
-/** Not by its class: the node may be of another build. */
+/** Avoids `instanceof`, because the node may come from another build. */
 function isRefusal(error: unknown): error is SiloMeshError {
   return error instanceof Error && 'retryable' in error && 'indeterminate' in error
 }
 
-/** What an error says of an operation: of a repeated one, whether the first attempt has happened. */
+/** Returns the outcome that an error implies. For a retry, the outcome includes the first attempt. */
 export function outcomeOf(error: SiloMeshError, { type }: Operation, isRepeated: boolean): Outcome {
   if (error.indeterminate) return 'unknown'
   if (!isRepeated) return 'failed'
-  // It was deleted the first time, and nobody learned of it.
+  // The first attempt deleted the entity, and its answer was lost.
   if (type.startsWith('delete-') && error.code === 'NOT_FOUND') return 'ok'
-  // Only who counts items has looked for the id before. Others, such as NoQuorumError, speak of this attempt alone.
+  // These two errors arise after the node has looked up the operation id. Any other error says nothing about the
+  // first attempt.
   const isRefused = error.code === 'INSUFFICIENT_QUANTITY' || error.code === 'INSUFFICIENT_RIGHTS'
   return isRefused ? 'failed' : 'unknown'
 }

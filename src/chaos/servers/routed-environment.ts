@@ -1,12 +1,12 @@
 import type { Environment, Listener } from '../../base/ports/environment.js'
 
 export interface RoutedEnvironment extends Environment {
-  /** Where this process listens; undefined before. */
+  /** Returns the port at which this process listens, or undefined before it does. */
   readonly port: () => number | undefined
   setClockOffset(offsetMs: number): void
 }
 
-/** A real environment whose dials take the routes, and whose wall clock may be off. */
+/** Wraps a real environment so that it dials through the proxies and its wall clock can be shifted. */
 export function routedEnvironment(
   real: Environment,
   routes: Readonly<Record<string, string>>,

@@ -129,7 +129,8 @@ function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
   })
   node.on('compensated', async ({ id }) => {
     await witness.write({ type: 'compensation', server, at: now(), subject: id })
-    // Only after the log says that the player gave the items back: after a crash before that, it is reported again.
+    // The acknowledgement follows the log entry, so a crash before the entry makes the node report the compensation
+    // again.
     node.withdrawals.acknowledge(id)
   })
   node.on('leader', ({ serverId = '' }) =>
@@ -171,7 +172,7 @@ async function startNode(
   })
 }
 
-/** False: the harness should ask again. Every other error ends the run with its cause. */
+/** Returns false if the harness should try again. Any other error ends the run. */
 async function succeeds(work: Promise<unknown>): Promise<boolean> {
   try {
     await work

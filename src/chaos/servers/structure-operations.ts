@@ -8,7 +8,7 @@ import {
   type TransferChange,
 } from '../core/history/records.js'
 
-/** During a cut a client tries something else soon. */
+/** This is short, so that during a cut a client soon tries something else. */
 export const STRONG_TIMEOUT_MS = 4_000
 const OPTIONS = { timeoutMs: STRONG_TIMEOUT_MS }
 const SET_UP = { timeoutMs: 60_000 }
@@ -16,7 +16,7 @@ const SET_UP = { timeoutMs: 60_000 }
 const { from: FROM, to: TO, transfer: TRANSFER } = SHARED_ENTITIES
 const ROUTE = { from: FROM, to: TO, items: ['parcel:*'], rate: 1_000 }
 
-/** Two anchors and a transfer between them, which all clients share. */
+/** Creates the two anchors and the transfer that all clients share. */
 export async function setUp({ anchors, transfers }: MeshNode): Promise<void> {
   await anchors.create(
     { id: FROM, storage: MOVED_FROM, world: 'overworld', position: { x: 0, y: 0, z: 0 } },
@@ -31,7 +31,7 @@ export async function setUp({ anchors, transfers }: MeshNode): Promise<void> {
 
 export async function changeAnchor({ anchors }: MeshNode, { type, anchor, id }: AnchorChange): Promise<void> {
   if (type === 'delete-anchor') return anchors.delete(anchor, OPTIONS)
-  // Ids are like `s2-17`: no two anchors are at one place.
+  // The position is derived from the operation id, such as `s2-17`, so that no two anchors collide.
   const [, server, number] = /(\d+)-(\d+)$/.exec(id)!
   const position = { x: Number(number), y: 64, z: Number(server) }
   await anchors.create({ id: anchor, storage: 'vault', world: 'overworld', position }, OPTIONS)

@@ -22,7 +22,7 @@ export interface History {
   readonly reads: readonly Numbered<FinalRead>[]
 }
 
-/** The text is no whole history. */
+/** The text is not a complete history. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError'
 }
@@ -44,7 +44,7 @@ const OPERATIONS: readonly string[] = [
   'publish',
 ] satisfies Operation['type'][]
 
-/** The text of a history: one JSON object a line. The last one says how many came before, so that a cut shows. */
+/** Formats a history as JSON lines. A final line counts the others, so that truncation is detected. */
 export function formatHistory(lines: readonly HistoryLine[]): string {
   return [...lines, { type: 'end', lines: lines.length }].map((line) => `${JSON.stringify(line)}\n`).join('')
 }
@@ -84,7 +84,7 @@ function parseLine(text: string, index: number): Numbered<HistoryLine> {
     const line = JSON.parse(text)
     if (typeof line?.type === 'string') return { ...line, line: index + 1 }
   } catch {
-    // Said below.
+    // The error below covers invalid JSON too.
   }
   throw new HistoryError(`line ${index + 1} is no line of a history: ${text.slice(0, 80)}`)
 }

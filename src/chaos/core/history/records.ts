@@ -1,21 +1,24 @@
 /**
- * The lines of a history: what clients have asked of the servers, and what came of it. All times are milliseconds since
- * the run began, by one clock of the machine. This folder imports nothing, and neither does the judge but this folder.
+ * The lines of a history: what clients asked of the servers, and what came of it. All times are milliseconds since
+ * the run began, on a clock that all processes share. The judge imports only this folder, which imports nothing, so
+ * the judge cannot share a defect with the product.
  */
 
-/** 'unknown': the server died, or could not say. It may have happened or not. */
+/** An outcome is 'unknown' if the server died or could not tell. The operation may then have taken effect or not. */
 export type Outcome = 'ok' | 'failed' | 'unknown'
 
 interface Attempt {
-  /** Unique in the run, such as `s2-17`; the operation's id in the product, too. */
+  /** Unique in the run, such as `s2-17`. The clients of a chaos run also pass it to the node as the operation id. */
   readonly id: string
   readonly server: string
-  /** Who asked: one client has one operation under way. */
+  /** The client that asked. */
   readonly client: string
   readonly start: number
   /** Absent when nothing is known of its end. */
   readonly end?: number
-  /** The same by the wall clock of its server, which may be wrong: milliseconds since the Unix epoch. */
+  /**
+   * Start and end by the server's wall clock, which a fault may have shifted, in milliseconds since the Unix epoch.
+   */
   readonly ownStart?: number
   readonly ownEnd?: number
   readonly outcome: Outcome
@@ -29,29 +32,35 @@ export interface ItemAmount {
   readonly amount: number
 }
 
-/** 'ok' when it is on the disk of its server. */
+/** A deposit is 'ok' once it is on the disk of its server. */
 export interface Deposit extends Attempt, ItemAmount {
   readonly type: 'deposit'
-  /** A majority of the servers holds it, and all that this server had acknowledged before it began. */
+  /**
+   * Whether a majority holds the deposit, and therefore everything that its server had acknowledged before it began.
+   */
   readonly majority?: boolean
 }
 
 export interface Withdrawal extends Attempt, ItemAmount {
   readonly type: 'withdraw'
   readonly mode: 'backed' | 'optimistic'
-  /** Made within the rights of its server: final. Otherwise provisional, until it is settled. */
+  /**
+   * A backed withdrawal is covered by its server's rights and is final. Any other is provisional until it settles.
+   */
   readonly backed?: boolean
-  /** Name of a provisional withdrawal. */
+  /** The id that the node gave a provisional withdrawal. */
   readonly withdrawal?: string
   readonly settled?: 'confirmed' | 'compensated'
   readonly settledAt?: number
-  /** Id of the deposit that gave its server the rights. Nobody else takes that item. */
+  /** The id of the deposit that gave the server the rights. No other client withdraws that item. */
   readonly within?: string
-  /** Its server had yet to learn from its peers that it is no older copy. Until then it spends no rights. */
+  /**
+   * The server was still waiting for its peers to confirm that it is not an older copy, and could not spend rights.
+   */
   readonly numberingHeld?: boolean
 }
 
-/** All of it happens, or nothing. A negative amount is taken out. */
+/** An atomic batch, in which a negative amount is a withdrawal. */
 export interface Batch extends Attempt {
   readonly type: 'batch'
   readonly changes: readonly ItemAmount[]
@@ -62,7 +71,7 @@ export interface LockUse extends Attempt {
   readonly lock: string
   /** Fencing token. */
   readonly token?: number
-  /** From the first to the last moment of the work under the lock. */
+  /** When the work under the lock began and ended. */
   readonly held?: readonly [number, number]
 }
 
@@ -91,27 +100,27 @@ export const SHARED_ENTITIES = {
 export interface KeyUse extends Attempt {
   readonly type: 'write-key' | 'read-key'
   readonly key: 'anchor' | 'transfer'
-  /** Id of the write that it has read; '' before the first. */
+  /** The id of the write that a read returned, or '' before the first write. */
   readonly value?: string
   readonly version?: number
 }
 
-/** The same on shared state, where the last writer wins. */
+/** A read or write of shared state, where the last writer wins. A write stores its own id. */
 export interface StateUse extends Attempt {
   readonly type: 'set-state' | 'get-state'
   readonly key: string
   readonly value?: string
 }
 
-/** A world is saved, a chest of it puts items in, and the world goes back to its save. */
+/** A world is saved, deposits items, and is then rolled back to the save, which must undo the deposit. */
 export interface Checkpoint extends Attempt, ItemAmount {
   readonly type: 'checkpoint'
   readonly mark?: string
-  /** Nothing of the deposit remains, as its server says. */
+  /** Whether the server reported that nothing of the deposit remains. */
   readonly undone?: boolean
 }
 
-/** An event that all servers shall get. */
+/** An event that every server should receive. */
 export interface Publication extends Attempt {
   readonly type: 'publish'
   readonly replica?: string
@@ -130,8 +139,8 @@ export type Operation =
   | Publication
 
 /**
- * What a server got to know. The subject is the withdrawal that was taken back, the publication of an event, or the leader of
- * the strong group. Without a leader it is ''.
+ * Something that a node reported. The subject is the id of a compensated withdrawal, the id of an event's
+ * publication, or the Raft leader ('' if there is none).
  */
 export interface Notice {
   readonly type: 'compensation' | 'event' | 'leader'
@@ -140,7 +149,7 @@ export interface Notice {
   readonly subject: string
 }
 
-/** How far a member of the strong group is. */
+/** The progress of a Raft member at one moment. */
 export interface RaftSample {
   readonly type: 'raft'
   readonly server: string
@@ -163,21 +172,21 @@ export interface Fault {
   readonly title: string
   readonly start: number
   readonly end: number
-  /** Concerned by it. */
+  /** The servers that the fault affects. */
   readonly servers: readonly string[]
-  /** Of these, the ones that could not work. */
+  /** The affected servers that could not work. */
   readonly down: readonly string[]
-  /** Of these, the ones that have lost what only their disk held. */
+  /** The affected servers that lost whatever only their disk held. */
   readonly lostDisk: readonly string[]
-  /** The server whose name a second process had. */
+  /** The server that had a clone running under its name. */
   readonly cloned?: string
   /** The two groups that a cut separates, in one direction or in both. */
   readonly sides?: readonly [readonly string[], readonly string[]]
-  /** What the harness has seen of it. Empty: perhaps it has disturbed nobody. */
+  /** The effects that the harness observed. Without any, the fault may have disturbed nothing. */
   readonly effects: readonly string[]
 }
 
-/** All that a server shows, after everything was healed. */
+/** Everything that a server shows after all faults have ended. */
 export interface FinalRead {
   readonly type: 'read'
   readonly server: string
@@ -197,9 +206,9 @@ export interface RunFacts {
   readonly seed: number
   readonly servers: readonly string[]
   readonly seconds: number
-  /** Absent: the servers have links. */
+  /** The type of backend, or absent if the servers have links. */
   readonly backend?: string
-  /** When the clients had ended and everything was healed. */
+  /** When all faults and all operations had ended. */
   readonly rested?: number
   /** When all servers showed the same; absent when they did not. */
   readonly converged?: number

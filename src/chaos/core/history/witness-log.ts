@@ -1,14 +1,14 @@
 import type { HistoryLine, Operation } from './records.js'
 
 /**
- * What a server's clients write down while they work. The first line of an operation is with the kernel before the server
- * gets the operation; each later line with its id adds what has become known. So a killed process leaves no operation out.
+ * A line of a server's witness log. The first line of an operation reaches the kernel before the node gets the
+ * operation, so a killed process leaves none out. Each later line with the same id adds what has become known.
  */
 export type WitnessLine =
   | HistoryLine
   | ({ readonly id: string } & Partial<Omit<Operation, 'type'>> & Readonly<Record<string, unknown>>)
 
-/** The log as lines of a history. A line that was cut off by the death of its process says nothing. */
+/** Merges the lines of each operation into one. A line that was torn by the death of its process is ignored. */
 export function readWitnessLog(text: string): HistoryLine[] {
   const lines: HistoryLine[] = []
   const places = new Map<string, number>()

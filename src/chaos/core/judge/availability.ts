@@ -2,7 +2,7 @@ import type { Numbered } from '../history/history.js'
 import type { Deposit, Fault, Withdrawal } from '../history/records.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
-/** Whether a fault let the server not work at some moment of that time. */
+/** Returns whether a fault kept the server from working at any moment between `from` and `to`. */
 function isDown(
   faults: readonly Fault[],
   server: string,

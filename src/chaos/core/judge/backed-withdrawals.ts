@@ -12,12 +12,12 @@ interface Event {
 }
 
 /**
- * A backed withdrawal is final. So at no moment have backed withdrawals taken more than had been put in, whatever the
- * servers could see of each other.
+ * A backed withdrawal is final. The escrow must therefore ensure that backed withdrawals never take more than has
+ * been deposited, however the network is split.
  */
 export const backedWithdrawals: Check = (history) => {
   const { operations } = history
-  // The rights of a withdrawal that is gone with its disk are there again.
+  // If a withdrawal is lost with its disk, its rights become available again.
   const mayBeLost = lostDisks(history)
   const items = new Map<string, Event[]>()
   const enter = (key: string, event: Event) => addTo(items, key, event)
@@ -29,7 +29,7 @@ export const backedWithdrawals: Check = (history) => {
       enter(keyOf(operation), { at: start, amount: operation.amount, operation })
     else if (operation.type === 'batch') {
       for (const change of operation.changes) {
-        // Put in as soon as it began, taken out only when that is known.
+        // To avoid false alarms, a deposit counts from its start and a withdrawal only from its acknowledgement.
         if (change.amount > 0) enter(keyOf(change), { at: start, amount: change.amount, operation })
         else if (operation.outcome === 'ok' && !mayBeLost(operation))
           enter(keyOf(change), { at: end, amount: change.amount, operation })
@@ -49,7 +49,7 @@ export const backedWithdrawals: Check = (history) => {
 function overdraw(key: string, events: readonly Event[]): Finding[] {
   let sum = 0
   const taken: Numbered<Operation>[] = []
-  // What was put in comes first at equal times.
+  // At equal times, deposits come first.
   for (const { amount, operation, at } of [...events].sort((a, b) => a.at - b.at || b.amount - a.amount)) {
     sum += amount
     if (amount < 0) taken.push(operation)

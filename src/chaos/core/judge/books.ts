@@ -6,11 +6,11 @@ import { forgottenWithDisk, lostDisks } from './lost-disks.js'
 export interface ItemBook {
   readonly storage: string
   readonly item: string
-  /** The quantity at the end is between these: what is unknown may have happened or not. */
+  /** The bounds of the final quantity. They differ if some operations may or may not have taken effect. */
   least: number
   most: number
   isWithdrawn: boolean
-  /** [operation, by how much it has changed the quantity if it has happened, whether it surely has] */
+  /** Each operation on the item, its signed amount, and whether it has certainly taken effect. */
   readonly changes: { operation: Numbered<Operation>; amount: number; isCertain: boolean }[]
 }
 
@@ -21,7 +21,10 @@ export function keyOf({ storage, item }: Pick<ItemAmount, 'storage' | 'item'>): 
   return `${storage}\n${item}`
 }
 
-/** What a server shows, by `keyOf`. Items that a transfer has moved count where they were put in. */
+/**
+ * Returns a server's quantities by `keyOf`. Items that a transfer has moved count in the storage that they came
+ * from.
+ */
 export function shownBy({ quantities }: Pick<FinalRead, 'quantities'>): Map<string, number> {
   const shown = new Map<string, number>()
   for (const [storage, item, text] of quantities) {
@@ -37,7 +40,7 @@ export function bookItems(history: History): Map<string, ItemBook> {
   const isForgotten = forgottenWithDisk(history)
   for (const operation of history.operations) {
     const certainty = certaintyOf(operation, isForgotten(operation))
-    // A compensation may be gone with its disk, while others have the withdrawal.
+    // A compensation may be lost with its disk while other servers still hold the withdrawal.
     if (certainty === 'no' && (operation.outcome === 'failed' || !mayBeLost(operation))) continue
     const isCertain = certainty === 'yes' && !mayBeLost(operation)
     for (const { storage, item, amount } of changesOf(operation, isForgotten(operation))) {
@@ -93,7 +96,7 @@ function changesOf(operation: Operation, isForgotten: boolean): readonly ItemAmo
   return operation.type === 'batch' ? operation.changes : []
 }
 
-/** Whether it has changed quantities for good. */
+/** Returns whether the operation has a lasting effect on quantities. */
 function certaintyOf(operation: Operation, isForgotten: boolean): 'yes' | 'no' | 'perhaps' {
   // Its deposit and the undo must cancel out, unless the server lost its disk between the two.
   if (operation.type === 'checkpoint') return operation.undone || !isForgotten ? 'yes' : 'perhaps'

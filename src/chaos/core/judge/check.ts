@@ -1,13 +1,13 @@
 import type { History } from '../history/history.js'
 import type { Operation } from '../history/records.js'
 
-/** 'none': there was nothing to check, which is no reason to doubt the rest. */
+/** 'none' means that the check had nothing to look at, which does not affect the overall verdict. */
 export type CheckVerdict = 'pass' | 'fail' | 'unknown' | 'none'
 
 export interface Finding {
-  /** Names the operations. */
+  /** The description, which names the operations involved. */
   readonly text: string
-  /** Where they are in the history. */
+  /** The numbers of their lines in the history. */
   readonly lines: readonly number[]
 }
 
@@ -21,7 +21,7 @@ export interface CheckResult {
 
 export type Check = (history: History) => CheckResult
 
-/** Of operations that a finding names. */
+/** The most operations that a finding names. */
 export const MAX_NAMED = 6
 
 export function failIfAny(name: string, checked: number, findings: readonly Finding[]): CheckResult {
@@ -29,7 +29,7 @@ export function failIfAny(name: string, checked: number, findings: readonly Find
   return { name, verdict, checked, findings }
 }
 
-/** `s2-17 (withdraw, line 80)`, for a few of them. */
+/** Lists the first few operations in the form `s2-17 (withdraw, line 80)`. */
 export function named(operations: readonly (Operation & { readonly line: number })[]): string {
   const names = operations.slice(0, MAX_NAMED).map(({ id, type, line }) => `${id} (${type}, line ${line})`)
   const rest = operations.length - names.length

@@ -5,8 +5,8 @@ import { addTo } from './groups.js'
 import { lostDisks } from './lost-disks.js'
 
 /**
- * A withdrawal that was taken back is reported to its server once, so that it takes the items from the player once. After a
- * restart it may be reported again: the server could have died before it took them.
+ * Each compensation is reported to its server once, so that the game takes the items back from the player once. It
+ * may be reported again after a restart, since the server may have died before acting on it.
  */
 export const compensations: Check = (history) => {
   const { operations, notices, starts } = history

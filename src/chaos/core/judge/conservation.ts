@@ -1,7 +1,7 @@
 import { bookItems, deviationOf, type ItemBook, shownBy } from './books.js'
 import { type Check, type CheckResult, type Finding, failIfAny, linesOf, MAX_NAMED, named } from './check.js'
 
-/** Per item: the quantity at the end is what was put in, less what was taken out. */
+/** The final quantity of each item equals its deposits minus its withdrawals. */
 export const conservation: Check = (history): CheckResult => {
   const books = bookItems(history)
   const findings: Finding[] = []
@@ -26,7 +26,7 @@ function explain(server: string, line: number, book: ItemBook, quantity: number)
   const deviation = deviationOf(book, quantity)
   const isLost = deviation < 0
   const missing = Math.abs(deviation)
-  // Lost: a deposit is gone, or a withdrawal counts twice. Too many: the other way round.
+  // The likely cause is an operation of exactly that amount, which was either dropped or applied twice.
   const fitting = book.changes.filter(({ amount }) => Math.abs(amount) === missing)
   const suspects = (fitting.length > 0 ? fitting : book.changes.slice(-MAX_NAMED)).map(
     ({ operation }) => operation,

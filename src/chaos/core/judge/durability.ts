@@ -3,7 +3,7 @@ import type { AnchorChange, FinalRead, TransferChange } from '../history/records
 import { bookItems, type ItemBook, keyOf, shownBy } from './books.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
-/** What was acknowledged, and what nobody has taken out or deleted since, is there at the end. */
+/** Every acknowledged deposit, anchor and transfer is there at the end, unless it was withdrawn or deleted. */
 export const durability: Check = (history) => {
   const kept = [...bookItems(history).values()].filter(({ isWithdrawn }) => !isWithdrawn)
   const entities = lastChanges(history)
@@ -46,7 +46,7 @@ function lastChanges({ operations }: History): EntityChange[] {
   const deleted = new Set(
     changes.filter((each) => isDeletion(each) && each.outcome !== 'failed').map(entityOf),
   )
-  // A client repeats a creation without an answer, perhaps after the deletion.
+  // A client retries a creation that got no answer, and the retry may follow the deletion.
   const created = new Set(
     changes.filter((each) => !isDeletion(each) && each.outcome === 'ok' && !each.error).map(entityOf),
   )

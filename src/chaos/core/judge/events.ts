@@ -10,7 +10,7 @@ export const events: Check = (history) => {
   )
   const findings: Finding[] = []
   for (const server of run.servers) {
-    // With its disk it has lost what it had subscribed to.
+    // A server that lost its disk also lost its subscription.
     if (faults.some(({ lostDisk }) => lostDisk.includes(server))) continue
     const seen = new Set(
       notices.flatMap((notice) =>

@@ -1,9 +1,9 @@
 import type { Check, Finding } from './check.js'
 
-/** Of each server in each phase: while all is well, and during the faults in which it can work. */
+/** The operations that each server must make without faults, and again during the faults in which it can work. */
 export const MIN_OPERATIONS = 100
 
-/** Whether the run can show anything: its faults were felt, and there was something to lose. */
+/** A run proves something only if its faults had an effect and there were enough operations to lose. */
 export const evidence: Check = ({ run, faults, operations }) => {
   const findings: Finding[] = []
   const say = (text: string, lines: readonly number[] = []) => findings.push({ text, lines })
@@ -24,7 +24,7 @@ export const evidence: Check = ({ run, faults, operations }) => {
       if (count < MIN_OPERATIONS)
         say(`${server} has only ${count} operations ${phase}, at least ${MIN_OPERATIONS} are needed`)
   }
-  // Of one that comes again and again, some may find nothing to disturb.
+  // A fault that is repeated needs to have had an effect only once.
   const felt = new Set(faults.flatMap(({ title, effects }) => (effects.length > 0 ? [title] : [])))
   for (const { title, line } of faults) if (!felt.has(title)) say(`no effect was seen while ${title}`, [line])
   const verdict = findings.length > 0 ? 'unknown' : 'pass'

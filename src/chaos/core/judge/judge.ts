@@ -18,7 +18,7 @@ import { strongKeys } from './strong-keys.js'
 import { type Tally, tallyItems } from './tally.js'
 
 export interface Verdict {
-  /** 'unknown': nothing is wrong, and the run is too weak to say that all is well. */
+  /** 'unknown' means that no check failed, but the run shows too little to pass. */
   readonly verdict: 'pass' | 'fail' | 'unknown'
   readonly tally: Tally
   readonly checks: readonly CheckResult[]

@@ -6,8 +6,8 @@ import { addTo } from './groups.js'
 type Held = Numbered<LockUse> & Required<Pick<LockUse, 'token' | 'held'>>
 
 /**
- * Fencing tokens of a lock are all different, and grow in the order in which the lock was got. Two uses that both ended
- * well do not overlap.
+ * The fencing tokens of a lock are distinct and grow in the order of acquisition. Two successful holders never
+ * overlap.
  */
 export const locks: Check = ({ operations }) => {
   const held = operations.filter(
@@ -29,7 +29,7 @@ function checkLock(uses: readonly Held[]): Finding[] {
   for (const [position, use] of inOrder.entries()) {
     const before = inOrder[position - 1]
     if (before?.token === use.token) say(`both had the fencing token ${use.token}`, [before, use])
-    // One with a lower token had asked after a higher one was given out.
+    // A client asked for the lock after this token was issued, and yet got a lower one.
     else if (lastGot && use.held[0] < lastGot.start)
       say(`have tokens against the order in which they got the lock`, [lastGot, use])
     else if (use.outcome === 'ok' && lastEnded && use.held[0] < lastEnded.held[1])

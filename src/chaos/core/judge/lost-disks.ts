@@ -2,8 +2,8 @@ import type { History } from '../history/history.js'
 import type { Operation } from '../history/records.js'
 
 /**
- * Whether an operation may be gone with the only disk that held it: its server lost its disk later. It cannot be gone when
- * a majority held a deposit that the server made in between. A server sends its writes in their order.
+ * Returns whether an operation may have been lost with the only disk that held it. A server replicates its writes in
+ * order, so an operation is safe once a majority holds a later deposit of the same server.
  */
 export function lostDisks({ faults, operations }: History): (operation: Operation) => boolean {
   const losses = faults.flatMap(({ start, end, lostDisk }) =>

@@ -2,7 +2,9 @@ import { MOVED_FROM, MOVED_TO } from '../history/records.js'
 import { bookItems, keyOf } from './books.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
-/** No more of an item arrives at the end of a transfer than was put in at its beginning. Conservation checks the sum of both. */
+/**
+ * A transfer delivers no more of an item than was deposited at its source. Conservation checks the sum of both ends.
+ */
 export const moves: Check = (history) => {
   const books = bookItems(history)
   const moved = new Set<string>()

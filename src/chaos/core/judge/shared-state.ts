@@ -2,7 +2,9 @@ import type { Numbered } from '../history/history.js'
 import type { StateUse } from '../history/records.js'
 import { type Check, failIfAny, linesOf, named } from './check.js'
 
-/** A read of shared state may be old. But somebody has begun to write that value, under that key. */
+/**
+ * A read of shared state may be stale, but a write of that value to that key must have begun before the read ended.
+ */
 export const sharedState: Check = ({ operations }) => {
   const ofType = (type: StateUse['type']) =>
     operations.filter((each): each is Numbered<StateUse> => each.type === type)

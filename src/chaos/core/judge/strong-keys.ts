@@ -33,10 +33,12 @@ function wrongValues(uses: readonly Use[]): Finding[] {
   })
 }
 
-/** What begins after another operation has ended has no older version. A write has a newer one. */
+/**
+ * An operation that begins after another has ended must not see an older version, and a write must get a newer one.
+ */
 function wrongOrder(uses: readonly Use[]): Finding[] {
   const ended = uses.filter(isDone).sort((left, right) => left.end - right.end)
-  // A write without an answer has the version at which somebody has read it.
+  // If a write got no answer, a read of its value reveals its version.
   const versions = new Map(ended.map((use) => [writeOf(use), use.version]))
   const findings: Finding[] = []
   let latest: Done | undefined

@@ -6,10 +6,10 @@ export interface LedgerRow {
   readonly name: string
   putIn: number
   takenOut: number
-  /** Operations of unknown outcome make these two differ. */
+  /** The bounds of the final quantity, which differ if some outcomes are unknown. */
   least: number
   most: number
-  /** At the end, in the order of the final reads. */
+  /** The final quantity on each server, in the order of the final reads. */
   readonly shown: number[]
 }
 

@@ -1,6 +1,6 @@
 /**
- * Script of the report, plain JavaScript for any browser. Each server has a chart, and so has the latency; all show the same
- * stretch of time. Kept as text, since it must travel inside the HTML file. uPlot draws, and is in the file as well.
+ * The browser script of the report, kept as text because it is embedded in the HTML file. It uses uPlot to draw a
+ * chart for each server and one for latency, all showing the same span of time.
  */
 export const PAGE_SCRIPT = `
 'use strict'

@@ -10,7 +10,7 @@ import { PAGE_STYLE } from './page-style.js'
 import { sideOf } from './sides.js'
 import { acceptedDuringFaults, leadershipsOf, raftSeriesOf, timeSeriesOf } from './time-series.js'
 
-/** The library that draws, as text. */
+/** The source text of the charting library. */
 export interface Plotter {
   readonly script: string
   readonly style: string
@@ -24,7 +24,7 @@ const SENTENCES = {
 } as const
 const WORDS = { pass: 'holds', fail: 'fails', unknown: 'unknown', none: 'nothing to check' } as const
 
-/** One HTML file with everything in it: no request leaves it, so it can be sent to anybody. */
+/** Renders a self-contained HTML file, which makes no requests and can be passed on as it is. */
 export function renderPage(history: History, { verdict, checks, tally }: Verdict, plotter: Plotter): string {
   const { run, faults } = history
   const title = `${run.scenario}: ${run.title}`

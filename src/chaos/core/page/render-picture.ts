@@ -25,7 +25,7 @@ const SIDE_B = '#dce9fb'
 /** A narrower band has no room for the name of its side. */
 const LABEL_WIDTH = 44
 
-/** The timeline as an SVG file. The page's library draws only on the canvas of a browser. */
+/** Renders the timeline as SVG. It does not use uPlot, which draws only on a browser's canvas. */
 export function renderPicture(history: History, { tally, verdict }: Verdict): string {
   const { faults, operations, run } = history
   const { servers, times } = timeSeriesOf(history)

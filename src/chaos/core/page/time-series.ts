@@ -1,13 +1,13 @@
 import type { History } from '../history/history.js'
 import type { Operation } from '../history/records.js'
 
-/** So many points fill a wide screen. */
+/** Enough points to fill a wide screen. */
 const MAX_POINTS = 400
 const SHORTEST_STEP_MS = 100
 
-/** Of the operations that began in each step of time. */
+/** Rates and latencies of the operations, grouped by the interval in which they began. */
 export interface TimeSeries {
-  /** Beginnings of the steps, in seconds. */
+  /** The start of each interval, in seconds. */
   readonly times: readonly number[]
   /** Operations a second, in the order of the servers. */
   readonly servers: readonly {
@@ -15,7 +15,10 @@ export interface TimeSeries {
     readonly failed: readonly number[]
     readonly unknown: readonly number[]
   }[]
-  /** Milliseconds that successful operations took: half of them less, and all but one in a hundred. Null without any. */
+  /**
+   * The 50th and 99th percentiles of the latency of successful operations in milliseconds, or null if there were
+   * none.
+   */
   readonly median: readonly (number | null)[]
   readonly slowest: readonly (number | null)[]
 }
@@ -57,7 +60,10 @@ export interface Leadership {
   readonly end: number
 }
 
-/** When each server believed that it led the strong group. Two may believe it at once, until the older one learns better. */
+/**
+ * Returns when each server believed that it was the Raft leader. Two periods overlap until the old leader sees the
+ * new term.
+ */
 export function leadershipsOf({ run, notices, faults }: History): Leadership[] {
   const endOfRun = run.converged ?? run.rested ?? notices.reduce((last, { at }) => Math.max(last, at), 0)
   return run.servers.flatMap((server) => {

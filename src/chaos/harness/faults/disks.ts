@@ -8,7 +8,7 @@ import { split } from './network.js'
 import { onRunning } from './processes.js'
 import { list, seen, sum } from './words.js'
 
-/** Without it a server has lost its name as well. */
+/** A server that loses this file loses its identity as well. */
 const KEY_FILE = 'server.key'
 
 export function loseDisk(stage: Stage, name: string): Deed {
@@ -38,7 +38,7 @@ export function flipByte(stage: Stage, name: string): Deed {
   })
 }
 
-/** Each server that runs is asked in turn, since only one on the side of the majority can do it. */
+/** Asks all running servers, since only one on the side of the majority can retire another. */
 export function retire(stage: Stage, name: string): Deed {
   return changeDisk(stage, `${name} is lost and retired`, name, async (server) => {
     await stage.until(`the retirement of ${name}`, async () =>

@@ -89,7 +89,7 @@ function cut(title: string, sides: readonly [Names, Names], lanes: readonly Lane
   return { title, servers: sides.flat(), sides, begin }
 }
 
-/** Returns the way back. */
+/** Changes the lanes, and returns a function that restores them. */
 function change(
   lanes: readonly Lane[],
   to: Partial<Pick<Lane, 'delayMs' | 'connectDelayMs' | 'bytesPerSecond'>>,

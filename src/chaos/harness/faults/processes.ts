@@ -73,7 +73,10 @@ export function loseBackend(stage: Stage, how: 'killed' | 'frozen'): Deed {
   return { title: `the backend is ${how}`, servers: [...stage.servers.keys()], begin }
 }
 
-/** A server that is started meanwhile has no such fault any more. */
+/**
+ * Calls those of the named servers that are running. A server that restarts loses any fault injected into its
+ * process.
+ */
 export function onRunning<Result>(
   stage: Stage,
   names: Names,
@@ -98,7 +101,7 @@ function gone(
     await onRunning(stage, servers, end)
     return async () => {
       const goneMs = stage.now() - startMs
-      // Together: after a power cut none of them waits for another one.
+      // The servers start together, as they would after a power cut.
       await Promise.all(servers.map((name) => stage.server(name).resume()))
       return seen(goneMs, 'ms without these processes')
     }

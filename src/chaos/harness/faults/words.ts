@@ -1,4 +1,4 @@
-/** An effect of a fault; none when the count is zero. */
+/** Describes an observed effect of a fault, or returns nothing if the count is zero. */
 export function seen(count: number, what: string): string[] {
   return count > 0 ? [`${Math.round(count).toLocaleString('en')} ${what}`] : []
 }
