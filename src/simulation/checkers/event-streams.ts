@@ -13,7 +13,14 @@ import type { Checker } from './checker.js'
  * The workloads that make every kind of change. Listeners cost time and event loop turns, so the other workloads run
  * without them.
  */
-const WORKLOADS: ReadonlySet<string> = new Set(['mixed', 'events', 'withdrawals', 'renames', 'long-lives'])
+const WORKLOADS: ReadonlySet<string> = new Set([
+  'mixed',
+  'events',
+  'withdrawals',
+  'renames',
+  'upper-case',
+  'long-lives',
+])
 
 /** What one process has heard since it runs. */
 interface Listener {

@@ -61,4 +61,16 @@ const formerNamesAreMissed: Mutant = {
   },
 }
 
-export const renameMutants: readonly Mutant[] = [ignoresRenames, inTwoSteps, formerNamesAreMissed]
+/** One server goes on counting upper-case ids as separate items. */
+const ignoresUpperCase: Mutant = {
+  ...ignoresRenames,
+  name: 'a-server-ignores-merged-upper-case',
+  workload: 'upper-case',
+}
+
+export const renameMutants: readonly Mutant[] = [
+  ignoresUpperCase,
+  ignoresRenames,
+  inTwoSteps,
+  formerNamesAreMissed,
+]

@@ -195,7 +195,10 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
   const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []
-  const drawn = workload === 'renames' ? forWithdrawals(kept, random.fork('withdrawals')) : kept
+  const drawn =
+    workload === 'renames' || workload === 'upper-case'
+      ? forWithdrawals(kept, random.fork('withdrawals'))
+      : kept
   return STRONG_WORKLOADS.has(workload) ? forStrong({ ...drawn, ledgers }, random.fork('strong')) : kept
 }
 
@@ -268,7 +271,13 @@ function forSaves(options: RunOptions): RunOptions {
 }
 
 /** Workloads that need a strong group. */
-const STRONG_WORKLOADS: ReadonlySet<string> = new Set(['strong', ...HUNTS.keys(), 'transfers', 'renames'])
+const STRONG_WORKLOADS: ReadonlySet<string> = new Set([
+  'strong',
+  ...HUNTS.keys(),
+  'transfers',
+  'renames',
+  'upper-case',
+])
 /** Workloads whose promises end with what a disk has forgotten. */
 const KEEPING_WORKLOADS: ReadonlySet<string> = new Set(['transfers', 'reads'])
 

@@ -87,7 +87,9 @@ export class Run {
     record: boolean,
   ) {
     this.places = options.places
-    this.items = Array.from({ length: options.items }, (_, number) => `sim:item_${number}`)
+    this.items = Array.from({ length: options.items }, (_, number) =>
+      options.workload === 'upper-case' ? `minecraft:"ITEM_${number}"` : `sim:item_${number}`,
+    )
     this.cluster = new Cluster<MeshNode>(
       { ...options, record, labelOf: labelOfFrame },
       (server, environment, generation) =>

@@ -26,7 +26,7 @@ import { olderCopyHunt } from './older-copy-hunt.js'
 import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
 import { reads } from './reads.js'
-import { renames } from './renames.js'
+import { renames, upperCase } from './renames.js'
 import { saves } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { strong } from './strong.js'
@@ -83,6 +83,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     olderCopyHunt,
     transfers,
     renames,
+    upperCase,
     chests,
     containers,
     reads,

@@ -1,3 +1,4 @@
+import { unquotedItemId } from '../../base/model/items/item-id.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -27,6 +28,21 @@ export const renames: Workload = {
   finish: finishRenames,
 }
 
+/** The same, but the items have upper-case ids, which the mesh merges into their lower-case forms all at once. */
+export const upperCase: Workload = {
+  ...renames,
+  name: 'upper-case',
+  begin(run) {
+    for (const item of run.items) run.renamed.set(item, lowerCase(item))
+    withdrawals.begin(run)
+    beginRenames(run)
+  },
+}
+
+function lowerCase(id: string): string {
+  return unquotedItemId(id).toLowerCase()
+}
+
 /** Renames all of `run.renamed` during the safety phase. */
 export function beginRenames(run: Run): void {
   const random = run.cluster.kernel.random.fork('renames')
@@ -47,6 +63,7 @@ export function finishRenames(run: Run): void {
 }
 
 function rename(from: string, to: string): (node: MeshNode) => Promise<unknown> {
+  if (to === lowerCase(from)) return (node) => node.renames.mergeUpperCase({ timeoutMs: TIMEOUT_MS })
   // Players use the new name before the servers know of it.
   return (node) => node.renames.create(idOfKey(from), idOfKey(to), { merge: true, timeoutMs: TIMEOUT_MS })
 }

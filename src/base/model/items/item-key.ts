@@ -94,13 +94,16 @@ export function prepareItem(
  */
 export function parseItemKey(text: string, namespace = DEFAULT_NAMESPACE): Required<ItemKey> {
   const { id, components } = parseLiterally(text, namespace)
-  return { id, components: normalised(components) }
+  return { id, components: MAY_HAVE_OTHER_SPELLING.test(text) ? normalised(components) : components }
 }
 
 /** Returns the id and the canonical data of an item in any form. @throws InvalidArgumentError, DefinitionMissingError */
 export function partsOfItem(item: string | ItemKey): Required<ItemKey> {
   return parseItemKey(prepareItem(item).text)
 }
+
+/** Matches an empty name, the name of a free-form component, or an escape that could hide one. */
+const MAY_HAVE_OTHER_SPELLING = /""|''|_data|\\[xuU]/
 
 function normalised(data: ItemCompound): ItemCompound {
   return withUnwrappedLists(withParsedSnbt(data))
