@@ -45,8 +45,11 @@ export const SLOW = [
   'simulation/simulate',
 ]
 
-/** `npm run package-checks` runs these files, which pack the project and install it. They are in neither suite. */
-export const PACKAGE = ['package/']
+/**
+ * These files are in neither suite. `npm run package-checks` runs the first folder, which packs the project and installs
+ * it. `npm run test:released` runs the second, which builds earlier releases from the git history.
+ */
+export const PACKAGE = ['package/', 'released/']
 
 /** `--core` selects the tests whose result may depend on the version of Node.js. */
 export const CORE = [

@@ -42,6 +42,7 @@ import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
 import { createCheckpoints } from './assembly/create-checkpoints.js'
 import { openBackends } from './config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions, type NodeConfig } from './config/config.js'
+import { callable, DeprecatedNodeMethods } from './deprecated.js'
 import { registerCore } from './internals.js'
 import { requireMayLeave } from './lifecycle/leaving.js'
 import { NodeCore } from './node-core.js'
@@ -61,7 +62,7 @@ const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'ws:': 80, 'wss:': 443
  * a crash once `receipt.durable` resolves. Without one, it survives as long as some server that received it keeps
  * running.
  */
-export class MeshNode implements AsyncDisposable {
+export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   /** Anchors: blocks in a world that open a storage. Strongly consistent. */
   readonly anchors: Anchors
   /** Transfers: links that move items from one anchor's storage to another's. Strongly consistent. */
@@ -79,25 +80,25 @@ export class MeshNode implements AsyncDisposable {
   /** The location of the strong keys (anchors, transfers and locks), and migration to another store. */
   readonly home: StrongHome
   /** The strong (Raft) group. */
-  readonly raft: RaftGroup
+  override readonly raft: RaftGroup & DeprecatedNodeMethods['raft']
   /** Compensations and conflicts of provisional withdrawals. */
   readonly withdrawals: WithdrawalGroup
   /** Small replicated values, where the last writer wins. */
   readonly state: StateGroup
   /** Published events, and what happens in the mesh. */
-  readonly events: Events
+  override readonly events: Events & DeprecatedNodeMethods['events']
   /** The servers of the mesh. */
-  readonly members: Members
+  override readonly members: Members & DeprecatedNodeMethods['members']
   /** Tokens with which servers join. */
   readonly invites: Invites
   /** Rotation of the mesh secret. */
   readonly keys: Keys
   /** Audits that check this server's totals and compare servers. */
-  readonly audit: Audits
+  override readonly audit: Audits & DeprecatedNodeMethods['audit']
   /** The worlds that this server hosts. */
   readonly worlds: Worlds
   /** The audit trail of operations on this server. */
-  readonly ledger: LedgerView
+  override readonly ledger: LedgerView & DeprecatedNodeMethods['ledger']
   /** Checkpoints, which reconcile storages with a world or player save after the game rolls back to it. */
   readonly checkpoints: Checkpoints
   /** Loads and saves players and worlds so that neither a crash nor a change of server duplicates or loses an item. */
@@ -113,6 +114,7 @@ export class MeshNode implements AsyncDisposable {
   readonly #letProcessEnd: () => void
 
   private constructor(config: NodeConfig, core: NodeCore, letProcessEnd: () => void) {
+    super()
     this.#config = config
     this.#letProcessEnd = letProcessEnd
     this.#core = core
@@ -132,16 +134,16 @@ export class MeshNode implements AsyncDisposable {
     this.renames = new Renames(core)
     this.locks = new LockGroup(core)
     this.home = new StrongHome(core)
-    this.raft = new RaftGroup(core)
+    this.raft = callable(new RaftGroup(core), super.raft.bind(this))
     this.withdrawals = new WithdrawalGroup(core)
     this.state = new StateGroup(core)
-    this.events = new Events(core)
-    this.members = new Members(core)
+    this.events = callable(new Events(core), super.events.bind(this))
+    this.members = callable(new Members(core), super.members.bind(this))
     this.invites = new Invites(core)
     this.keys = new Keys(core)
-    this.audit = new Audits(core)
+    this.audit = callable(new Audits(core), super.audit.bind(this))
     this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#dropped(partition)))
-    this.ledger = new LedgerView(core, config.itemNamespace)
+    this.ledger = callable(new LedgerView(core, config.itemNamespace), super.ledger.bind(this))
     this.provider = MeshSyncProvider.of(this)
     this.#settings = itemSettings(config.itemNamespace, config.itemScales)
     const { checkpoints, saves } = createCheckpoints(core, this.#settings)
@@ -159,6 +161,7 @@ export class MeshNode implements AsyncDisposable {
    */
   static async start(options: MeshNodeOptions): Promise<MeshNode> {
     const checked = checkOptions(options)
+    for (const warning of checked.warnings) checked.logger.warn({}, warning)
     const environment: Environment = options.environment ?? createRealEnvironment()
     const letProcessEnd = environment.keepProcessAlive()
     try {

@@ -98,11 +98,16 @@ t.test('init founds once, with private files, and says what to do next', async (
   t.match(nobody.stderr, `silo-mesh join --data-dir ${home}`, 'says how to start one')
 })
 
-t.test('init refuses names and addresses that a node would refuse, and leaves nothing behind', async (t) => {
+t.test('init refuses names that a node would refuse, and leaves nothing behind', async (t) => {
   const home = `${await temporaryDirectory(t)}/new`
   const common = ['--data-dir', home, '--json']
   t.equal((await silo(['init', '--cluster', 'a/b', '--server', 'x', ...common])).exitCode, 78)
   t.equal((await silo(['init', '--cluster', 'a', '--server', '', ...common])).exitCode, 78)
+  await t.rejects(stat(home), { code: 'ENOENT' })
+})
+
+t.test('init warns of listening on every interface without an address for others', async (t) => {
+  const common = ['--data-dir', await temporaryDirectory(t), '--json']
   const wildcard = await silo([
     'init',
     '--cluster',
@@ -113,9 +118,8 @@ t.test('init refuses names and addresses that a node would refuse, and leaves no
     '0.0.0.0:7001',
     ...common,
   ])
-  t.equal(wildcard.exitCode, 78)
-  t.match(wildcard.stderr, /advertise/)
-  await t.rejects(stat(home), { code: 'ENOENT' })
+  t.equal(wildcard.exitCode, 0)
+  t.match(wildcard.stderr, /set advertise/)
 })
 
 t.test('the data directory is found, or asked for', async (t) => {
@@ -151,7 +155,6 @@ t.test('a config file is checked key by key', async (t) => {
     [{ ...good, heartbeat_interval_ms: 1 }, /heartbeat_interval_ms/],
     [{ ...good, durability: 'memory' }, /durability/],
     [{ ...good, peers: ['http://a:1'] }, /peers/],
-    [{ ...good, listen: { host: '::', port: 1 } }, /advertise/],
     [[good], /cluster_id/],
   ]
   for (const [value, message] of bad) {

@@ -41,7 +41,7 @@ const LIBRARY_SOURCES = ['base/model/errors.ts']
 
 /** Errors of the program `silo-mesh` alone; an application cannot meet them. */
 const PROGRAM_ERRORS = { ...adminErrors, ...cliErrors }
-const PROGRAM_SOURCES = ['admin/errors.ts', 'cli/errors.ts']
+const PROGRAM_SOURCES = ['base/model/program-errors.ts', 'cli/errors.ts']
 
 /** What the source says of each class; a class without a code of its own has that of the class it extends. */
 function errorFacts(path: string): ErrorFact[] {
@@ -108,7 +108,8 @@ function errorsTable(): string {
     '',
     '## Errors of the command line',
     '',
-    'The `silo-mesh` program can also report these errors, which the library does not export.',
+    'The `silo-mesh` program can also report these errors, which the library never raises. Importing their classes from',
+    'the library is deprecated, and so is `GapError` (`DELTA_GAP`), which nothing raises.',
     '',
     ...rowsOf(programErrors()),
     '',
@@ -132,7 +133,6 @@ t.test('errors: one class per code, exported, explained, and in the table', asyn
   for (const { name, code, meaning } of programErrors()) {
     t.match(code, /^[A-Z]+(_[A-Z]+)*$/, name)
     t.not(meaning, '', `${name} says what it means`)
-    t.notOk(name in exported, `${name} is not exported`)
     t.notOk(
       facts.some((fact) => fact.code === code),
       `${code} is no code of the library`,

@@ -43,8 +43,8 @@ t.test('a server that does not listen has no address for others', async (t) => {
 t.test('a server that listens on every interface says what others dial', async (t) => {
   for (const host of ['0.0.0.0', '::', '[::]']) {
     const wildcard = { ...good, listen: { host, port: 7001 } }
-    t.throws(() => checkOptions(wildcard), { code: 'CONFIG_INVALID', message: /set advertise/ })
-    t.ok(checkOptions({ ...wildcard, advertise: 'ws://h:7001' }))
+    t.match(checkOptions(wildcard).warnings, [/set advertise/])
+    t.same(checkOptions({ ...wildcard, advertise: 'ws://h:7001' }).warnings, [])
   }
 })
 

@@ -33,7 +33,6 @@ t.test(
 
 t.test('a founder that keeps nothing asks its peers, and votes in no group that has disks', async (t) => {
   const mesh = new TestMesh(t)
-  await t.rejects(mesh.startInMemory('a', { found: true }), { code: 'CONFIG_INVALID', message: /ephemeral/ })
   await t.rejects(mesh.start('a', { found: true, ephemeral: true }), { code: 'CONFIG_INVALID' })
   const founder = { found: true, ephemeral: true, raft }
   const a = await mesh.startInMemory('a', founder)

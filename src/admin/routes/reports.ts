@@ -66,6 +66,7 @@ const status = v.object({
       entries: v.number(),
       version_vector: v.record(v.string(), v.number()),
       complete: v.boolean(),
+      settled: v.optional(v.pipe(v.boolean(), v.description('Deprecated: the same value as complete.'))),
       unnumbered: v.number(),
       checksum: v.number(),
     }),

@@ -58,7 +58,7 @@ async function init(context: CommandContext, options: InitOptions): Promise<void
     secret_file: SECRET_NAME,
     ledger: DEFAULT_LEDGER,
   }
-  const { strongKeys } = checkOptions(nodeOptions(dataDir, config))
+  const { strongKeys, warnings } = checkOptions(nodeOptions(dataDir, config))
   if ((await loadConfig(disk, dataDir)) !== undefined) {
     throw new RefusedError(
       `${configPath(dataDir)} exists: a mesh is founded once; start this server with \`silo-mesh up\``,
@@ -73,6 +73,7 @@ async function init(context: CommandContext, options: InitOptions): Promise<void
   if (strongKeys === 'mesh') await markFounding(disk, dataDir)
   // Write the config last, because its presence means that the founding is complete.
   await saveConfig(disk, dataDir, { ...config, ...(swarm && { swarm }) })
+  for (const warning of warnings) context.stderr.write(`warning: ${warning}\n`)
   report(context, options, { dataDir, strongKeys })
 }
 

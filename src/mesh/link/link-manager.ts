@@ -144,11 +144,6 @@ export class LinkManager {
     if (listen === undefined) return
     const { first } = this.ways
     this.listener = await first.network.listen({ ...how(first), ...listen })
-    if (this.listenAddress === '') {
-      const hint =
-        'listening on every interface: set an advertised address, or no peer can learn where to dial'
-      logger.warn({ address: this.listener.address }, hint)
-    }
     const { advertisedAddress: address, checksAdvertised, environment } = this.options
     if (address === undefined || !checksAdvertised) return
     const { scheduler } = environment

@@ -8,6 +8,7 @@ import { guardLogger } from '../../base/util/host-callback.js'
 import { itemSettings } from '../../items/storage/amounts.js'
 import type { ConflictResolver } from '../../items/withdrawals/core/resolver.js'
 import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
+import { acceptDeprecatedOptions } from '../deprecated.js'
 import { type BackendSettings, checkBackend, isBackend } from './backend-settings.js'
 import { NODE_OPTIONS } from './node-options.js'
 import { type Config, readOptions } from './option-table.js'
@@ -114,8 +115,8 @@ export interface MeshNodeOptions {
    */
   readonly found?: boolean | 'without-asking'
   /**
-   * Allows a server without a `dataDir` to found the strong group. Such a group is lost when its server stops, until
-   * servers with a `dataDir` have joined it.
+   * Accepts that a server without a `dataDir` founds the strong group. Such a group is lost when its server stops,
+   * until servers with a `dataDir` have joined it. Founding one without this option is deprecated and logs a warning.
    */
   readonly ephemeral?: boolean
   /**
@@ -210,6 +211,8 @@ export type CheckedOptions = Omit<
 > & {
   readonly durability: Durability
   readonly strongKeys: 'backend' | 'mesh'
+  /** What to tell the operator about deprecated combinations of options. */
+  readonly warnings: readonly string[]
 }
 
 /** The checked options, with backend settings replaced by opened backends. */
@@ -223,7 +226,8 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const { environment: _, ...given } = readOptions(NODE_OPTIONS, options)
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
-  const config = { ...given, durability, strongKeys, logger: guardLogger(given.logger) }
+  const logger = guardLogger(given.logger)
+  const config = { ...given, ...acceptDeprecatedOptions(given), durability, strongKeys, logger }
   const worlds = checkNames(config)
   checkTogether(config)
   for (const backend of [config.backend, config.secondBackend])
@@ -249,9 +253,6 @@ function placeOfKeys({
   return 'backend'
 }
 
-/** Hosts that mean every interface; nobody can dial them. */
-const WILDCARDS = ['0.0.0.0', '::', '[::]']
-
 /** Checks options that depend on each other. @throws ConfigError */
 function checkTogether(config: CheckedOptions): void {
   const { secret, secretFile, durability, dataDir, listen, advertise, raft } = config
@@ -273,11 +274,6 @@ function checkTogether(config: CheckedOptions): void {
       'advertise: this server does not listen, so nobody could reach it there: set listen as well',
     )
   }
-  if (listen && advertise === undefined && WILDCARDS.includes(listen.host)) {
-    throw new ConfigError(
-      `listen.host: ${listen.host} is every interface: set advertise to the address that others dial`,
-    )
-  }
   if (config.swarm && !config.keepProcessAlive) {
     throw new ConfigError(
       'keepProcessAlive: the UDP sockets of the swarm keep the process alive: leave it true',
@@ -286,11 +282,6 @@ function checkTogether(config: CheckedOptions): void {
   if (config.secondBackend && !config.backend)
     throw new ConfigError('secondBackend: there is no first backend; give this one as backend')
   if (found && recoverRaft) throw new ConfigError('found and recoverRaft exclude each other')
-  if (found && dataDir === undefined && !ephemeral) {
-    throw new ConfigError(
-      'found: without a dataDir the strong group is forgotten at the next start: give one, or accept that with ephemeral: true',
-    )
-  }
   if (config.observer && (dataDir === undefined || found || config.backend || config.worlds.length > 0))
     throw new ConfigError(
       'observer: it needs a dataDir, and has no backend, hosts no world and founds no group',

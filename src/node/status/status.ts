@@ -26,6 +26,8 @@ export interface PartitionStatus {
   readonly versionVector: Readonly<Record<ReplicaId, number>>
   /** False while a catch-up is under way: quantities may lag behind. */
   readonly complete: boolean
+  /** @deprecated Use `complete`, which has the same value. */
+  readonly settled: boolean
   /**
    * The number of entries with local writes that have no sequence number yet. Quantities include these writes, but
    * `versionVector`, `checksum` and other servers do not. They linger only while numbering is held or the disk is
@@ -214,12 +216,14 @@ export function describeNode(given: NodeFacts): NodeStatus {
 /** `unnumbered`: entries with own writes that have no number yet. */
 export function describePartition(partition: Partition, unnumbered: number): PartitionStatus {
   const states = partition.replicas().filter(({ known }) => known > 0)
+  const complete = states.every(isComplete)
   return {
     partition: partition.name,
     cells: partition.table.cellCount,
     entries: partition.table.entryCount,
     versionVector: Object.fromEntries(states.map(({ replica, known }) => [replica, known])),
-    complete: states.every(isComplete),
+    complete,
+    settled: complete,
     unnumbered,
     checksum: states.reduce((sum, { checksum }) => (sum + checksum) | 0, 0),
   }

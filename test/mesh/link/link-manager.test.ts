@@ -430,7 +430,6 @@ t.test('a server that listens on every interface announces no address that means
   const world = new FakeWorld()
   const a = await start(world, 'a', { listen: { host: '0.0.0.0', port: 7999 } })
   t.equal(a.manager.listenAddress, '')
-  t.match(a.warnings, [{ message: /advertised address/ }])
 })
 
 t.test('over real sockets', async (t) => {
