@@ -9,6 +9,7 @@ import { listing } from './listing.js'
 import { local } from './local.js'
 import { previous } from './previous.js'
 import { propagation } from './propagation.js'
+import { search } from './search.js'
 import { sqliteStalls } from './sqlite-stalls.js'
 import { strong } from './strong.js'
 import { sync } from './sync.js'
@@ -26,6 +27,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['local', local],
   ['previous', previous],
   ['propagation', propagation],
+  ['search', search],
   ['sqlite', sqliteStalls],
   ['strong', strong],
   ['sync', sync],

@@ -18,6 +18,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/backend.js'),
   typeof import('../../docs/examples/batches.js'),
   typeof import('../../docs/examples/checkpoints.js'),
+  typeof import('../../docs/examples/chest.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
   typeof import('../../docs/examples/items.js'),
@@ -51,6 +52,13 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^doubled: 64 and 30n$/m,
     /^hopper:12,64,-3 10n undone$/m,
     /^after: 64 and 0n$/m,
+  ],
+  'chest.ts': [
+    /^inserted 64n free 36n$/m,
+    /^taken 64n backed$/m,
+    /^draw .*Excalibur.* 1n 1n$/m,
+    /^found 1$/m,
+    /^drained 2 kinds; left 0$/m,
   ],
   'embed.ts': [
     /^lobby-1 sees 100n$/m,
@@ -186,13 +194,20 @@ t.test('the code in the README and the manual is an excerpt of an example that r
     .filter((name) => name.endsWith('.md'))
     .map((name) => join('docs', name))
   const examples = readdirSync(EXAMPLES).map((name) => readFileSync(join(EXAMPLES, name), 'utf8'))
+  // The plugin runs in the play, and its excerpts come from inside functions.
+  const unindented = (code: string) => code.replace(/^ +/gm, '')
+  const plugin = ['plugin', 'play'].flatMap((folder) => {
+    const path = join(ROOT, 'integrations/minecraft', folder)
+    return readdirSync(path).map((name) => readFileSync(join(path, name), 'utf8'))
+  })
+  const sources = [...examples, ...plugin].map(unindented)
   for (const document of ['README.md', ...pages]) {
     const text = readFileSync(join(ROOT, document), 'utf8')
     const blocks = [...text.matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, code]) => code!)
     if (document === 'README.md') t.ok(examples.includes(blocks[0]!), 'the README shows a whole program')
     for (const block of blocks)
       t.ok(
-        examples.some((example) => example.includes(block)),
+        sources.some((source) => source.includes(unindented(block))),
         `${document}: a file of docs/examples holds: ${block.slice(0, 80)}`,
       )
   }

@@ -35,7 +35,7 @@ export interface ItemFilter {
 
 /** A compiled filter, which tests an item by its canonical key. */
 export interface ItemTest {
-  readonly matches: (key: string) => boolean
+  readonly matches: (key: string, searchText?: string) => boolean
   /** Whether the test parses item data, which costs several microseconds per item. */
   readonly readsData: boolean
 }
@@ -64,7 +64,7 @@ export function itemTest(
   index: SearchIndex = new SearchIndex(namespace, definitionOf),
 ): ItemTest | undefined {
   const { prefix, search, items } = filter
-  const tests: ((key: string) => boolean)[] = []
+  const tests: ItemTest['matches'][] = []
   if (prefix !== undefined) {
     if (typeof prefix !== 'string' || prefix.length > MAX_ITEM_KEY_LENGTH)
       throw new InvalidArgumentError(`prefix: a text of up to ${MAX_ITEM_KEY_LENGTH} characters expected`)
@@ -78,7 +78,8 @@ export function itemTest(
   const data = dataTest(filter, definitionOf)
   if (data) tests.push(data)
   if (tests.length === 0) return undefined
-  const matches = tests.length === 1 ? tests[0]! : (key: string) => tests.every((test) => test(key))
+  const matches =
+    tests.length === 1 ? tests[0]! : (key: string, text?: string) => tests.every((test) => test(key, text))
   return { matches, readsData: data !== undefined }
 }
 

@@ -46,6 +46,8 @@ type Freshness = { readonly [Name in keyof ReadOptions]?: ReadOptions[Name] | un
 export interface ItemPlace {
   readonly key: string
   readonly quantity: Quantity
+  /** In a search, the item's cached searchable text. */
+  readonly text?: string
 }
 
 /** Negative when the left one comes first. */
@@ -153,7 +155,7 @@ export async function firstPlaces(
   let offset = 0
   for (const place of items) {
     if (++looked % aTurn === 0) await pause()
-    if (test?.matches(place.key) === false) continue
+    if (test?.matches(place.key, place.text) === false) continue
     total += 1
     if (after && order(place, after) <= 0) {
       offset += 1

@@ -82,7 +82,12 @@ export class ItemView {
     const { host, partition } = this.#parts
     if (read.level !== 'LOCAL') await host.read(partition, read, () => undefined)
     const pause = () => nextTurn(host.environment.scheduler)
-    const { places, total, offset } = await selectPage(() => this.#places(), asked, test, pause)
+    const { places, total, offset } = await selectPage(
+      () => this.#places(query.search !== undefined),
+      asked,
+      test,
+      pause,
+    )
     const entries: ListedItem[] = []
     for (const { key } of places) {
       if (entries.length % LISTED_A_TURN === LISTED_A_TURN - 1) await pause()
@@ -117,7 +122,7 @@ export class ItemView {
     return this.#begin(watch, signal)
   }
 
-  *#places(): IterableIterator<ItemPlace> {
+  *#places(isSearch: boolean): IterableIterator<ItemPlace> {
     const { partition, withdrawals } = this.#parts
     const { entries } = withdrawals
     const seen = new Set<EntryRow>()
@@ -129,7 +134,11 @@ export class ItemView {
         seen.add(current)
       }
       const quantity = entries.total(current)
-      if (quantity > 0 && partition.isShown(current)) yield { key: partition.table.keyOf(current), quantity }
+      if (quantity <= 0 || !partition.isShown(current)) continue
+      if (isSearch) {
+        const { key, text } = this.#search.of(partition.table, current)
+        yield { key, quantity, text }
+      } else yield { key: partition.table.keyOf(current), quantity }
     }
   }
 

@@ -2,6 +2,8 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { type DefinitionLookup, parseItemKey } from '../../base/model/items/item-key.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { CellTable } from '../../state/table/cell-table.js'
 
 /** The longest search text, and the most of a custom name that is searched. */
 export const MAX_SEARCH_LENGTH = 256
@@ -22,12 +24,20 @@ const NAME_PATHS = [
 const MAY_HAVE_NAME = /name|title|description/i
 const FORMATTING_CODE = /§./gu
 
+/** An item's key, and its id and names in the form that is searched. */
+export interface Searchable {
+  readonly key: string
+  readonly text: string
+  /** The hash of the key, which shows when the entry's row has been given to another item. */
+  readonly hash: number
+}
+
 /**
  * Searches a storage's items as a player expects it. Reading a custom name means parsing the item, which is far too
- * slow to repeat on every keystroke, so the searchable text of each key is cached. A key's text never changes.
+ * slow to repeat on every keystroke, so the searchable text of each entry is cached.
  */
 export class SearchIndex {
-  private readonly texts = new Map<string, string>()
+  private readonly byRow = new Map<EntryRow, Searchable>()
   /** The default namespace and its colon, in the form that is searched. */
   private readonly defaultPrefix: string
 
@@ -38,36 +48,42 @@ export class SearchIndex {
     this.defaultPrefix = fold(`${namespace}:`)
   }
 
-  /** @throws InvalidArgumentError */
-  test(search: string): (key: string) => boolean {
+  /** The test takes an item's cached text, if the caller has it. @throws InvalidArgumentError */
+  test(search: string): (key: string, text?: string) => boolean {
     if (typeof search !== 'string' || search.length > MAX_SEARCH_LENGTH)
       throw new InvalidArgumentError(`search: a text of up to ${MAX_SEARCH_LENGTH} characters expected`)
     const wanted = fold(search).trim()
     if (wanted === '') return () => true
-    if (wanted.includes(':')) return (key) => this.textOf(key).includes(wanted)
+    if (wanted.includes(':')) return (key, text = this.textOf(key)) => text.includes(wanted)
     // Otherwise "craft" would find every item of Minecraft.
     const { defaultPrefix } = this
-    return (key) => {
-      const text = this.textOf(key)
+    return (key, text = this.textOf(key)) => {
       const at = text.indexOf(wanted)
       if (at < 0 || at >= defaultPrefix.length || !text.startsWith(defaultPrefix)) return at >= 0
       return text.includes(wanted, defaultPrefix.length)
     }
   }
 
+  /** The key is cached too, because the table keeps it as bytes and decoding it would be most of a search's cost. */
+  of(table: Pick<CellTable, 'entryHashOf' | 'keyOf'>, entry: EntryRow): Searchable {
+    const hash = table.entryHashOf(entry)
+    const cached = this.byRow.get(entry)
+    if (cached?.hash === hash) return cached
+    const key = table.keyOf(entry)
+    const searchable = { key, text: this.textOf(key), hash }
+    if (this.byRow.size < MAX_SEARCH_TEXTS) this.byRow.set(entry, searchable)
+    return searchable
+  }
+
   /** Empties the cache once most of it describes items that have left the storage. */
   trim(kinds: number): void {
-    if (this.texts.size > 2 * kinds + SPARE_TEXTS) this.texts.clear()
+    if (this.byRow.size > 2 * kinds + SPARE_TEXTS) this.byRow.clear()
   }
 
   private textOf(key: string): string {
-    let text = this.texts.get(key)
-    if (text !== undefined) return text
     const id = key.slice(0, endOfItemId(key))
     const data = definitionHash(key) === undefined ? key.slice(id.length) : this.definitionOf(key)
-    text = [id.replaceAll('"', ''), ...namesIn(data ?? '')].map(fold).join('\n')
-    if (data !== undefined && this.texts.size < MAX_SEARCH_TEXTS) this.texts.set(key, text)
-    return text
+    return [id.replaceAll('"', ''), ...namesIn(data ?? '')].map(fold).join('\n')
   }
 }
 

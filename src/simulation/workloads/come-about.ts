@@ -56,6 +56,7 @@ export function inTurn(
       if (open) run.cluster.after(RETRY_MS, () => next(toStep, turn + 1))
       open = false
     }
+    if (server.node === undefined) return go(step)
     run.cluster.within(server, (node) => {
       run.ask(server, what, make(node), (error) => {
         if (error !== undefined && !hasCode(error, STRONG_REFUSALS))
@@ -64,7 +65,7 @@ export function inTurn(
         go(error === undefined ? step + 1 : step)
       })
     })
-    // The server may be down, or its process end before it answers.
+    // The server's process may end before it answers.
     run.cluster.after(2 * TIMEOUT_MS, () => go(step))
   }
   next(0, 0)

@@ -1,0 +1,198 @@
+import { type EventEmitter, once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Bot, createBot } from 'mineflayer'
+import { SLOT, WINDOW_ID } from '../plugin/chest-window.js'
+import type { ServerProcess } from './server-process.js'
+import { CHEST, type GameStack, VERSION } from './stage.js'
+
+const PATIENCE_MS = 60_000
+const CLICK_PAUSE_MS = 120
+const CLICKS_PER_VISIT = 25
+const SEARCHES = ['EXCALIBUR', 'long way', 'diamond', 'ticket 4', 'raw iron', 'oak']
+
+/** What the bots have done and seen, all together. */
+export class Tally {
+  clicks = 0
+  logins = 0
+  /** Logins that were told to wait for the server that has the inventory. */
+  waits = 0
+  searches = 0
+  pages = 0
+  /** Disconnects between a click and its answer. */
+  dropouts = 0
+  /** Clicks after which the bot's own inventory held more or fewer items. */
+  moves = 0
+}
+
+/** The connection ended, which the play causes all the time. */
+class Disconnected extends Error {}
+
+/** A player who goes from server to server, and clicks at random in the shared chest. */
+export class Player {
+  constructor(
+    readonly name: string,
+    private readonly tally: Tally,
+  ) {}
+
+  async play(servers: readonly ServerProcess[], firstServer: number, isOver: () => boolean): Promise<void> {
+    for (let visit = firstServer; !isOver(); visit++) {
+      const server = servers[visit % servers.length]!
+      try {
+        if (server.isUp) await this.visit(server, isOver)
+      } catch (error) {
+        if (!(error instanceof Disconnected)) throw error
+      }
+      await sleep(200)
+    }
+  }
+
+  /** The inventory as the client receives it after one more login. */
+  async inventory(server: ServerProcess): Promise<GameStack[]> {
+    const untilMs = Date.now() + PATIENCE_MS
+    for (;;) {
+      try {
+        using connection = await this.logIn(server)
+        return connection.bot.inventory.slots.flatMap((stack) =>
+          stack ? [{ name: stack.name, count: stack.count, nbt: stack.nbt }] : [],
+        )
+      } catch (error) {
+        if (!(error instanceof Disconnected) || Date.now() > untilMs) throw error
+      }
+    }
+  }
+
+  private async visit(server: ServerProcess, isOver: () => boolean): Promise<void> {
+    const { tally } = this
+    using connection = await this.logIn(server)
+    const { bot } = connection
+    const drawn = (action: () => unknown) => connection.after(action, bot, `setWindowItems:${WINDOW_ID}`)
+    const opened = (action: () => unknown) => connection.after(action, bot, 'windowOpen')
+    await opened(() => connection.useBlock(CHEST))
+    for (let click = 0; click < CLICKS_PER_VISIT && !isOver(); click++) {
+      await sleep(CLICK_PAUSE_MS)
+      if (Math.random() < 0.1) {
+        await opened(() => bot.chat(`/search ${Math.random() < 0.7 ? pick(SEARCHES) : ''}`))
+        tally.searches += 1
+      }
+      const slot = chooseSlot(bot)
+      const before = carried(bot)
+      await drawn(() => connection.click(slot))
+      tally.clicks += 1
+      if (slot === SLOT.next || slot === SLOT.previous) tally.pages += 1
+      if (carried(bot) !== before) tally.moves += 1
+    }
+    // Leaving in the same instant as a take, which may have to wait for rights.
+    connection.click(0)
+    tally.dropouts += 1
+  }
+
+  private async logIn(server: ServerProcess): Promise<Connection> {
+    const connection = new Connection(this.name, server.setup.gamePort)
+    connection.bot.on('kicked', (reason) => {
+      if (JSON.stringify(reason).includes('Please wait')) this.tally.waits += 1
+    })
+    connection.bot.on('messagestr', (text) => {
+if (text.includes('inventory is loaded')) connection.events.emit('loaded')
+    })
+    await connection.after(() => undefined, connection.events, 'loaded')
+    this.tally.logins += 1
+    return connection
+  }
+}
+
+class Connection implements Disposable {
+  readonly bot: Bot
+  private readonly ended = new AbortController()
+  private stateId = 0
+
+  constructor(username: string, port: number) {
+    this.bot = createBot({
+      host: '127.0.0.1',
+      port,
+      username,
+      version: VERSION,
+      auth: 'offline',
+      physicsEnabled: false,
+      hideErrors: true,
+      logErrors: false,
+    })
+    this.bot._client.on('window_items', ({ stateId }) => (this.stateId = stateId))
+    this.bot.on('end', () => this.ended.abort())
+    this.bot.on('error', () => this.ended.abort())
+  }
+
+  get events(): EventEmitter {
+    return this.bot as unknown as EventEmitter
+  }
+
+  /** `activateBlock` would first wait for the bot to turn its head, which needs the physics that is switched off. */
+  useBlock(location: typeof CHEST): void {
+    const cursor = { cursorX: 0.5, cursorY: 0.5, cursorZ: 0.5 }
+    this.bot._client.write('block_place', {
+      hand: 0,
+      location,
+      direction: 1,
+      ...cursor,
+      insideBlock: false,
+      sequence: 0,
+    })
+  }
+
+  /** Sends the packet itself, because `clickWindow` would change the bot's slots by its own prediction. */
+  click(slot: number): void {
+    const mode = Math.random() < 0.6 ? 1 : 0
+    const claims = { changedSlots: [], cursorItem: { present: false } }
+    this.bot._client.write('window_click', {
+      windowId: WINDOW_ID,
+      stateId: this.stateId,
+      slot,
+      mouseButton: 0,
+      mode,
+      ...claims,
+    })
+  }
+
+  /** Does something, and waits for the server's reaction. @throws Disconnected */
+  async after(action: () => unknown, emitter: object, event: string): Promise<void> {
+    const timeout = AbortSignal.timeout(PATIENCE_MS)
+    try {
+      const reaction = once(emitter as EventEmitter, event, {
+        signal: AbortSignal.any([this.ended.signal, timeout]),
+      })
+      await Promise.all([reaction, this.ended.signal.aborted || action()])
+    } catch (error) {
+      if (timeout.aborted) throw new Error(`${this.bot.username} has waited in vain for ${event}`)
+      throw this.ended.signal.aborted ? new Disconnected() : error
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.bot.end()
+  }
+}
+
+function chooseSlot({ currentWindow }: Bot): number {
+  const filled = (first: number, end: number) =>
+    (currentWindow?.slots ?? []).flatMap((stack, slot) =>
+      stack && slot >= first && slot < end ? [slot] : [],
+    )
+  const choice = Math.random()
+  const slots =
+    choice < 0.12
+      ? [SLOT.previous, SLOT.next].flatMap((slot) => filled(slot, slot + 1))
+      : choice < 0.55
+        ? filled(SLOT.inventory, SLOT.end)
+        : filled(0, SLOT.items)
+  return pick(slots) ?? SLOT.status
+}
+
+function carried({ currentWindow }: Bot): number {
+  return (currentWindow?.slots.slice(SLOT.inventory) ?? []).reduce(
+    (sum, stack) => sum + (stack?.count ?? 0),
+    0,
+  )
+}
+
+function pick<Choice>(choices: readonly Choice[]): Choice | undefined {
+  return choices[Math.floor(Math.random() * choices.length)]
+}

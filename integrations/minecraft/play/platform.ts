@@ -1,0 +1,7 @@
+/** Test tools of the main package. They are not among its exports, so they are loaded by their place in its build. */
+const load = (file: string) => import(new URL(`platform/${file}`, import.meta.resolve('silo-mesh')).href)
+
+export const { freePort }: typeof import('../../../dist/src/platform/free-port.js') =
+  await load('free-port.js')
+export const { Lane, LinkProxy }: typeof import('../../../dist/src/platform/link-proxy.js') =
+  await load('link-proxy.js')

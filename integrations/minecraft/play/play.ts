@@ -1,0 +1,161 @@
+/**
+ * Two Minecraft servers share a chest. Bots move items by clicks while the link between the servers is cut and each
+ * server is killed, and in the end every item is counted. `npm run play -- --help` lists the options.
+ */
+import { randomBytes } from 'node:crypto'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Player, Tally } from './bot.js'
+import { freePort, Lane, LinkProxy } from './platform.js'
+import { ServerProcess } from './server-process.js'
+import { FIRST_CONTENT, type GameStack, MACHINES, STARTER_KIT, VERSION } from './stage.js'
+import { compare, countItems } from './verdict.js'
+
+export interface PlayOptions {
+  readonly clicks: number
+  readonly checkpoints: boolean
+  readonly stay: boolean
+  readonly json: boolean
+}
+
+const PLAYERS = ['Alex', 'Steve', 'Kai']
+/** Long enough for a player to try the other server and be told to wait. */
+const DOWN_MS = 4_000
+/** Long enough for logins and takes to run into their timeouts. */
+const CUT_MS = 6_000
+/** The play fails when nobody could click for this long. */
+const STALLED_MS = 120_000
+
+/** Returns whether every item was found exactly once. */
+export async function play(options: PlayOptions): Promise<boolean> {
+  const startedMs = performance.now()
+  const seconds = () => Math.round((performance.now() - startedMs) / 100) / 10
+  const say = (text: string) =>
+    (options.json ? console.error : console.log)(`${seconds().toFixed(1).padStart(6)} s  ${text}`)
+
+  const directory = await mkdtemp(join(tmpdir(), 'silo-mesh-play-'))
+  await mkdir(join(directory, 'saves'))
+  await writeFile(join(directory, 'secret'), randomBytes(32), { mode: 0o600 })
+  const link = new Lane()
+  const meshPort = await freePort()
+  const proxy = await LinkProxy.open(link, link, () => meshPort)
+  const common = {
+    directory,
+    checkpoints: options.checkpoints,
+    mesh: { port: meshPort, proxy: proxy.address },
+  }
+  const lobby = new ServerProcess({ ...common, name: 'lobby', gamePort: await freePort() })
+  const mine = new ServerProcess({ ...common, name: 'mine', gamePort: await freePort() })
+  const servers = [lobby, mine]
+  const tally = new Tally()
+  const players = PLAYERS.map((name) => new Player(name, tally))
+  const faults = { kills: 0, cuts: 0 }
+  let isOver = false
+
+  const clicks = async (share: number) => {
+    const goal = tally.clicks + share * options.clicks
+    for (let idleMs = 0, seen = 0; tally.clicks < goal; idleMs = seen === tally.clicks ? idleMs + 50 : 0) {
+      if (idleMs > STALLED_MS) throw new Error(`no player could click for ${STALLED_MS / 1_000} s`)
+      seen = tally.clicks
+      await sleep(50)
+    }
+  }
+
+  const direct = async () => {
+    await clicks(0.2)
+    say('the link between the servers is cut')
+    const heal = link.cut()
+    faults.cuts += 1
+    await Promise.all([clicks(0.15), sleep(CUT_MS)])
+    heal()
+    say('the link is back')
+    for (const server of [mine, lobby]) {
+      await clicks(0.25)
+      await server.kill()
+      faults.kills += 1
+      say(`${server.setup.name} is killed with SIGKILL, after ${tally.clicks} clicks`)
+      await sleep(DOWN_MS)
+      await server.start()
+      say(`${server.setup.name} runs again`)
+    }
+    await clicks(0.15)
+  }
+
+  try {
+    say(
+      `starting two Minecraft ${VERSION} servers${options.checkpoints ? '' : ' that save without checkpoints'}`,
+    )
+    await Promise.all(servers.map((server) => server.start()))
+    await lobby.ask('furnish')
+    say(`${PLAYERS.join(', ')} begin to play`)
+    const playing = players.map((player, number) => player.play(servers, number, () => isOver))
+    await Promise.all([direct().finally(() => (isOver = true)), ...playing])
+
+    say('counting the inventories, the machines and the storage')
+    const carried: GameStack[] = []
+    for (const player of players) carried.push(...(await player.inventory(lobby)))
+    for (const server of servers) await server.ask('close-saves')
+    const inMachines = [...(await lobby.ask('machines')), ...(await mine.ask('machines'))]
+    const stored = await lobby.ask('storage')
+    const converged = compare(stored, await mine.ask('storage')).differences.length === 0
+    const stock = Object.values(MACHINES).flatMap((machine) => [...machine.stock])
+    const expected = [...FIRST_CONTENT, ...stock, ...PLAYERS.flatMap(() => STARTER_KIT)]
+    const { lost, duplicated, differences } = compare(expected, [...carried, ...inMachines, ...stored])
+    const fed = countItems(stock) - countItems(await mine.ask('machines'))
+    const passed = lost === 0 && duplicated === 0 && converged && tally.moves > 0 && fed > 0
+    const items = {
+      expected: countItems(expected),
+      players: countItems(carried),
+      machines: countItems(inMachines),
+      storage: countItems(stored),
+    }
+
+    for (const { item, expected, found } of differences.slice(0, 10))
+      say(`  ${found} instead of ${expected}: ${item}`)
+    say(
+      `${items.players} items with the players, ${items.machines} in the machines and ${items.storage} in the storage, of ${items.expected}`,
+    )
+    say(
+      `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins; the quarry fed in ${fed} items`,
+    )
+    if (!converged) say('the servers disagree about the storage')
+    say(
+      `${passed ? 'PASSED' : 'FAILED'}: ${lost} items lost, ${duplicated} duplicated (${faults.cuts} link cut, ${faults.kills} servers killed)`,
+    )
+    if (options.json)
+      console.log(
+        JSON.stringify({
+          passed,
+          lost,
+          duplicated,
+          converged,
+          ...faults,
+          ...tally,
+          fed,
+          items,
+          seconds: seconds(),
+        }),
+      )
+    if (options.stay) await stay(servers, say)
+    await Promise.all(servers.map((server) => server.kill()))
+    await rm(directory, { recursive: true })
+    return passed
+  } catch (error) {
+    throw new Error(`${(error as Error).message}; the servers' logs are in ${directory}`, { cause: error })
+  } finally {
+    isOver = true
+    proxy.close()
+    await Promise.all(servers.map((server) => server.kill()))
+  }
+}
+
+/** The count has closed the saves of the worlds, so the servers are started anew. */
+async function stay(servers: readonly ServerProcess[], say: (text: string) => void): Promise<void> {
+  await Promise.all(servers.map((server) => server.kill()))
+  await Promise.all(servers.map((server) => server.start()))
+  say(`the servers stay up for Minecraft Java Edition ${VERSION}; press Ctrl-C to end them`)
+  for (const { setup } of servers) say(`  ${setup.name}: 127.0.0.1:${setup.gamePort}`)
+  await new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve))
+}

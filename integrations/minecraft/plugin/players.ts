@@ -1,0 +1,70 @@
+import { join } from 'node:path'
+import { SaveOwnerUnavailableError } from 'silo-mesh'
+import { ChestWindow, WINDOW_ID } from './chest-window.js'
+import { Inventory, type SavedInventory } from './inventory.js'
+import type { Plugin } from './plugin.js'
+import { saveFile } from './save-file.js'
+import type { Click, Player } from './squid.js'
+
+const MAIN_SLOTS = { first: 9, last: 44 }
+const LOGIN_TIMEOUT_MS = 3_000
+
+/** Loads a player's inventory, saves it until the player leaves, and gives the player a chest window. */
+export async function logIn(
+  plugin: Plugin,
+  player: Player,
+  disconnected: AbortSignal,
+): Promise<ChestWindow | undefined> {
+  const { node, saves, stacks, storage } = plugin
+  const inventory = new Inventory(stacks, player.inventory, MAIN_SLOTS)
+  try {
+    const session = await saves.open<SavedInventory>(
+      { player: player.uuid },
+      {
+        ...saveFile(join(plugin.saveDirectory, `player-${player.uuid}.json`)),
+        apply: (saved) => inventory.restore(saved ?? { slots: [], owed: plugin.starterKit }),
+        correct: (corrections) => {
+          for (const { text, amount } of corrections) inventory.adjust(node.item(text), Number(amount))
+        },
+        snapshot() {
+          const { slots, owed } = inventory.snapshot()
+          const cursor = player.inventory.selectedItem
+          return { slots, owed: cursor ? [...owed, [stacks.itemOf(cursor).text, cursor.count]] : owed }
+        },
+        timeoutMs: LOGIN_TIMEOUT_MS,
+        signal: disconnected,
+      },
+    )
+    const window = new ChestWindow(player, inventory, session, node.storage(storage), stacks)
+    plugin.autosave(session)
+    session.signal.addEventListener('abort', () => {
+      window.close()
+      if (!disconnected.aborted)
+        player.kick('Your inventory was opened on another server, or this one is stopping.')
+    })
+    disconnected.addEventListener('abort', () => session.close().catch(plugin.report))
+    routeClicks(player, window)
+    player.chat('Your inventory is loaded. The ender chest is shared with all servers.')
+    return window
+  } catch (error) {
+    if (disconnected.aborted) return undefined
+    if (error instanceof SaveOwnerUnavailableError)
+      player.kick(`Please wait for server ${error.serverId}, which has your inventory.`)
+    else {
+      plugin.report(error)
+      player.kick('Your inventory cannot be loaded. Please ask an operator.')
+    }
+    return undefined
+  }
+}
+
+/** The stock listener ignores the window id, so it would apply clicks in the chest to the player's inventory. */
+function routeClicks(player: Player, window: ChestWindow): void {
+  const stock = player._client.listeners('window_click')
+  player._client.removeAllListeners('window_click')
+  player._client.on('window_click', (click: Click) => {
+    if (click.windowId === WINDOW_ID) window.click(click).catch((error: Error) => player.chat(error.message))
+    else for (const listener of stock) listener(click)
+  })
+  player._client.on('close_window', () => window.close())
+}
