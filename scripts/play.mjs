@@ -5,7 +5,7 @@
  * Exit code 0 when every item was found once, 1 when not, 2 when the play could not be run, and 64 for wrong usage.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -27,6 +27,8 @@ const installedLock = join(integration, 'node_modules', '.installed-lock')
 if (!existsSync(installedLock) || readFileSync(installedLock, 'utf8') !== lock) {
   console.error('installing flying-squid and mineflayer into integrations/minecraft (about 560 MB, once)')
   run('npm', ['ci', '--loglevel=error'], process.platform === 'win32')
+  // Linked here, because a `file:` dependency would copy this package's own dependencies into the other lock file.
+  symlinkSync(root, join(integration, 'node_modules', 'silo-mesh'), 'junction')
   writeFileSync(installedLock, lock)
 }
 run(process.execPath, [compiler], false)

@@ -88,11 +88,9 @@ export class Player {
 
   private async logIn(server: ServerProcess): Promise<Connection> {
     const connection = new Connection(this.name, server.setup.gamePort)
-    connection.bot.on('kicked', (reason) => {
-      if (JSON.stringify(reason).includes('Please wait')) this.tally.waits += 1
-    })
     connection.bot.on('messagestr', (text) => {
-if (text.includes('inventory is loaded')) connection.events.emit('loaded')
+      if (text.includes('Please wait')) this.tally.waits += 1
+      if (text.includes('inventory is loaded')) connection.events.emit('loaded')
     })
     await connection.after(() => undefined, connection.events, 'loaded')
     this.tally.logins += 1

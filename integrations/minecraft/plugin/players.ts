@@ -40,7 +40,7 @@ export async function logIn(
     session.signal.addEventListener('abort', () => {
       window.close()
       if (!disconnected.aborted)
-        player.kick('Your inventory was opened on another server, or this one is stopping.')
+        sendAway(player, 'Your inventory was opened on another server, or this one is stopping.')
     })
     disconnected.addEventListener('abort', () => session.close().catch(plugin.report))
     routeClicks(player, window)
@@ -49,10 +49,10 @@ export async function logIn(
   } catch (error) {
     if (disconnected.aborted) return undefined
     if (error instanceof SaveOwnerUnavailableError)
-      player.kick(`Please wait for server ${error.serverId}, which has your inventory.`)
+      sendAway(player, `Please wait for server ${error.serverId}, which has your inventory.`)
     else {
       plugin.report(error)
-      player.kick('Your inventory cannot be loaded. Please ask an operator.')
+      sendAway(player, 'Your inventory cannot be loaded. Please ask an operator.')
     }
     return undefined
   }
@@ -67,4 +67,10 @@ function routeClicks(player: Player, window: ChestWindow): void {
     else for (const listener of stock) listener(click)
   })
   player._client.on('close_window', () => window.close())
+}
+
+/** minecraft-protocol closes the socket before the reason of a kick has been compressed, so the chat carries it. */
+function sendAway(player: Player, reason: string): void {
+  player.chat(reason)
+  setTimeout(() => player.kick(reason), 250)
 }
