@@ -546,17 +546,20 @@ t.test('a lost disk excuses only what no majority held', async (t) => {
 })
 
 t.test('only the loss of its own disk excuses a server from settling and undoing', async (t) => {
-  const failed = (server: string, start: number) => {
+  const failed = (server: string, start: number, end = start + 5) => {
     const names = { servers: [server], down: [server], lostDisk: [server] }
-    const loss: Fault = { type: 'fault', title: 'lost', start, end: start + 5, effects: ['files'], ...names }
+    const loss: Fault = { type: 'fault', title: 'lost', start, end, effects: ['files'], ...names }
     const operations = [OPEN_WITHDRAWAL, { ...CHECKPOINT, outcome: 'unknown' } as const]
-    return findings({ operations, lines: [loss], quantities: { gem: 3 } }).failed.filter((name) =>
-      /settle|undone/.test(name),
-    )
+    return findings({
+      operations,
+      lines: [loss, { type: 'start', server, at: start + 4 }],
+      quantities: { gem: 3 },
+    }).failed.filter((name) => /settle|undone/.test(name))
   }
   t.same(failed('s1', 1_101), [])
   t.equal(failed('s2', 1_101).length, 2, 'the disk of another server')
   t.equal(failed('s1', 10).length, 2, 'a loss before the operations')
+  t.equal(failed('s1', 90, 105).length, 2, 'operations just after the restart')
 })
 
 t.test('an ending that the operations explain passes', async (t) => {

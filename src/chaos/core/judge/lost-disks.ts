@@ -32,6 +32,13 @@ export function lostDisks({ faults, operations }: History): (operation: Operatio
  * Returns whether an operation's server lost its disk afterwards. The server then cannot report how the operation
  * settled, or undo it, even if other servers hold its writes.
  */
-export function forgottenWithDisk({ faults }: History): (operation: Operation) => boolean {
-  return ({ server, start }) => faults.some(({ end, lostDisk }) => lostDisk.includes(server) && start <= end)
+export function forgottenWithDisk({ faults, starts }: History): (operation: Operation) => boolean {
+  // A fault is recorded as ended slightly after the restart, and the new process answers for all that it does.
+  const losses = faults.flatMap(({ start, end, lostDisk }) =>
+    lostDisk.map((server) => {
+      const restart = starts.find((each) => each.server === server && each.at > start)
+      return { server, until: Math.min(end, restart?.at ?? end) }
+    }),
+  )
+  return ({ server, start }) => losses.some((loss) => loss.server === server && start < loss.until)
 }
