@@ -5,8 +5,9 @@ import type { Milestone, WriteGroup } from '../../durable/commit/write-group.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { FreshReads, type ReadOptions } from './fresh-reads.js'
+import { type FreshRead, FreshReads } from './fresh-reads.js'
 import { LevelWaiters, type ReachOptions } from './levels.js'
+import { HolderPoll, type HolderPollPorts, ReceivedWrite } from './received-writes.js'
 
 export interface ConsistencyOptions {
   readonly serverId: string
@@ -21,6 +22,7 @@ export interface ConsistencyOptions {
 export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
+  private readonly pollPorts: HolderPollPorts
   private stopping = false
 
   constructor({ gossip, readiness, scheduler, serverId, view }: ConsistencyOptions) {
@@ -32,15 +34,25 @@ export class Consistency {
       () => readiness.reached,
     )
     this.reads = new FreshReads(gossip.reads, scheduler)
+    this.pollPorts = {
+      serverId,
+      scheduler,
+      reads: gossip.reads,
+      acknowledgements: gossip.replicator.acknowledgements,
+      knownServers: (partition) => view.knownServers(partition),
+      acknowledged: () => this.acknowledged(),
+    }
   }
 
   async reached(group: WriteGroup, level: ConsistencyLevel, options: ReachOptions): Promise<void> {
     await group.durable.wait()
     if (level === 'LOCAL' || level === 'EVENTUAL') return
-    await this.waiters.reach(group.numbered, level, options)
+    if (!(group instanceof ReceivedWrite)) return await this.waiters.reach(group.numbered, level, options)
+    using poll = new HolderPoll(group, this.pollPorts)
+    await this.waiters.reach(poll.heldHere, level, options)
   }
 
-  read<Value>(partition: Partition, options: ReadOptions, take: () => Value): Promise<Value> {
+  read<Value>(partition: Partition, options: FreshRead, take: () => Value): Promise<Value> {
     if (this.stopping) return Promise.reject(new NotRunningError('the node is stopping'))
     return this.reads.read(partition, options, take)
   }

@@ -9,7 +9,7 @@ import {
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
-import type { FreshLevel, LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
+import type { LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
 import type { Partition } from '../../state/partition/partition.js'
 
 /** How fresh a read must be, and how long to wait for that. */
@@ -26,6 +26,9 @@ export interface ReadOptions {
   /** Ends the wait; the call rejects with AbortedError. */
   readonly signal?: AbortSignal
 }
+
+/** A read as the node performs it. With `from`, it catches up with that one server. */
+export type FreshRead = ReadOptions & Pick<LevelRead, 'from'>
 
 const DEFAULT_READ_TIMEOUT_MS = 5_000
 /** Reads at a level that may wait at once. */
@@ -60,14 +63,14 @@ export class FreshReads {
    */
   read<Value>(
     partition: Partition,
-    { level, timeoutMs = DEFAULT_READ_TIMEOUT_MS, signal }: ReadOptions,
+    { from, level, timeoutMs = DEFAULT_READ_TIMEOUT_MS, signal }: FreshRead,
     take: () => Value,
   ): Promise<Value> {
     if (signal?.aborted) return Promise.reject(new AbortedError('read aborted'))
     if (level === 'LOCAL') return Promise.resolve(take())
     if (this.waiting.size >= MAX_WAITING_READS)
       return Promise.reject(new OverloadedError(`${MAX_WAITING_READS} reads wait for a consistency level`))
-    return this.wait(partition, level, timeoutMs, signal, take)
+    return this.wait({ from, level, partition }, timeoutMs, signal, take)
   }
 
   /** The state, the membership or the readiness has changed. */
@@ -80,8 +83,7 @@ export class FreshReads {
   }
 
   private wait<Value>(
-    partition: Partition,
-    level: FreshLevel,
+    { from, level, partition }: Omit<LevelRead, 'ready'>,
     timeoutMs: number,
     signal: AbortSignal | undefined,
     take: () => Value,
@@ -94,6 +96,7 @@ export class FreshReads {
       const read: LevelRead = {
         partition,
         level,
+        from,
         ready: () => {
           end()
           resolve(take())
@@ -109,9 +112,8 @@ export class FreshReads {
       const disarm = armLimit(this.scheduler, { timeoutMs, signal }, (why) => {
         if (why === 'aborted') return waiting.fail(new AbortedError('read aborted'))
         const { answered, needed } = this.reads.progress(read)
-        waiting.fail(
-          new ReadLevelNotReachedError({ level, answered, needed, reason: `within ${timeoutMs} ms` }),
-        )
+        const reason = `within ${timeoutMs} ms${from === undefined ? '' : ` (the server asked was ${from})`}`
+        waiting.fail(new ReadLevelNotReachedError({ level, answered, needed, reason }))
       })
       this.waiting.add(waiting)
       this.reads.begin(read)

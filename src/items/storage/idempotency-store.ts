@@ -2,6 +2,7 @@ import { isWellFormed } from '../../base/codec/encode.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
+import type { WritePosition } from '../../durable/commit/write-group.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -27,10 +28,15 @@ interface NamedWrite {
 export interface OperationRecord {
   /** The id of the withdrawal that the operation made, or '' for other operations. */
   readonly withdrawalId: string
-  /** True while the operation is on its way to the journal, false once it is durable on this server. */
-  readonly isPending: boolean
+  /** The replica and sequence number of the operation, or undefined while it has no number yet. */
+  readonly position: WritePosition | undefined
   /** What an operation that may move fewer items than it was asked for really moved. */
   readonly amount: bigint | undefined
+}
+
+/** An operation cell, and where it was written. */
+interface Remembered extends Pick<OperationRecord, 'position'> {
+  readonly value: ObjectValue
 }
 
 /**
@@ -53,13 +59,13 @@ export class IdempotencyStore {
   find({ storage, operationId, content }: NamedWrite): OperationRecord | undefined {
     const found = this.lookUp(storage, operationId)
     if (!found) return undefined
-    const { isPending, value } = found
+    const { position, value } = found
     // Records written by earlier versions hold long descriptions in full, without hashing.
     if (value[1] !== content && value[1] !== shortened(content)) {
       throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
     }
     const amount = typeof value[3] === 'string' ? BigInt(value[3]) : undefined
-    return { withdrawalId: String(value[2] ?? ''), isPending, amount }
+    return { withdrawalId: String(value[2] ?? ''), position, amount }
   }
 
   /** Whether the id has taken effect, whatever it was used for. @throws InvalidArgumentError for a malformed id */
@@ -67,25 +73,24 @@ export class IdempotencyStore {
     return this.lookUp(storage, operationId) !== undefined
   }
 
-  private lookUp(
-    storage: string,
-    operationId: string,
-  ): { value: ObjectValue; isPending: boolean } | undefined {
+  private lookUp(storage: string, operationId: string): Remembered | undefined {
     requireOperationId(operationId)
     const { table, own } = this.partition
     const entry = table.findNamespace(CellKind.operation, storage)?.entries.get(operationId)
     if (entry === undefined) return undefined
     const pending = own.pendingObject(entry)
-    const value = pending ?? this.remembered(entry)
-    return value && value[1] !== UNDONE ? { value, isPending: pending !== undefined } : undefined
+    const found = pending ? { value: pending, position: undefined } : this.remembered(entry)
+    return found && found.value[1] !== UNDONE ? found : undefined
   }
 
-  private remembered(entry: EntryRow): ObjectValue | undefined {
-    const { ownReplica, table } = this.partition
-    const values = new Map<string, ObjectValue>()
+  private remembered(entry: EntryRow): Remembered | undefined {
+    const { name: partition, ownReplica, table } = this.partition
+    const values = new Map<string, Remembered>()
     for (const cell of table.cellsOf(entry)) {
-      if (!this.partition.isForgotten(cell))
-        values.set(this.partition.replicaAt(table.replicaOf(cell)), table.objectValue(cell))
+      if (this.partition.isForgotten(cell)) continue
+      const replica = this.partition.replicaAt(table.replicaOf(cell))
+      const position = { partition, replica, number: table.numberOf(cell) + table.batchRestOf(cell) }
+      values.set(replica, { value: table.objectValue(cell), position })
     }
     // Prefer the current replica's cell: it may have undone an operation that a former incarnation still records as
     // done.

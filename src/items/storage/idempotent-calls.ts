@@ -1,7 +1,8 @@
 import { ConflictError } from '../../base/model/errors.js'
-import { WriteGroup } from '../../durable/commit/write-group.js'
+import { WriteGroup, type WritePosition } from '../../durable/commit/write-group.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { ReceivedWrite } from '../levels/received-writes.js'
 import { Withdrawal } from '../withdrawals/withdrawal.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { IdempotencyStore } from './idempotency-store.js'
@@ -34,7 +35,7 @@ export class IdempotentCalls {
    */
   receipt(call: NamedCall | undefined, quantity: number | bigint): Receipt | undefined {
     const known = call && this.find(call)
-    return known && new Receipt(this.host, this.groupOf(known.isPending), known.amount ?? quantity)
+    return known && new Receipt(this.host, this.groupOf(known.position), known.amount ?? quantity)
   }
 
   /** Returns the withdrawal made by the earlier call with this id, in its current state. @throws as `receipt` */
@@ -42,7 +43,7 @@ export class IdempotentCalls {
     const known = call && this.find(call)
     if (!known) return undefined
     const made = this.withdrawals.recall(this.storage, known.withdrawalId)
-    return new Withdrawal(this.host, this.groupOf(known.isPending), known.amount ?? quantity, made)
+    return new Withdrawal(this.host, this.groupOf(known.position), known.amount ?? quantity, made)
   }
 
   /**
@@ -69,13 +70,14 @@ export class IdempotentCalls {
     return this.log.find({ storage: this.storage, operationId, content })
   }
 
-  /** Returns a write group for an earlier write: the current group if it is pending, otherwise a completed one. */
-  private groupOf(isPending: boolean): WriteGroup {
-    if (isPending) return this.host.groupOf(this.partition)
-    const { replica, known } = this.partition.ownReplica
+  /** Returns a write group for an earlier write: the current group if it is pending, otherwise one at its position. */
+  private groupOf(position: WritePosition | undefined): WriteGroup {
+    if (position === undefined) return this.host.groupOf(this.partition)
+    if (position.replica !== this.partition.ownReplica.replica)
+      return new ReceivedWrite(this.partition, position)
     const group = new WriteGroup()
     group.durable.reach(undefined)
-    group.numbered.reach({ partition: this.partition.name, replica, number: known })
+    group.numbered.reach(position)
     return group
   }
 }

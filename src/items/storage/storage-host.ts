@@ -2,7 +2,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { ReadOptions } from '../levels/fresh-reads.js'
+import type { FreshRead } from '../levels/fresh-reads.js'
 import type { ReceiptHost } from './receipt.js'
 
 /** The visible quantity of an item after a change on any server. */
@@ -34,7 +34,7 @@ export interface StorageHost extends ReceiptHost {
   requireWritable(): void
   groupOf(partition: Partition): WriteGroup
   /** Calls `take` when the state of the partition is as fresh as asked. */
-  read<Value>(partition: Partition, options: ReadOptions, take: () => Value): Promise<Value>
+  read<Value>(partition: Partition, options: FreshRead, take: () => Value): Promise<Value>
   /** Returns a withdrawal id greater than all earlier ones. By default the lower id wins a conflict. */
   withdrawalId(): string
   /** Notifies the node of a local write to an entry, which may belong to any storage. */

@@ -10,6 +10,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { ScopedWrites, withdrawalCaller } from '../checkpoints/scoped-writes.js'
 import { checkReadOptions, type ReadOptions } from '../levels/fresh-reads.js'
+import { type CheckOperationOptions, checkOperation } from '../retries/check-operation.js'
 import {
   type BorrowOptions,
   type CheckedWithdrawOptions,
@@ -213,6 +214,19 @@ export class Storage {
    */
   totals(): StorageTotals {
     return this.#batches.roomIn(this.id).totals()
+  }
+
+  /**
+   * Prepares a retry on this server of an operation that was first tried on another. It catches up with everything
+   * that the journal of the server `triedAt` holds, and resolves to whether the operation id has taken effect. If it
+   * has, repeating the call here changes nothing and returns the receipt of the first attempt.
+   *
+   * A first attempt that the other server has yet to commit is not seen.
+   * @throws InvalidArgumentError; ReadLevelNotReachedError when that server does not answer in time, so that the
+   * outcome is still unknown; AbortedError, OverloadedError, NotRunningError
+   */
+  checkOperation(operationId: string, options: CheckOperationOptions): Promise<boolean> {
+    return checkOperation(this.#parts, operationId, options)
   }
 
   #callOf(

@@ -138,7 +138,7 @@ const asksNobody: Mutant = {
   workload: 'reads',
   apply(run) {
     run.override(LevelReads.prototype, 'begin', () => {
-      return (read) => read.ready()
+      return (read) => read.ready(new Map())
     })
   },
 }

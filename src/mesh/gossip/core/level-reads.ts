@@ -19,8 +19,13 @@ export type FreshLevel = 'QUORUM' | 'STRONG'
 export interface LevelRead {
   readonly partition: Partition
   readonly level: FreshLevel
-  /** Called when the state is fresh enough. Read it synchronously in this call. */
-  ready(): void
+  /** Asks this one server, instead of as many as the level requires. */
+  readonly from?: string | undefined
+  /**
+   * Called when the state is fresh enough. Read it synchronously in this call. `positions` has the highest sequence
+   * number of each replica in the answers.
+   */
+  ready(positions: ReadonlyMap<ReplicaId, number>): void
 }
 
 export interface LevelReadPorts {
@@ -50,6 +55,7 @@ interface Round {
   number: number
   readonly partition: Partition
   readonly level: FreshLevel
+  readonly from: string | undefined
   readonly reads: Set<LevelRead>
   /** Other servers that have answered. */
   readonly answered: Set<string>
@@ -93,7 +99,7 @@ export class LevelReads {
   }
 
   begin(read: LevelRead): void {
-    const { level, partition } = read
+    const { from, level, partition } = read
     const key = keyOf(read)
     let round = this.open.get(key)
     if (!round) {
@@ -101,6 +107,7 @@ export class LevelReads {
         number: 0,
         partition,
         level,
+        from,
         reads: new Set(),
         answered: new Set(),
         points: new Map(),
@@ -131,7 +138,7 @@ export class LevelReads {
   }
 
   linkUp(peer: Peer): void {
-    const asked = [...this.rounds].filter(({ number }) => number > 0)
+    const asked = [...this.rounds].filter((round) => round.number > 0 && isFor(round, peer))
     const rounds = new Set(asked.sort((left, right) => left.number - right.number))
     const parts = new RowParts(this.known)
     this.asking.set(peer.server, { peer, rounds, requested: undefined, parts })
@@ -200,7 +207,7 @@ export class LevelReads {
       this.flying.set(key, flying + 1)
       this.open.delete(key)
       round.number = ++this.lastNumber
-      for (const { rounds } of all) rounds.add(round)
+      for (const { peer, rounds } of all) if (isFor(round, peer)) rounds.add(round)
     }
   }
 
@@ -217,7 +224,7 @@ export class LevelReads {
     const reads = [...round.reads]
     this.end(round)
     for (const read of reads) this.roundOf.delete(read)
-    for (const read of reads) read.ready()
+    for (const read of reads) read.ready(round.points)
   }
 
   private end(round: Round): void {
@@ -235,12 +242,14 @@ export class LevelReads {
     else this.flying.delete(key)
   }
 
-  private answers({ answered, partition }: Round): number {
+  private answers({ answered, from, partition }: Round): number {
+    if (from !== undefined) return 1 + answered.size
     const known = this.ports.knownServers(partition.name)
     return 1 + known.filter((server) => answered.has(server)).length
   }
 
-  private needed({ level, partition }: Pick<Round, 'level' | 'partition'>): number {
+  private needed({ from, level, partition }: Question): number {
+    if (from !== undefined) return 2
     const known = this.ports.knownServers(partition.name).length
     const servers = this.ports.isReady() ? known : Math.max(2, known)
     return level === 'STRONG' ? servers : Math.floor(servers / 2) + 1
@@ -258,8 +267,15 @@ export class LevelReads {
   }
 }
 
-function keyOf({ level, partition }: { level: FreshLevel; partition: Partition }): string {
-  return `${level}\n${partition.name}`
+/** What the reads of one round have in common. */
+type Question = Pick<LevelRead, 'from' | 'level' | 'partition'>
+
+function keyOf({ from = '', level, partition }: Question): string {
+  return `${level}\n${partition.name}\n${from}`
+}
+
+function isFor({ from }: Round, { server }: Peer): boolean {
+  return from === undefined || from === server
 }
 
 function takeAnswer(round: Round, server: string, parts: readonly PartitionRows[]): void {

@@ -173,7 +173,7 @@ t.test('a read at a level sees every write that had reached it before, whatever 
 t.test('the check bites: reads that do not ask, and answers from before the call, are caught', async (t) => {
   class AsksNobody extends LevelReads {
     override begin(asked: LevelRead): void {
-      asked.ready()
+      asked.ready(new Map())
     }
   }
   t.ok(explore(AsksNobody, FEW_RUNS).stale > 0)
@@ -187,7 +187,7 @@ t.test('the check bites: reads that do not ask, and answers from before the call
       super.begin(asked)
       if (this.before.size >= 2) {
         this.cancel(asked)
-        asked.ready()
+        asked.ready(new Map())
       }
     }
   }
