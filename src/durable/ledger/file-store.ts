@@ -1,4 +1,7 @@
+import { DiskError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
 import type { AppendFile, Clock, Disk } from '../../base/ports/environment.js'
+import { binaryEntries, convertBinaryFiles, unconvertedFiles } from './conversion.js'
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
 import { encodeLines, encodeMark } from './lines.js'
 import { SegmentCursor } from './segment-cursor.js'
@@ -10,6 +13,7 @@ export interface FileStoreOptions {
   readonly disk: Disk
   readonly clock: Clock
   readonly directory: string
+  readonly logger: Logger
   /**
    * A file is removed once all its entries are older than this. Only the server's running time counts, so this is a
    * minimum, and a jump of the wall clock removes nothing.
@@ -43,27 +47,24 @@ export class FileStore implements LedgerStore {
   private readonly segments: Written[]
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
-  /** Names of files in the format before NDJSON: kept, and not read. */
-  readonly former: readonly string[]
   /** Running time of all starts before this one, as far as it was recorded. */
   private readonly ranMs: number
   private readonly startedMs: number
 
   private constructor(
     private readonly options: FileStoreOptions,
-    { segments, former, end }: FoundSegments,
+    { segments, end }: FoundSegments,
   ) {
     this.segments = segments.map((segment) => ({ ...segment }))
-    this.former = former
     this.endedInCrash = segments.length > 0 && end === undefined
     const began = segments.map(({ beganRunningMs }) => beganRunningMs).filter(Number.isFinite)
     this.ranMs = Math.max(0, end?.runningMs ?? 0, ...began)
     this.startedMs = options.clock.monotonicMs()
   }
 
-  /** @throws DiskError */
+  /** @throws DiskError, JournalFormatError */
   static async open(options: FileStoreOptions): Promise<FileStore> {
-    const store = new FileStore(options, await listSegments(options.disk, options.directory))
+    const store = new FileStore(options, await convertedSegments(options))
     await store.removeOld()
     return store
   }
@@ -183,6 +184,27 @@ export class FileStore implements LedgerStore {
   }
 }
 
+/** Lists the segments after converting any binary files. A failed conversion does not keep the server from starting. */
+async function convertedSegments({ directory, disk, logger }: FileStoreOptions): Promise<FoundSegments> {
+  const found = await listSegments(disk, directory)
+  const files = unconvertedFiles(found.names).length
+  if (files === 0) return found
+  try {
+    await convertBinaryFiles(disk, directory)
+    logger.info(
+      { files },
+      'binary ledger files were converted; the originals, *.log.converted, can be deleted',
+    )
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    logger.warn(
+      { error },
+      'binary ledger files could not be converted; their lines are left out until a start succeeds',
+    )
+  }
+  return listSegments(disk, directory)
+}
+
 /** Reads the ledger of a server that is not running. @throws DiskError */
 export async function readLedger(
   disk: Disk,
@@ -191,8 +213,11 @@ export async function readLedger(
   filter: LedgerFilter,
 ): Promise<AsyncIterable<LedgerEntry>> {
   const { segments } = await listSegments(disk, directory)
-  if (limit !== undefined) return asyncOf(await newestEntries(disk, directory, segments, limit, filter))
-  return wantedOf(entriesOf(new SegmentCursor(disk, directory, () => segments)), filter)
+  const older = wantedOf(binaryEntries(disk, directory), filter)
+  if (limit === undefined)
+    return joined(older, wantedOf(entriesOf(new SegmentCursor(disk, directory, () => segments)), filter))
+  const newest = await newestEntries(disk, directory, segments, limit, filter)
+  return joined(newest.length < limit ? await lastOf(older, limit - newest.length) : [], newest)
 }
 
 /**
@@ -239,6 +264,15 @@ async function* wantedOf(
   for await (const entry of entries) if (passes(entry, filter)) yield entry
 }
 
-async function* asyncOf<T>(values: readonly T[]): AsyncGenerator<T> {
-  yield* values
+async function lastOf<T>(values: AsyncIterable<T>, count: number): Promise<T[]> {
+  let last: T[] = []
+  for await (const value of values) {
+    last.push(value)
+    if (last.length > 2 * count) last = last.slice(-count)
+  }
+  return last.slice(-count)
+}
+
+async function* joined<T>(...parts: readonly (Iterable<T> | AsyncIterable<T>)[]): AsyncGenerator<T> {
+  for (const part of parts) yield* part
 }

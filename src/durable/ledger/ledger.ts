@@ -64,11 +64,6 @@ export class Ledger {
     if (directory === undefined) return new Ledger(options, new MemoryStore())
     const store = await FileStore.open({ ...options, ...environment, directory })
     const ledger = new Ledger(options, store)
-    const { former } = store
-    if (former.length > 0) {
-      const advice = 'they stay as they are, and nothing reads them: move them away when nobody needs them'
-      options.logger.warn({ former }, `ledger files in the format before NDJSON: ${advice}`)
-    }
     if (store.endedInCrash) ledger.add(ledger.gap('crash', undefined))
     return ledger
   }

@@ -47,6 +47,14 @@ export function decodeLine(bytes: Uint8Array): ReadLine {
   }
 }
 
+/** Returns the format version in the header with which these bytes begin, or 0 if there is no intact header. */
+export function versionOf(bytes: Uint8Array): number {
+  const [first] = linesIn(bytes)
+  if (!first || decodeLine(first.line) === 'damaged') return 0
+  const { type, version } = JSON.parse(Buffer.from(first.line).toString('utf8'))
+  return type === 'header' && typeof version === 'number' ? version : 0
+}
+
 /** Yields each complete line in the bytes, with the offset just after it. */
 export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Array; readonly end: number }> {
   let start = 0

@@ -1,9 +1,8 @@
+import { JournalFormatError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
-import { decodeLine, linesIn, MAX_LINE_BYTES, type SegmentMark } from './lines.js'
+import { decodeLine, FORMAT_VERSION, linesIn, MAX_LINE_BYTES, type SegmentMark, versionOf } from './lines.js'
 
 const PATTERN = /^ledger-(\d{16})\.ndjson$/
-/** Segments in the binary format before NDJSON. They are kept, and not read. */
-const FORMER_PATTERN = /^ledger-(\d{16})\.log$/
 
 /** A file of the ledger. */
 export interface Segment {
@@ -16,8 +15,8 @@ export interface Segment {
 export interface FoundSegments {
   /** Ascending. */
   readonly segments: readonly (Segment & { readonly beganRunningMs: number })[]
-  /** Names of files in the former format. */
-  readonly former: readonly string[]
+  /** The names of all files in the directory. */
+  readonly names: readonly string[]
   /** How the last one ends; undefined when it does not end properly: its process crashed. */
   readonly end: SegmentMark | undefined
 }
@@ -26,17 +25,26 @@ export function segmentPath(directory: string, number: number): string {
   return `${directory}/ledger-${String(number).padStart(16, '0')}.ndjson`
 }
 
-/** @throws DiskError */
+/** Returns the numbers of the segments among these file names, ascending. */
+export function segmentNumbers(names: readonly string[]): number[] {
+  const numbers = names.flatMap((name) => PATTERN.exec(name)?.[1] ?? []).map(Number)
+  return numbers.sort((left, right) => left - right)
+}
+
+/** @throws DiskError; JournalFormatError for a segment of a newer format */
 export async function listSegments(disk: Disk, directory: string): Promise<FoundSegments> {
   const names = await disk.list(directory)
-  const former = names.filter((name) => FORMER_PATTERN.test(name))
-  const numbers = names.flatMap((name) => PATTERN.exec(name)?.[1] ?? []).map(Number)
   const segments: (Segment & { beganRunningMs: number })[] = []
   let end: SegmentMark | undefined
-  for (const number of numbers.sort((left, right) => left - right)) {
-    const file = await disk.openRead(segmentPath(directory, number))
+  for (const number of segmentNumbers(names)) {
+    const path = segmentPath(directory, number)
+    const file = await disk.openRead(path)
     try {
-      const first = markIn(await file.read(0, Math.min(file.size, MAX_LINE_BYTES)), 'first')
+      const head = await file.read(0, Math.min(file.size, MAX_LINE_BYTES))
+      const version = versionOf(head)
+      if (version > FORMAT_VERSION)
+        throw new JournalFormatError({ file: path, version, known: FORMAT_VERSION })
+      const first = markIn(head, 'first')
       const tail = Math.max(0, file.size - MAX_LINE_BYTES)
       end = markIn(await file.read(tail, file.size - tail), 'last')
       // A segment with a damaged header has an unknown age, so it counts as new and is kept longer.
@@ -46,7 +54,7 @@ export async function listSegments(disk: Disk, directory: string): Promise<Found
       await file.close()
     }
   }
-  return { segments, former, end: end?.type === 'end' ? end : undefined }
+  return { segments, names, end: end?.type === 'end' ? end : undefined }
 }
 
 /**

@@ -1,3 +1,6 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import t from 'tap'
 import { InvalidArgumentError } from '../../../src/base/model/errors.js'
@@ -14,6 +17,7 @@ import {
 } from '../../../src/durable/ledger/lines.js'
 import { MAX_ENTRIES_IN_MEMORY } from '../../../src/durable/ledger/memory-store.js'
 import { checkQuery, type LedgerOptions } from '../../../src/durable/ledger/query.js'
+import { ROOT } from '../../project.js'
 import { FakeDisk, Storage, seededUniform, Turns } from '../journal/fake-disk.js'
 
 const KIB = 1024
@@ -179,18 +183,78 @@ t.test('an altered line is damage, and one of a later version is skipped', async
   t.equal(decodeLine(later!.line), 'unknown')
 })
 
-t.test('files in the former format are left alone, and named', async (t) => {
+/** Adds two binary files, as the first release wrote them, with the lines 0 to 5. `edit` may damage the second one. */
+function addBinaryFiles(home: Home, edit = (bytes: Uint8Array) => bytes): void {
+  for (const number of [1, 2]) {
+    const name = `ledger-000000000000000${number}.log`
+    const whole = new Uint8Array(readFileSync(join(ROOT, 'test/durable/ledger/binary', name)))
+    const bytes = number === 2 ? edit(whole) : whole
+    const inode = { bytes, synced: bytes }
+    home.storage.files.set(name, inode)
+    home.storage.syncedFiles.set(name, inode)
+  }
+}
+
+/** Two segments with the lines 6 to 9, of a release that left the binary files unread. */
+async function homeWithBothFormats(seed: number): Promise<Home> {
+  const home = new Home(seed)
+  for (const from of [6, 8]) {
+    await home.open()
+    await home.written(from, from + 2)
+    await home.run(home.ledger.close())
+  }
+  addBinaryFiles(home)
+  return home
+}
+
+t.test('binary files are converted at the start, and come before the segments', async (t) => {
+  const home = await homeWithBothFormats(1)
+  const offline = async (limit?: number) =>
+    told(await home.run(readLedger(home.disk, 'data', limit, {}).then(collect)))
+  t.same(await offline(), numbers(0, 10), 'a stopped server is read without converting')
+  t.same(await offline(6), numbers(4, 10))
+  await home.open()
+  await home.written(10, 12)
+  const entries = await home.all()
+  t.same(told(entries), numbers(0, 12))
+  t.match(entries[0], { type: 'deposit', storage: 'vault', item: 'minecraft:diamond', by: 'Zoë' })
+  t.equal(home.names().filter((name) => name.endsWith('.log.converted')).length, 2)
+  t.same(await offline(), numbers(0, 12))
+})
+
+t.test('a conversion that fails at any step loses and repeats no line', async (t) => {
+  let failures = 0
+  for (let step = 1; ; step++) {
+    const home = await homeWithBothFormats(step)
+    let calls = 0
+    home.storage.fault = () => (++calls >= step ? 'EIO' : undefined)
+    await home.open().catch(() => undefined)
+    if (calls < step) break
+    failures += 1
+    home.crash(step % 2 === 0)
+    await home.open()
+    t.same(told(await home.all()), numbers(0, 10), `step ${step}`)
+  }
+  t.ok(failures > 20, `${failures} steps`)
+})
+
+t.test('damage and a crash in a binary file become gaps', async (t) => {
+  const converted = async (edit: (bytes: Uint8Array) => Uint8Array) => {
+    const home = new Home()
+    addBinaryFiles(home, edit)
+    await home.open()
+    return told(await home.all())
+  }
+  t.same(await converted((bytes) => bytes.fill(0, 100, 104)), [0, 1, 2, 3, 'damage', 5])
+  t.same(await converted((bytes) => bytes.slice(0, -30)), [0, 1, 2, 3, 4, 'crash'])
+})
+
+t.test('a segment of a newer format is refused', async (t) => {
   const home = new Home()
-  await home.open()
-  await home.written(0, 3)
-  await home.run(home.ledger.close())
-  const [name, inode] = [...home.storage.files].find(([each]) => each.includes('ledger-'))!
-  const former = name.replace('.ndjson', '.log')
-  home.storage.files.set(former, { ...inode, bytes: new Uint8Array([1, 2, 3]) })
-  await home.open()
-  t.match(home.warnings, [/before NDJSON/])
-  t.same(told(await home.all()), numbers(0, 3))
-  t.same(home.storage.files.get(former)!.bytes, new Uint8Array([1, 2, 3]))
+  const header = '{"type":"header","format":"silo-mesh-ledger","version":2,"time_ms":1,"running_ms":0'
+  const bytes = Buffer.from(`${header},"crc":${crc32(header)}}\n`)
+  home.storage.files.set('ledger-0000000000000001.ndjson', { bytes, synced: bytes })
+  await t.rejects(home.open(), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 2, message: /start the newer/ })
 })
 
 t.test('who did something is text that a terminal can show', async (t) => {
