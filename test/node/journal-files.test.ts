@@ -1,7 +1,9 @@
-import { readdir, rm, truncate, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import t from 'tap'
+import { encodeMessage } from '../../src/base/codec/encode.js'
 import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
+import { coreOf } from '../../src/node/internals.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
 
 async function run(options: MeshNodeOptions): Promise<string[]> {
@@ -30,4 +32,20 @@ t.test('a journal without content, and one without its file, say what they are',
     code: 'JOURNAL_DAMAGED',
     message: /is missing: a running server replaces old files/,
   })
+})
+
+t.test('a journal with a record of a newer version is refused, and left as it is', async (t) => {
+  const dataDir = t.testdir()
+  const options = { clusterId: 'c', serverId: 's', secret: new Uint8Array(32), dataDir }
+  const node = await MeshNode.start(options)
+  coreOf(node).durableState.append([encodeMessage([250])])
+  await node.stop()
+  const journal = () => readFile(`${dataDir}/journal-0000000000000001.log`)
+  const before = await journal()
+  await t.rejects(MeshNode.start(options), {
+    code: 'JOURNAL_FORMAT_UNKNOWN',
+    file: dataDir,
+    message: /record of type 250, .* start the newer silo-mesh/,
+  })
+  t.ok(before.equals(await journal()))
 })

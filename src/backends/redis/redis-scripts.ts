@@ -135,6 +135,20 @@ export const IDENTITY: RedisScript = {
   text: `return string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')`,
 }
 
+/**
+ * KEYS: the format. ARGV: this program's version. Returns the stored version, after storing this one if there is none. A
+ * Redis that refuses writes for now does not fail the call, and the next session stores the version.
+ */
+export const FORMAT: RedisScript = {
+  keys: 1,
+  text: `
+local kind = redis.call('TYPE', KEYS[1]).ok
+if kind == 'string' then return redis.call('GET', KEYS[1]) end
+if kind ~= 'none' then return kind end
+redis.pcall('SET', KEYS[1], ARGV[1])
+return ARGV[1]`,
+}
+
 /** KEYS: a mailbox. ARGV: most messages that wait, life in ms, messages. What is beyond the bound is dropped. */
 export const SEND: RedisScript = {
   keys: 1,

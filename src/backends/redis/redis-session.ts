@@ -1,3 +1,4 @@
+import { BackendSchemaError } from '../../base/model/errors.js'
 import {
   type BackendConnectOptions,
   type BackendSession,
@@ -18,6 +19,7 @@ import { MAX_PUBLISHED_BYTES, newsOf, readNews } from './redis-news.js'
 import {
   APPEND,
   FORGET,
+  FORMAT,
   IDENTITY,
   OFFER,
   READ,
@@ -28,6 +30,12 @@ import {
   TRUNCATE,
 } from './redis-scripts.js'
 
+/**
+ * The version of the layout of the keys. It has a key of its own instead of being part of their names, so servers that
+ * predate it share the same data. Keys without a stored version have version 1.
+ */
+const FORMAT_VERSION = 1
+
 export interface RedisSessionOptions extends BackendConnectOptions, RedisLink {
   readonly prefix: string
 }
@@ -35,6 +43,7 @@ export interface RedisSessionOptions extends BackendConnectOptions, RedisLink {
 /**
  * The session of one server. What belongs together has one hash tag, the part in braces:
  *
+ *     silo:{<cluster>}:format                            the version of this layout
  *     silo:{<cluster>}:log:commands                      index → command, of the strong keys
  *     silo:{<cluster>}:log:ends                          first and last index
  *     silo:{<cluster>/<partition>}:partition:positions   replica by its last number
@@ -67,7 +76,22 @@ export class RedisSession implements BackendSession {
     // Run a script now, so that a user without the needed permissions is refused at connect time instead of
     // mid-game.
     this.identity = String(await this.run(IDENTITY, this.logKeys().slice(0, 1), []))
+    await this.requireKnownFormat()
     await this.messages.receive()
+  }
+
+  /** @throws BackendSchemaError */
+  private async requireKnownFormat(): Promise<void> {
+    const key = `${this.tag()}:format`
+    const stored = String(await this.run(FORMAT, [key], [FORMAT_VERSION]))
+    if (!/^[1-9]\d*$/.test(stored))
+      throw new BackendSchemaError(
+        `the Redis key ${key} belongs to another program: choose a different \`prefix\``,
+      )
+    if (Number(stored) > FORMAT_VERSION)
+      throw new BackendSchemaError(
+        `the Redis keys have format version ${stored}, and this silo-mesh knows ${FORMAT_VERSION}: install a newer one on this server`,
+      )
   }
 
   async close(): Promise<void> {

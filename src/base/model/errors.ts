@@ -257,11 +257,11 @@ export class JournalFailedError extends SiloMeshError {
   override readonly indeterminate = true
 }
 
-/** A journal file was written by a version of this program that this one does not know. Nothing was changed. */
+/** The journal or the ledger in a data directory was written by a newer silo-mesh. No data was changed. */
 export class JournalFormatError extends SiloMeshError {
   readonly code = 'JOURNAL_FORMAT_UNKNOWN'
   readonly retryable = false
-  /** Path of the file. */
+  /** Path of the file, or of the data directory if a record's type is unknown. */
   readonly file: string
   /** The format version that the file names. */
   readonly version: number
@@ -271,12 +271,15 @@ export class JournalFormatError extends SiloMeshError {
     readonly version: number
     /** The version that this program writes. */
     readonly known: number
+    /** The unknown type of a record in a file whose version is known. */
+    readonly recordType?: number
   }) {
-    const { file, version, known } = facts
-    super(
-      `${file} has format version ${version}, this program knows ${known}: ` +
-        'start the newer silo-mesh that wrote it, or use another data directory',
-    )
+    const { file, version, known, recordType } = facts
+    const found =
+      recordType === undefined
+        ? `has format version ${version}, this program knows ${known}`
+        : `has a journal record of type ${recordType}, which this program does not know`
+    super(`${file} ${found}: start the newer silo-mesh that wrote it, or use another data directory`)
     this.file = file
     this.version = version
   }
@@ -509,7 +512,7 @@ export class UnknownBackendError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The database's tables belong to a newer silo-mesh or to another program. They were not changed. */
+/** The backend's tables or keys belong to a newer silo-mesh or to another program. They were not changed. */
 export class BackendSchemaError extends BackendRefusedError {
   override readonly code = 'BACKEND_SCHEMA'
 }

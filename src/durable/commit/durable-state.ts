@@ -271,7 +271,11 @@ export class DurableState {
   }
 
   private async recover(): Promise<void> {
-    const replay = new Replay(this.partitions, [this.raftDisk, this.checkpoints, this.subscribers])
+    const replay = new Replay(
+      this.partitions,
+      [this.raftDisk, this.checkpoints, this.subscribers],
+      this.config.dataDir,
+    )
     const events: JournalEvents = {
       onDurable: (position) => this.onDurable(position),
       onStatus: (status, error) => this.onStatus(status, error),

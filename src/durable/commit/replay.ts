@@ -2,10 +2,11 @@ import { MessageType } from '../../base/codec/message-type.js'
 import { PartCollector } from '../../base/codec/parts.js'
 import { decodeTuple, messageTypeOf } from '../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { InvariantViolation } from '../../base/model/errors.js'
+import { InvariantViolation, JournalFormatError } from '../../base/model/errors.js'
 import { definitionFromTuple } from '../../state/codec/definition-codec.js'
 import { deltaFromTuple } from '../../state/codec/delta-codec.js'
 import type { Delta } from '../../state/model/cell.js'
+import { FORMAT_VERSION } from '../journal/header.js'
 import {
   type HostingRecord,
   hostingFromTuple,
@@ -36,6 +37,8 @@ export class Replay {
     private readonly partitions: Partitions,
     /** The handlers for records of the Raft group, checkpoints and subscribers. */
     private readonly others: readonly RecordTaker[],
+    /** The data directory, for error messages. */
+    private readonly directory = '',
   ) {}
 
   /** Journalled without a number and not numbered since, oldest first. */
@@ -100,9 +103,14 @@ export class Replay {
         return
       }
       default:
-        if (!this.others.some((other) => other.replay(type, tuple)))
-          throw new InvariantViolation('J2', `journal record of unknown type ${type}`)
+        if (!this.others.some((other) => other.replay(type, tuple))) throw this.newerFormat(type)
     }
+  }
+
+  /** The record has passed its checksum, so an unknown type is no damage: a later version wrote it. */
+  private newerFormat(recordType: number): JournalFormatError {
+    const version = FORMAT_VERSION
+    return new JournalFormatError({ file: this.directory, version, known: version, recordType })
   }
 
   /** Also hosts the partition, because these may be the journal's only records of that world. */

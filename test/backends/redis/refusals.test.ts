@@ -11,6 +11,7 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendRefusedError,
+  BackendSchemaError,
   BackendTlsError,
   ConfigError,
   InvalidArgumentError,
@@ -40,6 +41,22 @@ async function refuses(
   t.match(error, { message })
   t.notOk(inspect(error, { depth: 9, showHidden: true }).includes(SECRET))
 }
+
+t.test('keys of a newer format, or of another program, are left alone', { skip }, async (t) => {
+  const { url } = await PrivateRedis.start(t)
+  const admin = new Redis(url)
+  t.teardown(() => admin.disconnect())
+  const key = 'silo:{test}:format'
+  await connects({ url })
+  t.equal(await admin.get(key), '1')
+  await admin.set(key, '2')
+  await refuses(t, { url }, BackendSchemaError, /format version 2, .* knows 1: install a newer one/)
+  const node = { clusterId: 'test', serverId: 'a', secret: new Uint8Array(32) }
+  await t.rejects(MeshNode.start({ ...node, backend: new RedisBackend({ url }) }), BackendSchemaError)
+  t.same([await admin.keys('*'), await admin.get(key)], [[key], '2'])
+  await admin.multi().del(key).rpush(key, '1').exec()
+  await refuses(t, { url }, BackendSchemaError, /another program/)
+})
 
 t.test('a Redis that would lose items, or takes none', { skip }, async (t) => {
   const redis = await PrivateRedis.start(t, ['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru'])
