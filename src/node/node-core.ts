@@ -128,7 +128,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.targets = new Coalesced(environment.scheduler, () => this.updateTargets())
     this.reachable = new Coalesced(environment.scheduler, () => this.updateReachable())
     const base = this.baseParts()
-    this.returned = new ReturnedServer({ ...base, readiness: this.readiness })
+    this.returned = new ReturnedServer({
+      ...base,
+      readiness: this.readiness,
+      onRetired: () => this.writerIdentity.retired(),
+    })
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
     this.backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
     this.links = this.buildLinks(opened)

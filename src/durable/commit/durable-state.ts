@@ -2,6 +2,7 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import { inParts } from '../../base/codec/parts.js'
 import type { JournalPosition } from '../../base/model/brand.js'
 import {
+  ConfigError,
   DiskFullError,
   JournalFailedError,
   NotRunningError,
@@ -304,6 +305,7 @@ export class DurableState {
       this.config.logger.info({ ...opened.recovery }, 'journal replayed')
     }
     try {
+      this.requireOwnJournal(replay.incarnation)
       const move = await this.findMove(replay.incarnation)
       await this.openLedger()
       this.begin(replay, move)
@@ -314,6 +316,16 @@ export class DurableState {
       await this.openJournal.close()
       throw error
     }
+  }
+
+  /** A server writes as the replica in its journal, and peers accept that replica only from the server that it names. */
+  private requireOwnJournal(before: Incarnation | undefined): void {
+    const { dataDir, serverId } = this.config
+    const owner = before && serverOfReplica(before.replica)
+    if (owner === undefined || owner === serverId) return
+    throw new ConfigError(
+      `${dataDir} holds the data of server ${owner}, not of ${serverId}. Start it as ${owner}, or give ${serverId} an empty directory; it then loads the items from its peers`,
+    )
   }
 
   /** Determines whether the directory was moved or copied since `before` was recorded. */

@@ -38,6 +38,7 @@ export class WriterIdentity {
   /** Writes of this replica were lost. The flag stays set until a new incarnation has been taken successfully. */
   private hasLostWrites = false
   private mayVote = false
+  private isRetired = false
   /** The replica that lost writes, and by partition the sequence number to recover before writing resumes. */
   private lost: { readonly replica: string; readonly owed: Map<string, number> } | undefined
 
@@ -62,6 +63,14 @@ export class WriterIdentity {
 
   stop(): void {
     this.timers.stop()
+  }
+
+  /**
+   * Peers refuse this replica for good. Its unnumbered writes must stay so: after a restore they would get numbers that
+   * the mesh already knows, and would then be missing from the list of unsent writes.
+   */
+  retired(): void {
+    this.isRetired = true
   }
 
   /** Called when the peers have reported, or when they cannot know any write that is missing here. */
@@ -184,6 +193,7 @@ export class WriterIdentity {
    * numbers nothing, whatever peers report.
    */
   private begin(): void {
+    if (this.isRetired) return
     if (this.options.durableState.isCopy) {
       this.leaveToOriginal()
       return

@@ -22,6 +22,7 @@ export interface ReturnedServerOptions {
   readonly durableState: DurableState
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
+  readonly onRetired: () => void
 }
 
 /**
@@ -49,6 +50,8 @@ const MAX_LIST_BYTES = 64 * 1024 * 1024
 export class ReturnedServer {
   /** The error with which writes are refused once the server knows that it was retired. */
   error: ServerRetiredError | undefined
+  /** Settles when the data directory says so. A stop waits for it, or the next start would be refused once more. */
+  recorded: Promise<void> = Promise.resolve()
   private isListing = false
 
   constructor(private readonly options: ReturnedServerOptions) {
@@ -66,9 +69,10 @@ export class ReturnedServer {
       'this server was retired while it was away: start it again, and it begins as a new one',
     )
     logger.error({ replica }, this.error.message)
+    this.options.onRetired()
     readiness.fail(this.error, true)
     if (directory === undefined) return
-    writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
+    this.recorded = writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
       // A warning is enough, because peers will refuse the next start too.
       (error: unknown) =>
         logger.warn({ error }, 'the retirement could not be recorded in the data directory'),

@@ -19,6 +19,7 @@ import type { NodeTrust } from '../assembly/node-trust.js'
 import type { NodeEmitter } from '../node-events.js'
 import { type LeavingParts, leaveMesh } from './leaving.js'
 import type { Readiness } from './readiness.js'
+import type { ReturnedServer } from './returned-server.js'
 
 /** The time allowed for a peer's first answer and for a change of incarnation. */
 const NUMBERING_MS = 2_000
@@ -38,6 +39,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly reachable: Coalesced
   readonly readiness: Readiness
   readonly recorder: LedgerRecorder | undefined
+  readonly returned: ReturnedServer
   readonly settlements: WithdrawalDrivers
   readonly startupCheck: StartupCheck
   readonly targets: Coalesced
@@ -86,6 +88,7 @@ export async function shutDown(core: ShutDownParts, depart: boolean): Promise<vo
   for (const part of [core.auditor, gossip]) part.stop()
   await links.stop()
   await core.trust.parts.ring.saved
+  await core.returned.recorded
   await core.events.stop()
   core.recorder?.writeSums()
   const failure = await durableState.close().catch((error: unknown) => error)
