@@ -6,6 +6,7 @@ import { MAX_SERVER_ID_LENGTH } from '../base/model/identity.js'
 import type { LevelOptions, SyncProvider } from '../base/model/sync-provider.js'
 import { contentHash } from '../base/util/content-hash.js'
 import { MAX_VERSION_ENTRIES, type StateVersion } from './saved-state.js'
+import { WriterIndex } from './writer-index.js'
 
 /** Largest state that a cluster holds, in bytes. Every server has it in memory, once for each server that saves it. */
 export const MAX_CLUSTER_STATE_BYTES = 4 * 1024 * 1024
@@ -37,6 +38,7 @@ export interface ClusterCopiesOptions {
  * save at once lose nothing:
  *
  *     persistence/<key>                        the servers that have a copy
+ *     persistence-writers/<key>/…              the same servers, in a set that loses no concurrent addition
  *     persistence/<key>/<server>               version, length and hash of its copy
  *     persistence/<key>/<server>/<half>/<n>    its parts; two saves in a row use different halves
  *
@@ -44,6 +46,7 @@ export interface ClusterCopiesOptions {
  */
 export class ClusterCopies {
   private readonly root: string
+  private readonly index: WriterIndex
   /**
    * How many parts each half may hold. It starts at the maximum, because an earlier run may have left any number.
    */
@@ -52,6 +55,7 @@ export class ClusterCopies {
 
   constructor(private readonly options: ClusterCopiesOptions) {
     this.root = `persistence/${options.key}`
+    this.index = new WriterIndex(options.provider, `persistence-writers/${options.key}`)
   }
 
   /** Waits until a majority has answered. @throws as `SyncProvider.getState` */
@@ -62,7 +66,8 @@ export class ClusterCopies {
   /** Returns the copies that this server can see, in the order in which their servers first saved. */
   async read(): Promise<ClusterCopy[]> {
     const copies: ClusterCopy[] = []
-    for (const writer of await this.writers()) {
+    // The list is a single value, so it loses one of two concurrent first saves. Version 0.1.0 writes only the list.
+    for (const writer of new Set([...(await this.writers()), ...(await this.index.list())])) {
       const copy = await this.readCopy(writer)
       if (copy !== undefined) copies.push(copy)
     }
@@ -97,7 +102,7 @@ export class ClusterCopies {
       const others = (await this.withCopy(writers)).slice(-(MAX_STATE_WRITERS - 1))
       writes.push(this.set(this.root, encodeMessage([FORMAT_VERSION, [...others, serverId]])))
     }
-    writes.push(this.removeParts(this.half, parts))
+    writes.push(this.index.add(serverId, this.options.timeToLiveMs), this.removeParts(this.half, parts))
     await Promise.all(writes)
   }
 

@@ -5,11 +5,14 @@ interface Write {
   readonly value: Uint8Array | undefined
   readonly time: number
   readonly writer: string
+  /** Its position in the writer's log. */
+  readonly index: number
 }
 
 /** Shared values as a mesh has them: the last writer wins, and each server's writes arrive elsewhere in their order. */
 export class Registers {
   private readonly logs = new Map<string, Write[]>()
+  private readonly byKey = new Map<string, Write[]>()
   private readonly arrived = new Map<string, Map<string, number>>()
   private time = 0
   /** No server answers to a quorum. */
@@ -24,7 +27,10 @@ export class Registers {
         return this.get(server, key)
       },
       setState: async (key, value) => {
-        this.logs.get(server)!.push({ key, value, time: ++this.time, writer: server })
+        const log = this.logs.get(server)!
+        const write = { key, value, time: ++this.time, writer: server, index: log.length }
+        log.push(write)
+        this.byKey.set(key, [...(this.byKey.get(key) ?? []), write])
       },
     }
   }
@@ -46,12 +52,8 @@ export class Registers {
   }
 
   private get(server: string, key: string): Uint8Array | undefined {
-    let latest: Write | undefined
-    for (const [writer, log] of this.logs) {
-      const end = writer === server ? log.length : (this.arrived.get(server)!.get(writer) ?? 0)
-      for (const write of log.slice(0, end))
-        if (write.key === key && (latest === undefined || write.time > latest.time)) latest = write
-    }
-    return latest?.value
+    const arrived = this.arrived.get(server)!
+    const isHere = ({ writer, index }: Write) => writer === server || index < (arrived.get(writer) ?? 0)
+    return this.byKey.get(key)?.findLast(isHere)?.value
   }
 }

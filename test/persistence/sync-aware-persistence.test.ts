@@ -126,7 +126,7 @@ t.test('large states travel whole, and leave nothing behind when they shrink', a
   registers.deliverAll()
   t.same((await b.persistence.load()).state, large)
   for (const state of [['x'], ['y']]) await a.persistence.save(state)
-  t.equal(registers.size('a'), 4, 'writers, description, one part in each half')
+  t.equal(registers.size('a'), 8, 'writers, four nodes of their index, description, one part in each half')
   const huge = 'x'.repeat(5 * 1024 * 1024)
   const { problems } = await a.persistence.save([huge])
   t.match(problems, [{ code: 'INVALID_ARGUMENT' }])
@@ -156,7 +156,7 @@ t.test('a thousand servers that come and go leave nothing behind, and lose nothi
         if (key !== `persistence/names/${serverId}`) values.delete(key)
     size = values.size
   }
-  t.equal(size, 3)
+  t.equal(size, 7)
   t.ok(values.get('persistence/names')!.length < 100, 'the list of servers is short')
 })
 
@@ -217,4 +217,12 @@ t.test('whatever arrives when, every change survives, and all servers agree in t
     }),
     { numRuns: 150 },
   )
+})
+
+t.test('two first saves at once are both found, by a server without a file too', async (t) => {
+  const registers = new Registers()
+  await Promise.all(['a', 'b'].map((name) => server(registers, name).persistence.save([name])))
+  const third = server(registers, 'c').persistence
+  registers.deliverAll()
+  t.match(await third.load(), { state: ['a', 'b'], source: 'merged' })
 })

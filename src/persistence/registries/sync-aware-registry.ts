@@ -1,8 +1,10 @@
-import { AbortedError } from '../../base/model/errors.js'
+import { AbortedError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import type { SyncProvider } from '../../base/model/sync-provider.js'
 import { onAbort } from '../../base/util/abort.js'
 import { coreOf } from '../../node/internals.js'
-import type { MeshNode } from '../../node/mesh-node.js'
+import { MeshNode } from '../../node/mesh-node.js'
+import { MeshSyncProvider } from '../../node/provider/mesh-sync-provider.js'
 import type { StrongOptions } from '../../structure/group/strong-store.js'
 import type { KeyValue } from '../../structure/kv/key-value-store.js'
 import { type Anchor, anchorOf } from '../../structure/registry/anchor.js'
@@ -103,7 +105,8 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
   readonly #node: MeshNode
 
   /** Starts mirroring into the delegate. */
-  constructor(node: MeshNode, delegate: RegistryDelegate<Anchor>) {
+  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<Anchor>) {
+    const node = nodeOf(mesh)
     super(node, delegate, { prefix: ANCHOR_PREFIX, decode: anchorOf })
     this.#node = node
   }
@@ -128,7 +131,8 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
   readonly #node: MeshNode
 
   /** Starts mirroring into the delegate. */
-  constructor(node: MeshNode, delegate: RegistryDelegate<Transfer>) {
+  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<Transfer>) {
+    const node = nodeOf(mesh)
     super(node, delegate, { prefix: TRANSFER_PREFIX, decode: transferOf })
     this.#node = node
   }
@@ -150,7 +154,8 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
   readonly #node: MeshNode
 
   /** Starts mirroring into the delegate. */
-  constructor(node: MeshNode, delegate: RegistryDelegate<StorageDefinition>) {
+  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<StorageDefinition>) {
+    const node = nodeOf(mesh)
     super(node, delegate, {
       prefix: STORAGE_PREFIX,
       decode: (entry) => readDefinition(coreOf(node).registry.parts.store, entry),
@@ -182,4 +187,13 @@ async function unlessAborted(work: Promise<void>, signal: AbortSignal | undefine
   } finally {
     unlisten()
   }
+}
+
+/** @throws InvalidArgumentError, or NotConnectedError for a provider that is not connected */
+function nodeOf(mesh: MeshNode | SyncProvider): MeshNode {
+  if (mesh instanceof MeshNode) return mesh
+  if (mesh instanceof MeshSyncProvider) return mesh.node
+  throw new InvalidArgumentError(
+    'a registry needs a MeshNode, or a connected provider from node.provider or createSyncProvider()',
+  )
 }

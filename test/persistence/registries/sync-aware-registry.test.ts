@@ -1,4 +1,5 @@
 import t from 'tap'
+import type { StorageDefinition } from '../../../src/index.js'
 import type { RegistryDelegate } from '../../../src/persistence/registries/registry-delegate.js'
 import {
   SyncAwareAnchorRegistry,
@@ -61,4 +62,15 @@ t.test('what one server registers is in the registries of both', async (t) => {
   await t.rejects(anchors.caughtUp(), { code: 'NOT_RUNNING' })
   await others.close()
   t.equal((await changes.next()).done, true)
+})
+
+t.test('a registry can be built on a provider, and names what it needs otherwise', async (t) => {
+  await using mesh = new TestMesh({ time: 'real' })
+  const { provider } = await mesh.start('a')
+  const { delegate, entities } = table<StorageDefinition>()
+  await using storages = new SyncAwareStorageRegistry(provider, delegate)
+  await storages.register({ id: 'vault', capacity: { kinds: 27 } })
+  t.match(entities.get('vault'), { capacity: { kinds: 27 } })
+  for (const Registry of [SyncAwareAnchorRegistry, SyncAwareTransferRegistry, SyncAwareStorageRegistry])
+    t.throws(() => new Registry({} as never, delegate as never), /needs a MeshNode, or a connected provider/)
 })
