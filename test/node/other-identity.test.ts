@@ -16,9 +16,13 @@ t.test('a directory is refused under another server id, and stays usable under i
   t.equal((await mesh.start('game-1')).storage('vault').quantity('diamond'), 5n)
 })
 
-for (const runsOnMs of [0, 1_000]) {
+for (const [runsOnMs, isNewDirectory] of [
+  [0, false],
+  [1_000, false],
+  [1_000, true],
+] as const) {
   t.test(
-    `a retired server that runs from a backup for ${runsOnMs} ms lists its writes after one restart`,
+    `a retired server that runs from a backup ${isNewDirectory ? 'in a new directory' : 'in place'} for ${runsOnMs} ms lists its writes after one restart`,
     async (t) => {
       const mesh = new TestMesh(t)
       const a = await mesh.start('a', { found: true, raft: RAFT })
@@ -38,6 +42,7 @@ for (const runsOnMs of [0, 1_000]) {
       while (await a.members.retire(['c']).then(() => false, Boolean)) await sleep(50)
       await until(() => a.status().retiring.length === 0)
       for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true })
+      if (isNewDirectory) rmSync(directory, { recursive: true })
       cpSync(backup, directory, { recursive: true })
 
       const restored = await start()

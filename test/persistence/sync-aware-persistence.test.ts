@@ -149,6 +149,8 @@ t.test('a thousand servers that come and go leave nothing behind, and lose nothi
     // Only the last few, so that the state itself does not grow.
     t.equal(found.at(-1), state.at(-1), `${serverId} gets what the one before has saved`)
     state = [...found, serverId].slice(-3)
+    // The index of writers expires together with their copies.
+    for (const key of values.keys()) if (key.startsWith('persistence-writers/')) values.delete(key)
     await persistence.save(state)
     // Nobody saves the earlier copies again.
     for (const key of values.keys())

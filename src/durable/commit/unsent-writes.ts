@@ -75,7 +75,8 @@ export async function readUnsent(
       }
     } else if (type === MessageType.unnumbered) {
       const { cells: writes, partition, replica: writer } = unnumberedFromTuple(decodeTuple(record))
-      if (writer !== replica) return
+      // A copied directory journals under the name of its next incarnation, which the mesh has never heard of.
+      if (writer < replica) return
       for (const cell of writes) {
         if (cell.kind !== CellKind.counter && cell.kind !== CellKind.register) continue
         const sums = sumsOf(partition, cell)
