@@ -13,7 +13,7 @@ import { answerUnreadable } from './unreadable.js'
 
 /** Space for the largest item, with every quote in it escaped. */
 export const MAX_BODY_BYTES = 1024 * 1024
-/** Streams open at once. */
+/** The most streaming responses that may be open at once. */
 export const MAX_STREAMS = 24
 /** A request must have arrived whole within this time. */
 const REQUEST_TIMEOUT_MS = 10_000

@@ -13,7 +13,7 @@ import {
   timeoutMs,
 } from './fields.js'
 
-/** An audit of many servers that hold much takes long. */
+/** The longest timeout of an audit, which is slow on a large mesh. */
 export const MAX_AUDIT_TIMEOUT_MS = 3_600_000
 
 const retiring = v.object({

@@ -2,7 +2,7 @@ import * as v from 'valibot'
 import { call, stream } from '../route.js'
 import { flag, timeout } from './fields.js'
 
-/** The data of a large world takes long to come. */
+/** The longest timeout for adding or dropping a world, whose data may be large. */
 export const MAX_WORLD_TIMEOUT_MS = 3_600_000
 export const DEFAULT_WORLD_TIMEOUT_MS = 60_000
 

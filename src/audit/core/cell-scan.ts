@@ -4,7 +4,9 @@ import { bucketOf } from '../../state/partition/cell-sums.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
 
-/** Cells that are listed to find what differs. What is beyond is not looked at: a mismatch is a defect, and rare. */
+/**
+ * The most cells that are listed to locate a difference. A mismatch is a rare defect, so the rest is not examined.
+ */
 export const MAX_CELLS_LISTED = 8192
 
 /** One cell of a replica. Equal numbers with unequal hashes: the servers hold the same write with different content. */

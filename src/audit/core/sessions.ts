@@ -3,7 +3,7 @@ import type { AuditSources } from './item-sums.js'
 import { type AuditAnswer, type AuditAsk, CELL_LIST_BYTES, MAX_CELL_ROWS, sumsInParts } from './messages.js'
 import { Survey } from './survey.js'
 
-/** Servers for which one server audits itself at once; the others get the answer that it is busy. */
+/** The most peers whose audits this server answers at once. Further ones are told that it is busy. */
 export const MAX_AUDIT_SESSIONS = 4
 /** A requester that is silent for longer than this is assumed to be gone. */
 export const SESSION_IDLE_MS = 5_000

@@ -8,7 +8,7 @@ import { CellScan } from './cell-scan.js'
 import { type AuditSources, ItemAuditor, type ItemSums, judgeItem } from './item-sums.js'
 import { type Spender, spendersOf } from './spenders.js'
 
-/** Items that do not fit, of each sort, that are named; more are counted. */
+/** The most unbalanced items of each sort that a report names. Further ones are only counted. */
 export const MAX_ITEMS_NAMED = 20
 
 /** A replica in a partition. */

@@ -17,7 +17,7 @@ import { Seal } from './seal.js'
 import { type Call, SessionKeeper } from './session-keeper.js'
 import { requireOwnStore } from './store-mark.js'
 
-/** Messages that wait for the backend; what comes beyond them is lost, and sent again by who needs it. */
+/** The most messages queued for the backend. Further ones are dropped, and their protocols resend them. */
 export const MAX_MESSAGES_QUEUED = 8192
 /** How long a stopping node goes on offering its last writes. */
 const STOP_TIMEOUT_MS = 2_000

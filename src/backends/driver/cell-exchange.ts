@@ -18,7 +18,7 @@ import { placeOf, RowCheck, type WrongRow } from './row-check.js'
 import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
-/** Pieces that wait for the backend; the replicator then waits, too. */
+/** The most bytes of pieces queued for the backend, beyond which the replicator pauses. */
 export const MAX_OFFERED_BYTES = 1024 * 1024
 /** The approximate size of one read. */
 const READ_BYTES = 512 * 1024

@@ -27,7 +27,10 @@ import { MessageChannel } from './message-channel.js'
 const TICK_MS = 100
 /** How often the opening packet of a dial is repeated. */
 const REDIAL_MS = 500
-/** Most conversations at once. More than links: each may have an earlier one that is ending. */
+/**
+ * The most conversations at once. It exceeds the number of links, because a link's previous conversation may still
+ * be closing.
+ */
 export const MAX_CONVERSATIONS = 256
 
 export interface MessageNetworkOptions {

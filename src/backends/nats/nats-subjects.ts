@@ -1,10 +1,10 @@
 /** Names in NATS: of the streams of one mesh, and of the subjects in them. */
 export class NatsSubjects {
-  /** Keeps the cells. */
+  /** The name of the stream that stores the cells. */
   readonly cellStream: string
-  /** Keeps the strong keys. */
+  /** The name of the stream that stores the strong keys. */
   readonly keyStream: string
-  /** Each message there holds a few commands. */
+  /** The subject of the log of strong keys. Each message holds a batch of commands. */
   readonly commands: string
   /** Where the log of strong keys begins. */
   readonly firstCommand: string
@@ -19,7 +19,7 @@ export class NatsSubjects {
     this.firstCommand = `${this.root}.cells.first`
   }
 
-  /** What the stream of cells listens to. */
+  /** The wildcard subject that the cell stream captures. */
   get allCells(): string {
     return `${this.root}.cells.>`
   }
@@ -34,7 +34,7 @@ export class NatsSubjects {
     return `${this.root}.cells.part.${wordOf(partition)}.${wordOf(replica)}.${name}`
   }
 
-  /** Wakes those who read a partition, or the strong keys. */
+  /** The subject that notifies the readers of a partition, or of the strong keys, of a change. */
   news(partition?: string): string {
     return partition === undefined ? `${this.root}.news` : `${this.root}.news.${wordOf(partition)}`
   }

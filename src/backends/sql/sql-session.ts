@@ -63,7 +63,9 @@ export class SqlSession implements BackendSession {
     }
   }
 
-  /** Takes the engine over: it is closed with the session, or when the session does not come about. */
+  /**
+   * Opens a session, which then owns the engine. The engine is closed with the session, or at once if opening fails.
+   */
   static async open(engine: SqlEngine, options: BackendConnectOptions): Promise<SqlSession> {
     let isSettled = false
     // Close the engine on timeout, because a frozen database may answer later and nobody would close that session.

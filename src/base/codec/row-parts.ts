@@ -1,4 +1,4 @@
-/** Rows about one partition, in a message that may be about several. */
+/** The rows of one partition, within a message that may cover several partitions. */
 export interface RowsOf<Row> {
   readonly partition: string
   readonly rows: readonly Row[]

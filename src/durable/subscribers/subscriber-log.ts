@@ -10,7 +10,7 @@ import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limi
 
 /** Longest name of a subscriber, in UTF-16 units. */
 export const MAX_SUBSCRIBER_NAME_LENGTH = 128
-/** Replicas whose events a subscriber has handled: of further ones the events come again. */
+/** The most replicas whose position a subscriber remembers. Events of further replicas are delivered again. */
 export const MAX_SUBSCRIBER_POSITIONS = 16_384
 
 /** Longest text in a filter; an event has no longer one. */

@@ -187,7 +187,7 @@ export class GossipDriver {
     this.membership.linkBroken(serverId, reason)
     this.silence.linkDown(serverId, link)
     this.time.linkLost(serverId)
-    // The other servers now have to forward what that server used to send directly: a heartbeat informs them at once.
+    // The other servers now have to forward that server's writes: a heartbeat informs them at once.
     if (!this.stopped) this.sendHeartbeats()
   }
 

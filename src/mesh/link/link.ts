@@ -99,7 +99,7 @@ export interface LinkDownReason {
   readonly error?: FrameError
 }
 
-/** A frame's queue caps; what they mean is said at `Link`. */
+/** The limit of a link's control queue; see `Link`. */
 export const MAX_CONTROL_QUEUE_BYTES = 4 * 1024 * 1024
 export const MAX_CONTROL_QUEUE_MESSAGES = 32_768
 /** One message of up to `MAX_PARTED_BYTES` may exceed it, when at most half of this was waiting before. */

@@ -7,7 +7,7 @@ import { decodeRetirement, type Retirement } from './core/retirement.js'
 import type { MeshView } from './mesh-view.js'
 import { putEntry } from './retirements.js'
 
-/** One strong write fences them all. */
+/** The most servers in one retirement, since a single strong write has to fence them all. */
 export const MAX_RETIRED_AT_ONCE = 32
 
 export interface RetireParts {

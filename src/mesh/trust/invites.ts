@@ -8,7 +8,7 @@ import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
 import { put } from './trust-store.js'
 
-/** In the strong store. When there are so many, a new one removes those that are not open. */
+/** The most invites in the strong store. At the limit, a new invite removes those that can no longer be used. */
 export const MAX_INVITES = 100
 const ID_BYTES = 6
 

@@ -34,7 +34,10 @@ export const founders: Workload = {
     }
     new FounderHunt(run, 'founders').begin()
   },
-  /** Every server of the healed mesh takes a write; then one of all who want it gets an anchor, and one at a time the lock. */
+  /**
+   * Every server of the healed mesh makes a strong write. Then all compete for one anchor position, which exactly
+   * one must win, and for one lock, which they must hold in turn.
+   */
   finish(run) {
     let inside = 0
     let created = 0
@@ -78,7 +81,8 @@ function write(run: Run, server: Server<MeshNode>, node: MeshNode, number: numbe
       return
     }
     run.strong.answered()
-    // The group that has answered: the server may have belonged to none when it was asked.
+    // Read the group id after the answer, because the server may not have belonged to any group when the write
+    // began.
     const groupId = coreOf(node).durableState.raftDisk.belongsTo
     const { durability, names } = run.options
     const { voters = [] } = strong.status()?.raft.configuration ?? {}
@@ -129,7 +133,7 @@ class FounderHunt extends Hunt {
   /** Makes the founder lose its memory, and sometimes its disk. The operator keeps a copy of its key. */
   private forgets(founder: Server<MeshNode>, draw: SeededRandom): void {
     const { cluster, options } = this.run
-    // Asked while it runs: it may be the only member of its group.
+    // Decide this while the founder still runs, because it may be the only member of its group.
     const losesDisk = options.durability[0] !== 'memory' && draw.chance(0.7) && cluster.mayLoseDisk(0)
     this.fell(founder)
     if (losesDisk) {

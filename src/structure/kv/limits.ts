@@ -48,7 +48,7 @@ export const STATE_MACHINE_LIMITS: StateMachineLimits = Object.freeze({
   maxHistoryBytes: 32 * 1024 * 1024,
 })
 
-/** Revisions grow by one with each transaction; this leaves all later ones exact. */
+/** The highest value to which the revision may be raised, chosen so that later increments stay exact. */
 export const MAX_RAISED_REVISION = 2 ** 52
 
 /** What a key costs in addition to its name and value, for accounting. */

@@ -36,7 +36,7 @@ export function isViolation(reason: RejectionReason): boolean {
   return IS_VIOLATION[reason]
 }
 
-/** Terms grow by one with each election; this leaves all later ones exact. */
+/** The highest term accepted from a peer, chosen so that later increments stay exact. */
 export const MAX_TERM = 2 ** 48
 
 const FROM_LEADER: ReadonlySet<MessageType> = new Set<MessageType>([

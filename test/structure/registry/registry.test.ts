@@ -412,7 +412,7 @@ class Follower {
   }
 }
 
-t.test("events: the plan's types, and origin and time of the writer", async (t) => {
+t.test('events have their type, and the origin and time of the writer', async (t) => {
   const mesh = new RegistryMesh()
   const [a, b] = [mesh.server('a'), mesh.server('b')]
   const from = await mesh.settle(a.anchors.create(at(1)))

@@ -1,6 +1,6 @@
 /** Up to this many pieces of a replica are cheap to store and read, so they are never compacted. */
 export const MIN_PIECES = 64
-/** A replica has about this many pieces more than its state needs, at most, whatever rewriting them costs. */
+/** Roughly the most surplus pieces that a replica keeps before they are rewritten regardless of cost. */
 export const MAX_PIECES = 4096
 
 interface Written {

@@ -24,7 +24,7 @@ import { type FoundSnapshot, forgetSnapshot, storeSnapshot } from './log-snapsho
 import { LogUpkeep } from './log-upkeep.js'
 import { ReadState } from './read-state.js'
 
-/** Commands that wait for the backend; further ones are refused for the moment, and tried again. */
+/** The most commands queued for the backend. Further ones are refused and retried. */
 export const MAX_COMMANDS_QUEUED = 4096
 /** The limit on calls that restore a lost log in one go. A longer log continues in another session. */
 const MAX_GIVEN_BACK = 1_000

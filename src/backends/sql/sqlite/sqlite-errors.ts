@@ -7,7 +7,7 @@ import {
   SiloMeshError,
 } from '../../../base/model/errors.js'
 
-/** By the number and by the name of the result, since one driver gives the number and the other one the name. */
+/** Lists each SQLite result by both number and name, because the two drivers report it differently. */
 const MEANINGS: readonly (readonly [number, string, new (message: string) => Error, advice: string])[] = [
   [8, 'SQLITE_READONLY', BackendReadOnlyError, 'The file and its folder must be writable'],
   [
@@ -48,7 +48,7 @@ const CLASSES = [
   ConfigError,
 ]
 
-/** An error on its way between two threads. */
+/** An error in a form that can be posted from the worker thread to the main thread. */
 export interface ErrorText {
   readonly name: string
   readonly message: string

@@ -6,9 +6,14 @@ import type { DigestMessage } from './messages.js'
 import type { Peer, Topic } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 
-/** Bytes of pieces that wait, of all peers. A catch-up that exceeds them is merged as it comes. */
+/**
+ * The most bytes of catch-up that are buffered for all peers together. A larger catch-up is merged piece by piece.
+ */
 export const MAX_CATCH_UP_BYTES = 16 * 1024 * 1024
-/** The same after so many rounds of anti-entropy in which pieces came: links that are slow, or break often, must get on. */
+/**
+ * After this many anti-entropy rounds a catch-up is merged piece by piece, so that slow or flapping links make
+ * progress.
+ */
 export const MAX_CATCH_UP_ROUNDS = 20
 /**
  * Buffered pieces are dropped after this many rounds without a new one. The sender starts again at the next digest.

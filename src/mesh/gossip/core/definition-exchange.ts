@@ -17,7 +17,7 @@ import type { ReplicatorPorts } from './ports.js'
  * is refused, and requested again later. One delta may always wait, however large it is.
  */
 export const MAX_WAITING_BYTES = 4 * 1024 * 1024
-/** Definitions that one peer may wait for: more than so many bytes of deltas can name. */
+/** The most item definitions requested from one peer. It exceeds what the waiting deltas can refer to. */
 export const MAX_DEFINITIONS_WANTED = 128 * 1024
 /** Waiting deltas that are merged in one turn; the rest follows on later turns. */
 const DELTAS_PER_TURN = 2

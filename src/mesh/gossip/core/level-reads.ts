@@ -46,7 +46,7 @@ export interface ReadProgress {
   readonly needed: number
 }
 
-/** Rounds of one partition and level that wait for answers or for the state; later reads gather in one behind them. */
+/** The most read rounds in flight for one partition and level. Later reads share the next round. */
 export const MAX_ROUNDS = 16
 
 /** A batch of reads that are answered together. All of them began before the round's requests were sent. */

@@ -131,7 +131,7 @@ export class Peer {
   }
 }
 
-/** Topics with a gap that are remembered for one peer; for further ones it gets a digest at the next tick. */
+/** The most gaps remembered for one peer. Beyond that, the peer gets a full digest at the next tick. */
 export const MAX_GAPS = 4096
 /** Full transfers that may wait for one peer; more are asked for again at the next checksum comparison. */
 export const MAX_REPAIRS_WAITING = 64

@@ -16,7 +16,10 @@ export interface MeshSecrets {
   readonly rotated: readonly OfGeneration[]
 }
 
-/** Servers prove so many rotations: one that has missed fewer accepts servers that have joined since. */
+/**
+ * The most secret generations that a server proves in its hello, so that a peer which missed some rotations still
+ * accepts it.
+ */
 export const MAX_GENERATIONS = 8
 
 /** The latest secrets of both lists. Where both have a generation, `later` counts. */
