@@ -1,0 +1,61 @@
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import ts from 'typescript'
+import { parse, visit } from '../layout/source.js'
+import { ROOT } from '../project.js'
+import { type Build, compile, run } from './releases.js'
+
+/** This example is a test file, which runs and reports only when its process has nothing else to do. */
+const TEST_EXAMPLE = 'testing.ts'
+const SEPARATOR = '--- next example ---'
+
+/**
+ * Type-checks a release's examples against today's package, runs them unchanged, and expects the output that the
+ * release's own test expected.
+ */
+export async function checkExamples(t: Test, release: Build): Promise<void> {
+  const application = `${release.folder}-application`
+  await mkdir(join(application, 'node_modules'), { recursive: true })
+  await symlink(ROOT, join(application, 'node_modules/silo-mesh'))
+  await writeFile(join(application, 'package.json'), '{ "type": "module" }')
+  await cp(join(release.folder, 'docs/examples'), join(application, 'examples'), { recursive: true })
+  await compile(application, ['examples'], { declaration: false })
+
+  const expected = await expectedOutput(release)
+  const names = (await readdir(join(application, 'examples'))).sort()
+  t.same(names, Object.keys(expected).sort(), 'each example has its expected output')
+  const shared = names.filter((name) => name !== TEST_EXAMPLE)
+  const batches = [shared, ...(names.includes(TEST_EXAMPLE) ? [[TEST_EXAMPLE]] : [])]
+  for (const batch of batches) {
+    const outputs = await runInTurn(application, batch)
+    for (const [at, name] of batch.entries()) {
+      const output = outputs[at]!
+      // The rows of `items()` have gained a field, which an example prints along with the others.
+      const withoutAdditions = output.replaceAll(/, attainable: \d+n/g, '')
+      for (const line of expected[name]!)
+        t.ok(line.test(output) || line.test(withoutAdditions), `${name}: ${line}`, { output })
+    }
+  }
+}
+
+/** Runs examples in one process, because loading the package costs more than most of them, and returns each output. */
+async function runInTurn(application: string, names: readonly string[]): Promise<string[]> {
+  const steps = names.map(
+    (name) => `console.log('${SEPARATOR}'); await import('./dist/examples/${name.replace(/ts$/, 'js')}')`,
+  )
+  await writeFile(join(application, 'main.js'), steps.join('\n'))
+  return (await run(process.execPath, ['main.js'], application)).split(SEPARATOR).slice(1)
+}
+
+/** Evaluates the table `EXPECTED` in the release's test of its examples, which is a literal of regular expressions. */
+async function expectedOutput({ folder }: Build): Promise<Record<string, readonly RegExp[]>> {
+  const names = await readdir(join(folder, 'test'), { recursive: true })
+  const name = names.find((each) => each.endsWith('examples.test.ts'))!
+  let literal = '{}'
+  visit(parse(name, await readFile(join(folder, 'test', name), 'utf8')).tree, (node) => {
+    if (ts.isVariableDeclaration(node) && node.name.getText() === 'EXPECTED')
+      literal = node.initializer!.getText()
+  })
+  return new Function(`return ${literal}`)()
+}

@@ -1,0 +1,61 @@
+/**
+ * Programs and data of earlier releases work with today's build. The releases are built from the git history once, so
+ * all checks share this process.
+ */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import t from 'tap'
+import { checkBackend, SERVICES } from './backends.js'
+import { checkDirectories } from './directories.js'
+import { checkExamples } from './examples.js'
+import { checkMixedMesh, checkNewerKeys } from './mixed-mesh.js'
+import { buildRelease, FIRST, PREVIOUS, today } from './releases.js'
+import { surfaceOf } from './surface.js'
+
+const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
+process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
+const [first, previous, current] = await Promise.all([
+  buildRelease(FIRST, scratch),
+  buildRelease(PREVIOUS, scratch),
+  today(),
+])
+
+t.test("today's surface contains that of each release", async (t) => {
+  const names = await surfaceOf(current)
+  for (const release of [first, previous]) {
+    const released = await surfaceOf(release)
+    for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
+      t.ok(
+        [...released].some((name) => name.startsWith(kind)),
+        `${release.name} has a name of the kind ${kind}`,
+      )
+    t.same(
+      [...released].filter((name) => !names.has(name)),
+      [],
+      `none of the ${released.size} names of ${release.name} is missing`,
+    )
+  }
+})
+
+// The remaining checks mostly wait for their servers.
+t.test('programs and data', async (t) => {
+  t.jobs = 3
+  for (const release of [previous, first]) {
+    t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
+    t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
+  }
+  for (const service of SERVICES)
+    t.test(
+      `${service.backend.type} as ${PREVIOUS} wrote it is read and shared`,
+      { skip: service.skip },
+      (t) => checkBackend(t, service, previous, current),
+    )
+  for (const founder of ['old', 'new'] as const)
+    t.test(`a server of ${PREVIOUS} works in one mesh with today's, led by the ${founder} one`, (t) =>
+      checkMixedMesh(t, previous, current, founder),
+    )
+  t.test(`a server of ${PREVIOUS} neither misreads nor erases newer strong keys`, (t) =>
+    checkNewerKeys(t, previous, current),
+  )
+})

@@ -1,0 +1,61 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Test } from 'tap'
+import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
+import type { Build } from './releases.js'
+
+/** The limit of every wait. It only keeps a failure from hanging. */
+export const PATIENT = { timeoutMs: 45_000 }
+export const LOOPBACK = { host: '127.0.0.1', port: 0 }
+
+/** The servers of one test, of any build. A name keeps its data directory, so starting it again is an upgrade. */
+export class Servers {
+  readonly directory = mkdtempSync(join(tmpdir(), 'silo-mesh-released-'))
+  readonly #started: MeshNode[] = []
+
+  constructor(t: Test) {
+    t.teardown(async () => {
+      await this.stop()
+      rmSync(this.directory, { recursive: true, force: true })
+    })
+  }
+
+  async start(build: Build, serverId: string, options: Partial<MeshNodeOptions> = {}): Promise<MeshNode> {
+    const node = await build.library.MeshNode.start({
+      clusterId: 'released',
+      serverId,
+      secret: new Uint8Array(32).fill(7),
+      dataDir: join(this.directory, serverId),
+      worlds: ['nether'],
+      syncIntervalMs: 100,
+      rejoinGraceMs: 100,
+      ...options,
+    })
+    this.#started.push(node)
+    return node
+  }
+
+  /** Stops all servers, the founder last. */
+  async stop(): Promise<void> {
+    for (const node of this.#started.splice(0).reverse()) await node.stop()
+  }
+}
+
+/** The address at which a stopped server's peers expect it again. */
+export function listenAgain(node: MeshNode): { host: string; port: number } {
+  return { ...LOOPBACK, port: node.identity.port }
+}
+
+export async function until(what: string, holds: () => unknown): Promise<void> {
+  const deadlineMs = performance.now() + PATIENT.timeoutMs
+  while (!(await holds())) {
+    if (performance.now() > deadlineMs) throw new Error(`gave up waiting until ${what}`)
+    await sleep(20)
+  }
+}
+
+export function anchorAt(node: MeshNode, storage: string, x: number) {
+  return node.anchors.create({ storage, world: 'overworld', position: { x, y: 64, z: 0 } }, PATIENT)
+}
