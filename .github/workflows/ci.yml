@@ -25,6 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # The tests build earlier releases from the history.
           fetch-depth: 0
 
       - name: Install the backends
