@@ -87,6 +87,10 @@ export class UnnumberedBuffer {
     return partition.writtenElsewhere.has(replica)
   }
 
+  has(entry: EntryRow): boolean {
+    return this.changes.has(entry)
+  }
+
   /** Returns what the buffered writes add to the local rights to an entry. */
   rightsTo(entry: EntryRow): Quantity {
     const change = this.changes.get(entry)

@@ -82,6 +82,16 @@ export class UnnumberedQueue {
     partition.readoptUnnumbered(left)
     held.add(partition.own.take())
     partition.own.withheld.find ??= (entry) => this.withheld(partition, entry)
+    partition.leftTo ??= (entry) =>
+      this.of(partition).find((each) => each.isLeft && each.has(entry))?.origin.replica
+  }
+
+  /** Returns the provisional withdrawals among the writes that are left to another process. */
+  leftWithdrawals(partition: Partition): EntryRow[] {
+    return this.of(partition)
+      .filter(({ isLeft }) => isLeft)
+      .flatMap((held) => held.generation().map(({ entry }) => entry))
+      .filter((entry) => partition.table.namespaceOf(entry).kind === CellKind.provisional)
   }
 
   /** Returns the rights contained in writes that another process may still number. */

@@ -45,6 +45,9 @@ function look(run: Run, server: number, node: MeshNode, decision: ProbeEvents['w
   if (node.status().numberingHeld) run.fail('W7', `${what} before it has heard from its peers`, server)
   if (replica !== partition.ownReplica.replica) {
     run.checked('W6')
+    // A withdrawal that its replica never numbered has passed to a later one, together with its debt.
+    if (partition.folds.isEmpty && !hasCellOf(partition, decision))
+      run.fail('W6', `${what} as a withdrawal of ${replica}, which never numbered it`, server)
     const elsewhere = run.holdings.elsewhere(server, topicKey(partition.name, replica))
     if (elsewhere > partition.known(replica) && !partition.folds.isReleased(replica)) {
       run.fail('W6', `${what}, though others know more of ${replica}`, server)
@@ -75,6 +78,12 @@ function look(run: Run, server: number, node: MeshNode, decision: ProbeEvents['w
   for (const [holder, held] of rights) {
     if (held < 0n) run.fail('W4', `${what} although nothing explains the debt of ${holder}`, server)
   }
+}
+
+function hasCellOf({ states, table }: Partition, decision: ProbeEvents['withdrawalDecided']): boolean {
+  const entry = table.findNamespace(CellKind.provisional, decision.storage)?.entries.get(decision.id)
+  const maker = states.get(decision.replica)
+  return entry !== undefined && maker !== undefined && table.findCell(entry, maker.index) >= 0
 }
 
 /** The fewest withdrawals, highest ids first, that give back what is missing. */

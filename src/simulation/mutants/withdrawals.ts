@@ -5,6 +5,7 @@ import { Borrowing } from '../../items/withdrawals/core/borrowing.js'
 import { Debts } from '../../items/withdrawals/core/debts.js'
 import type { ItemPlace } from '../../items/withdrawals/core/effects.js'
 import { ItemState } from '../../items/withdrawals/core/item-state.js'
+import { ProvisionalIndex } from '../../items/withdrawals/core/provisional-index.js'
 import { lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
 import { Settlement } from '../../items/withdrawals/core/settlement.js'
 import type { SettlementConditions } from '../../items/withdrawals/core/settlement-conditions.js'
@@ -17,6 +18,7 @@ import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import { type Generation, OwnWrites } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import { CellTable } from '../../state/table/cell-table.js'
 import type { Run } from '../run/run.js'
 import { manyDeposits, sameResolver } from './conditions.js'
@@ -311,6 +313,19 @@ const settlementMutants: readonly Mutant[] = [
       depositShare: 0.5,
     }),
   },
+  afterOverdraws(
+    mutant('unnumbered-withdrawals-stay-with-the-former-replica', 'W6', 40, (run) => {
+      replace(run, ProvisionalIndex.prototype, 'keep', (original) => {
+        const makers = new Map<string, string>()
+        return function (item: EntryRow, withdrawal: ProvisionalWithdrawal, expiresAtMs: number) {
+          const replica = makers.get(withdrawal.id) ?? withdrawal.replica
+          makers.set(withdrawal.id, replica)
+          original.call(this, item, { ...withdrawal, replica }, expiresAtMs)
+        }
+      })
+    }),
+    { restore: 12 },
+  ),
   afterOverdraws(
     mutant('former-withdrawals-stay-open', 'W9', 60, (run) => {
       neverFolds(run)

@@ -6,6 +6,7 @@ import type { CellZeroing } from './cell-zeroing.js'
 import type { FoldIndex } from './fold-index.js'
 import { changeAsCell, changeAsValue } from './numbering.js'
 import type { OwnChange } from './own-writes.js'
+import { withCurrentMaker } from './provisional.js'
 import { grantsToPresent, withoutRetired } from './retired-grants.js'
 
 /** Builds the cell that results from applying a local change to the durable cell and to any cells that it folds. */
@@ -18,6 +19,10 @@ export function numberedCell(
 ): Cell | readonly Cell[] {
   const { entry } = change
   const { kind, name: namespace } = table.namespaceOf(entry)
+  if (kind === CellKind.provisional && change.object) {
+    const object = withCurrentMaker(table, entry, change.object)
+    return numberedObject(table, folds, object === change.object ? change : { ...change, object }, number)
+  }
   if (kind !== CellKind.counter) return numberedObject(table, folds, change, number)
   const found = table.findCell(entry, folds.self!.index)
   // A cell below the watermark counts as absent, even if its row has not been removed yet.

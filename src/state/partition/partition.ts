@@ -89,6 +89,8 @@ export class Partition {
   readonly foldWork = this.counterWrites.foldWork
   private self: ReplicaState | undefined
   writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // This server's replicas that another process may still write.
+  /** Returns the replica of another process that may still number the unnumbered local write of this entry. */
+  leftTo: ((entry: EntryRow) => ReplicaId | undefined) | undefined
   private flying: Generation | undefined
   takes: 'everything' | 'merges' | 'nothing' = 'everything' // Restricted while the partition is being dropped.
   divergences = 0 // Counts merges that saw one dot with two values, which always indicates a fault.

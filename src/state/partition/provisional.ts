@@ -14,6 +14,7 @@ import { MAX_KEY_LENGTH, MAX_REPLICA_LENGTH } from '../model/limits.js'
 import { narrowQuantity } from '../model/quantity.js'
 import type { Quantity } from '../model/rights.js'
 import type { EntryRow } from '../model/rows.js'
+import type { CellTable } from '../table/cell-table.js'
 import type { Partition } from './partition.js'
 
 /**
@@ -76,6 +77,9 @@ export interface WithdrawalCaller {
   readonly scopes: readonly string[]
 }
 
+/** The position in a cell's value of the replica that made the withdrawal. */
+const MAKER_FIELD = 5
+
 /** Generous bounds for reading an attribution. The options of a withdrawal have tighter ones. */
 const MAX_CALLER_TEXT_LENGTH = 256
 const MAX_CALLER_SCOPES = 16
@@ -119,6 +123,18 @@ export function provisionalToValue(
 }
 
 /**
+ * Returns a local write of a withdrawal as it will be numbered. A withdrawal that has no numbered cell yet passes to
+ * the replica that numbers it, as its debt does. Its value may still name the replica that this server wrote as before
+ * a change of incarnation, because an attribution forces the maker to be spelled out.
+ */
+export function withCurrentMaker(table: CellTable, entry: EntryRow, value: ObjectValue): ObjectValue {
+  const maker = value[MAKER_FIELD]
+  if (maker === undefined || maker === table.selfReplica || table.cellsOf(entry).length > 0) return value
+  const [expiresAtMs, ...fields] = value
+  return [expiresAtMs, ...fields.with(MAKER_FIELD - 1, table.selfReplica!)]
+}
+
+/**
  * `place.replica` is the writer of the cell.
  * @throws FrameError when another version or a defect wrote something else.
  */
@@ -129,7 +145,7 @@ export function provisionalFromValue(
   const fields = expectTuple(value, 5, 'provisional')
   return {
     ...place,
-    replica: fields.length > 5 ? makerOf(fields[5], place.replica) : place.replica,
+    replica: fields.length > MAKER_FIELD ? makerOf(fields[MAKER_FIELD], place.replica) : place.replica,
     state: STATES[expectUint(fields[1], 'provisional.state', STATES.length - 1)]!,
     item: expectString(fields[2], MAX_KEY_LENGTH, 'provisional.item'),
     amount: narrowQuantity(expectBigint(fields[3], 'provisional.amount')),
@@ -195,6 +211,10 @@ export function readProvisional(
   for (const cell of table.cellsOf(entry))
     take(table.objectValue(cell), partition.replicaAt(table.replicaOf(cell)))
   const pending = own.pendingObject(entry)
-  if (pending) take(pending, partition.ownReplica.replica)
+  if (pending) {
+    const original = partition.leftTo?.(entry)
+    if (original) take(pending, original)
+    else take(withCurrentMaker(table, entry, pending), partition.ownReplica.replica)
+  }
   return found && { withdrawal: found, expiresAtMs }
 }
