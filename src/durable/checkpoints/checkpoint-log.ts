@@ -8,6 +8,7 @@ import {
   ScopeClosedError,
 } from '../../base/model/errors.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
+import { LOST_CHECKPOINTS_REMEDY } from '../../base/model/remedies.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
@@ -78,8 +79,14 @@ export class CheckpointLog {
   private changes = 0
   private readonly interner = new OperationInterner()
 
-  /** The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item. */
-  constructor(private readonly definitions = new Definitions()) {}
+  /**
+   * The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item.
+   * `hasOtherCopy` tells whether another copy of the data directory may be in use, which explains a missing mark.
+   */
+  constructor(
+    private readonly definitions = new Definitions(),
+    private readonly hasOtherCopy: () => boolean = () => false,
+  ) {}
 
   /** Whether `node.saves` is in charge of this scope on this server. */
   isManaged(scope: string): boolean {
@@ -160,7 +167,8 @@ export class CheckpointLog {
     const before = this.scopes.get(scope)?.marks ?? []
     // The first mark may belong to the only complete save, so the second one is dropped instead.
     const marks = before.length < MAX_MARKS ? before : [before[0]!, ...before.slice(2)]
-    changed.push({ scope, marks: [...marks, { text, at: this.next, madeMs, isKept: true, kind }] })
+    const mark = { text, at: this.next, madeMs, isKept: true, kind, isOfThisRun: true }
+    changed.push({ scope, marks: [...marks, mark] })
     return changed
   }
 
@@ -187,9 +195,14 @@ export class CheckpointLog {
     return { scope, marks: marks.map((mark) => (mark.text === text ? { ...mark, isKept: false } : mark)) }
   }
 
-  /** The records that drop every mark after this server has lost writes, because the log may then be incomplete. */
+  /**
+   * The records that drop the marks of earlier runs when this server takes a new incarnation. The directory may be an
+   * older copy, which lacks operations that followed them. The log since a mark of this run has no such gap.
+   */
   losing(): ScopeMarks[] {
-    return [...this.scopes.keys()].map((scope) => ({ scope, marks: [] }))
+    return [...this.scopes]
+      .filter(([, { marks }]) => marks.some(({ isOfThisRun }) => !isOfThisRun))
+      .map(([scope, { marks }]) => ({ scope, marks: marks.filter(({ isOfThisRun }) => isOfThisRun) }))
   }
 
   apply({ marks, scope }: ScopeMarks): void {
@@ -231,12 +244,13 @@ export class CheckpointLog {
     const marks = this.scopes.get(scope)?.marks ?? []
     const mark = marks.find((each) => each.text === text)
     if (mark) return mark
+    const remedy = this.hasOtherCopy() ? `. ${LOST_CHECKPOINTS_REMEDY}` : ''
     if (marks.length > 0 && madeMs < marks[0]!.madeMs)
       throw new CheckpointTooOldError(
-        'a later save has been committed or loaded since that checkpoint, or it is of another data directory',
+        `a later save has been committed or loaded since that checkpoint, or it is of another data directory${remedy}`,
       )
     throw new CheckpointUnknownError(
-      'this server does not know that checkpoint: its data directory is older than the save, or another one',
+      `this server does not know that checkpoint: its data directory is older than the save, or another one${remedy}`,
     )
   }
 

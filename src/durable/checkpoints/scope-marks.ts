@@ -27,6 +27,8 @@ export interface Mark {
   /** Whether all operations since the mark are still retained. */
   readonly isKept: boolean
   readonly kind: MarkKind
+  /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
+  readonly isOfThisRun?: boolean
 }
 
 /**

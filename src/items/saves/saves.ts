@@ -82,7 +82,7 @@ export class Saves {
     this.#channel.receive(server, type, tuple)
   }
 
-  /** @internal A new incarnation has dropped all marks, so each open session needs a save that can be reconciled. */
+  /** @internal A new incarnation has dropped the marks of earlier runs, which an open session may have loaded. */
   marksLost(): void {
     for (const [scope, session] of this.#sessions) {
       if (!session.isOpen) continue

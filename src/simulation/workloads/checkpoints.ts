@@ -96,10 +96,9 @@ function load(run: Run, game: SavedGame, node: MeshNode, draw: SeededRandom, unt
     (error) => {
       if (error === undefined || server.generation !== generation) return
       const hasLost = run.ledger.hasForgotten(server.number) || node.status().replica !== save.replica
-      // Running times of two data directories do not compare, so the mark of another one may look old.
-      const isOfOtherDirectory =
-        run.ledger.hasForgotten(server.number) && node.status().replica !== save.replica
-      const codes = ['CHECKPOINT_UNKNOWN', ...(isOfOtherDirectory ? ['CHECKPOINT_TOO_OLD'] : [])]
+      // A mark that a new incarnation has dropped looks old beside a later one that it has kept.
+      const mayLookOld = node.status().replica !== save.replica
+      const codes = ['CHECKPOINT_UNKNOWN', ...(mayLookOld ? ['CHECKPOINT_TOO_OLD'] : [])]
       if (hasCode(error, new Set(codes)) && hasLost) {
         game.beginAnew()
         go()

@@ -312,10 +312,14 @@ t.test('saves that fail all the time: the mark of the last whole one stays', asy
   t.same(real.list(failed.at(-1)!), [])
 })
 
-t.test('after a loss of writes no mark before it is known', async (t) => {
+t.test('a new incarnation drops the marks of earlier runs and keeps those of this run', async (t) => {
   const real = new Journalled()
   const before = real.begin('world:a')
+  real.crash()
+  const own = real.begin('world:b')
+  real.write(['world:b'])
   real.change(real.log.losing())
+  t.equal(real.list(own).length, 1)
   t.throws(() => real.list(before), { code: 'CHECKPOINT_UNKNOWN' })
   real.nowMs += 1
   const after = real.begin('world:a')
