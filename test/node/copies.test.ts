@@ -185,3 +185,109 @@ t.test(
     await until(() => diamonds(a) === 15n && diamonds(c) === 15n)
   },
 )
+
+t.test('an attributed withdrawal that a copy makes before its new incarnation is settled', async (t) => {
+  const { servers, a, b, data, peers } = await mesh(t)
+  await a.storage('vault').deposit(DIAMOND, 20).reached('STRONG', PATIENT)
+  await b.stop()
+  cpSync(data, `${data}-copy`, { recursive: true })
+  const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
+  const { replica } = copy.status()
+  const taken = copy.storage('vault').withdrawNow(DIAMOND, 15, { by: 'steve' })
+  t.equal(taken.kind, 'provisional')
+  t.equal(await taken.settled, 'confirmed')
+  t.not(copy.status().replica, replica, 'it was made as the replica of the original')
+  await until(() => diamonds(a) === 15n)
+})
+
+t.test('a copy leaves an unnumbered withdrawal to its original until it takes over', async (t) => {
+  const { servers, a, b, data, peers } = await mesh(t)
+  const listen = { host: '127.0.0.1', port: Number(new URL(a.address).port) }
+  await b.stop()
+  await a.stop()
+  const alone = await servers.start('b', { peers })
+  await alone.storage('vault').withdrawNow(DIAMOND, 4).durable
+  await alone.stop()
+  cpSync(data, `${data}-copy`, { recursive: true })
+
+  const again = await servers.start('a', { listen })
+  const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
+  const outcomes: string[] = []
+  copy.on('settled', ({ state }) => outcomes.push(state))
+  await copy.storage('vault').deposit(DIAMOND, 5).reached('STRONG', PATIENT)
+  await copy.storage('vault').deposit(DIAMOND, 5).reached('STRONG', PATIENT)
+  t.same(outcomes, [])
+  await copy.members.takeOver()
+  await until(() => outcomes.length > 0 && diamonds(again) === 16n)
+  t.same(outcomes, ['confirmed'])
+})
+
+t.test('a checkpoint of the running process survives its new incarnation', async (t) => {
+  const { servers, a, b, data, peers } = await mesh(t)
+  const scope = { world: 'overworld' }
+  const { replica } = b.status()
+  cpSync(data, `${data}-copy`, { recursive: true })
+  const { durable, mark } = b.checkpoints.begin(scope)
+  await durable
+  await b.storage('vault').deposit(DIAMOND, 3, { scope }).reached('STRONG', PATIENT)
+  cutLinks(b, ['a'])
+  await until(() => a.status().links === 0)
+  const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
+  await copy.stop()
+  cutLinks(b, [])
+  await until(() => b.status().replica !== replica)
+  await b.members.takeOver()
+  // This succeeds once the rights of both former replicas have been reclaimed.
+  await until(() => b.storage('vault').tryWithdraw(DIAMOND, 11) !== undefined)
+  const { remaining } = await b.checkpoints.reconcile({ scope, mark }, 'undo')
+  t.same(remaining, [])
+  await until(() => diamonds(a) === 0n)
+})
+
+/** A stopped server b with a checkpoint and a later deposit, and a copy of its directory. */
+async function copiedWithCheckpoint(t: Test) {
+  const { servers, b, data, peers } = await mesh(t)
+  const scope = { world: 'overworld' }
+  const { mark } = b.checkpoints.begin(scope)
+  await b.storage('vault').deposit(DIAMOND, 3, { scope }).reached('STRONG', PATIENT)
+  const { replica } = b.status()
+  await b.stop()
+  const dataDir = `${data}-copy`
+  cpSync(data, dataDir, { recursive: true })
+  return { servers, replica, save: { scope, mark }, options: { peers, dataDir } }
+}
+
+t.test(
+  'a directory that is declared the only copy keeps its items and checkpoints in every place',
+  async (t) => {
+    const { servers, replica, save, options } = await copiedWithCheckpoint(t)
+    const first = await servers.start('b', { ...options, onlyCopy: true })
+    await first.ready
+    await first.stop()
+    const dataDir = `${options.dataDir}-again`
+    cpSync(options.dataDir, dataDir, { recursive: true })
+    const second = await servers.start('b', { ...options, dataDir, onlyCopy: true })
+    t.same((await second.checkpoints.reconcile(save, 'undo', PATIENT)).remaining, [])
+    await second.storage('vault').withdraw(DIAMOND, 10, { mode: 'backed', ...PATIENT })
+    t.equal(second.status().replica, replica)
+  },
+)
+
+t.test('the refusals of a copy name the remedy, and onlyCopy unlocks its items later too', async (t) => {
+  const { servers, save, options } = await copiedWithCheckpoint(t)
+  const copy = await servers.start('b', options)
+  const vault = copy.storage('vault')
+  await vault.deposit(DIAMOND, 1).reached('STRONG', PATIENT)
+  const locked = { message: /13 are locked.*silo-mesh take-over.*onlyCopy/ }
+  await t.rejects(vault.withdraw(DIAMOND, 5, { mode: 'backed', timeoutMs: 0 }), locked)
+  t.throws(() => vault.withdrawNow(DIAMOND, 5), locked)
+  t.throws(() => vault.batch([{ item: DIAMOND, withdraw: 5 }]), locked)
+  await t.rejects(copy.checkpoints.reconcile(save, 'undo'), {
+    code: 'CHECKPOINT_UNKNOWN',
+    message: /`moved`.*onlyCopy/,
+  })
+  await copy.stop()
+  const declared = await servers.start('b', { ...options, onlyCopy: true })
+  await until(() => declared.storage('vault').tryWithdraw(DIAMOND, 14) !== undefined)
+})

@@ -70,13 +70,15 @@ export class InsufficientQuantityError extends SiloMeshError {
     readonly visible: bigint
     /** Default: as `visible`. */
     readonly attainable?: bigint
+    /** A sentence for the message, if only an operator can make the items available. */
+    readonly remedy?: string | undefined
   }) {
-    const { item, requested, visible, attainable = visible } = facts
+    const { item, requested, visible, attainable = visible, remedy } = facts
     const found =
       attainable < visible
         ? `${visible} are visible on this server, and only ${attainable} of them can be withdrawn at present`
         : `only ${visible} are visible on this server`
-    super(`withdraw of ${requested} ${item} refused: ${found}`)
+    super(`withdraw of ${requested} ${item} refused: ${found}${remedy ? `. ${remedy}` : ''}`)
     this.requested = requested
     this.visible = visible
     this.attainable = attainable
@@ -108,12 +110,14 @@ export class InsufficientRightsError extends SiloMeshError {
     readonly visible: bigint
     readonly ownRights: bigint
     readonly holders: readonly (readonly [serverId: string, rights: bigint])[]
+    /** A sentence for the message, if only an operator can make the items available. */
+    readonly remedy?: string | undefined
   }) {
-    const { item, requested, visible, ownRights, holders } = facts
+    const { item, requested, visible, ownRights, holders, remedy } = facts
     const elsewhere = holders.map(([server, rights]) => `${server}: ${rights}`).join(', ')
     super(
       `withdraw of ${requested} ${item} is not backed: ${visible} are visible, this server has rights to ` +
-        `${ownRights}; other servers: ${elsewhere || 'none'}`,
+        `${ownRights}; other servers: ${elsewhere || 'none'}${remedy ? `. ${remedy}` : ''}`,
     )
     this.requested = requested
     this.visible = visible

@@ -6,8 +6,11 @@ import type { DirectoryPlace, Disk } from '../../base/ports/environment.js'
  */
 export const MOVED_FILE = 'moved'
 
-/** What has happened to a data directory since its server last ran. */
-export type Move = 'none' | 'moved' | 'copied'
+/**
+ * What has happened to a data directory since its server last ran. With 'only-copy' that does not matter, because the
+ * operator has declared that no original can be running.
+ */
+export type Move = 'none' | 'moved' | 'copied' | 'only-copy'
 
 /** Whether these are different directories, in which case the process that used the first may still write there. */
 export function isElsewhere(before: DirectoryPlace, now: DirectoryPlace): boolean {

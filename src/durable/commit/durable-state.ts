@@ -16,6 +16,7 @@ import {
   serverOfReplica,
 } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
+import { TAKE_OVER_REMEDY } from '../../base/model/remedies.js'
 import type { DirectoryPlace, Environment } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { uuidV7, uuidV7Ms } from '../../base/util/uuid.js'
@@ -55,6 +56,8 @@ export interface DurableStateOptions {
   readonly serverId: string
   /** Undefined for a memory-only server. */
   readonly dataDir: string | undefined
+  /** The operator's standing declaration that no other process runs on a copy of `dataDir`. */
+  readonly onlyCopy?: boolean
   readonly worlds: readonly string[]
   /** Undefined if the node keeps no ledger. */
   readonly ledger: { readonly retentionMs: number; readonly maxBytes: number } | undefined
@@ -107,7 +110,7 @@ export class DurableState {
   ) {
     this.runningTime = new RunningTime(environment.clock)
     this.partitions = new Partitions((...change) => this.owner?.entryChanged(...change), this.runningTime)
-    this.checkpoints = new CheckpointLog(this.partitions.definitions)
+    this.checkpoints = new CheckpointLog(this.partitions.definitions, () => this.hasOtherCopy)
     this.committer = new Committer({
       journal: () => this.openJournal,
       partitions: this.partitions.byName,
@@ -138,6 +141,11 @@ export class DurableState {
 
   get incarnation(): Incarnation {
     return this.current!
+  }
+
+  /** Whether a process on another copy of this directory may still write as one of this server's replicas. */
+  get hasOtherCopy(): boolean {
+    return this.isCopy || (this.current?.elsewhere?.length ?? 0) > 0
   }
 
   get journalStatus(): JournalStatus {
@@ -202,10 +210,9 @@ export class DurableState {
   async takeNewIncarnation(writtenElsewhere: readonly ReplicaId[], after?: ReplicaId): Promise<Incarnation> {
     await this.committer.whenLanded()
     this.requireWritable()
-    // The checkpoint log may now have a gap: the lost operations are unknown, as is whether this copy is an older
-    // one.
     changeMarks(this, this.checkpoints.losing())
-    const others = this.isAlone ? [] : writtenElsewhere.filter((other) => !this.earlier?.replicas.has(other))
+    const isAlone = this.isAlone || this.config.onlyCopy
+    const others = isAlone ? [] : writtenElsewhere.filter((other) => !this.earlier?.replicas.has(other))
     this.isAlone = false
     const elsewhere = new Set([...(this.current?.elsewhere ?? []), ...others])
     const fresh = this.freshIncarnation(after)
@@ -234,7 +241,12 @@ export class DurableState {
     this.requireWritable()
     this.isAlone = willChange
     this.current = { ...this.incarnation, elsewhere: [] }
-    for (const partition of this.partitions.byName.values()) partition.writtenElsewhere = new Set()
+    for (const partition of this.partitions.byName.values()) {
+      const inherited = this.committer.held.leftWithdrawals(partition)
+      partition.writtenElsewhere = new Set()
+      // These withdrawals now belong to the current replica, which has to settle them.
+      for (const entry of inherited) partition.onChange(entry)
+    }
     this.committer.schedule()
     return this.whenDurable(this.note(this.current))
   }
@@ -335,7 +347,8 @@ export class DurableState {
     if (dataDir === undefined) return 'none'
     this.place = await disk.placeOf(dataDir)
     this.earlier = new EarlierWriters(machineMemory, dataDir, this.place)
-    return findMove(disk, dataDir, before?.place, this.place)
+    const move = await findMove(disk, dataDir, before?.place, this.place)
+    return move !== 'moved' && this.config.onlyCopy ? 'only-copy' : move
   }
 
   /** Removes the operator's `moved` file once the journal has recorded the directory's new location. */
@@ -362,11 +375,17 @@ export class DurableState {
           replica: before.replica,
           starts: before.starts + 1,
           place: this.isCopy ? before.place : this.place,
-          elsewhere: move === 'moved' ? [] : (before.elsewhere ?? []),
+          elsewhere: move === 'moved' || move === 'only-copy' ? [] : (before.elsewhere ?? []),
         }
       : this.freshIncarnation()
     if (before) this.runningTime.resume(ranBefore(before, this.partitions.byName.values()))
     this.writeAs(this.current)
+    const { elsewhere = [] } = this.current
+    if (elsewhere.length > 0)
+      this.config.logger.warn(
+        { replicas: elsewhere },
+        `the items of another copy of this data directory are still locked. ${TAKE_OVER_REMEDY}`,
+      )
     this.committer.adoptUnnumbered(replay.unnumberedWrites())
     // A fresh name separates the writes made here from those that the original had journalled without a number.
     if (this.isCopy) this.committer.journalsAs = this.freshReplica()

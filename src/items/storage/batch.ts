@@ -11,6 +11,7 @@ import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { RightsWanted } from '../withdrawals/acquisitions.js'
 import type { ItemEntries } from '../withdrawals/core/item-entries.js'
+import { lockedRightsRemedy } from '../withdrawals/locked-rights.js'
 import { rightsHolders } from '../withdrawals/rights-holders.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import { type Amount, countOf, type ItemSettings } from './amounts.js'
@@ -100,6 +101,7 @@ function requireRights(
     visible: visible > 0n ? visible : 0n,
     ownRights: BigInt(rights),
     holders: entry === undefined ? [] : rightsHolders(entries.rightsOf(entry), partition.ownReplica.replica),
+    remedy: entry === undefined ? undefined : lockedRightsRemedy(partition, entries.rightsOf(entry)),
   })
 }
 

@@ -307,7 +307,13 @@ export class WithdrawalDriver {
     const { amount, id, item } = request
     switch (outcome.type) {
       case 'insufficient-quantity':
-        throw tooFew(this.settlement, this.settlement.index.itemEntry(request), item, amount)
+        throw tooFew(
+          this.options.partition,
+          this.settlement,
+          this.settlement.index.itemEntry(request),
+          item,
+          amount,
+        )
       case 'overloaded':
         throw new OverloadedError('too many withdrawals wait for rights')
       case 'waiting':
@@ -375,7 +381,7 @@ export class WithdrawalDriver {
         return
       case 'refused':
         this.waiters.settle(effect.id, ({ amount, place, reject }) =>
-          reject(notBacked(this.self, place.item, amount, effect.shortage)),
+          reject(notBacked(options.partition, place.item, amount, effect.shortage)),
         )
         return
       case 'claimed':

@@ -37,6 +37,12 @@ export interface MeshNodeOptions {
   readonly protocolVersion?: number
   /** Directory of the journal, the snapshots and the server's key. Default: none, everything is in memory. */
   readonly dataDir?: string
+  /**
+   * Declares that no other process ever runs on a copy of `dataDir`, as with the volume of a container. The server then
+   * keeps its items and checkpoints when the directory turns up on another machine. If a copy does run, both can spend
+   * the same items. Default false.
+   */
+  readonly onlyCopy?: boolean
   /** Where to accept connections; port 0 picks a free one. Default: this server only dials. */
   readonly listen?: ListenAddress
   /** What others should dial (`ws://host:port`, or `wss://host/path` of a proxy), where it differs from `listen`. */

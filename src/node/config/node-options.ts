@@ -203,6 +203,13 @@ export const NODE_OPTIONS = {
     schema: text,
     meaning: "directory of the journal, the snapshots and the server's key; without one all is in memory",
   },
+  onlyCopy: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      'true if no other process ever runs on a copy of the data directory, as with the volume of a container',
+  },
   listen: {
     fields: LISTEN_OPTIONS,
     inFile: true,
