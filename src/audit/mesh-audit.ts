@@ -1,6 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { jsonSafe } from '../base/util/json-safe.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
+import type { DuplicateOperation } from '../items/retries/duplicate-operation.js'
 import type { ForgeryState } from '../mesh/gossip/core/signed-sum.js'
 import { CellKind } from '../state/model/cell.js'
 import { targetOfTransit } from '../state/table/namespace.js'
@@ -16,6 +17,11 @@ export interface MeshAudit {
   readonly servers: readonly ServerAudit[]
   /** Linked servers that belong to another strong group than the server that was asked: a mismatch. */
   readonly otherGroups: readonly OtherGroupMember[]
+  /**
+   * The operation ids that took effect more than once, in the storages of the auditing server. An unresolved one is a
+   * mismatch, and one that is still being reversed leaves the audit incomplete.
+   */
+  readonly duplicates: readonly DuplicateOperation[]
 }
 
 /** A server that belongs to another strong group. */
@@ -121,7 +127,7 @@ export function describeAudit(
   self: string,
   own: OwnVerdict | undefined,
   findings: readonly ServerFindings[],
-  otherGroups: readonly OtherGroupMember[],
+  { otherGroups, duplicates }: Pick<MeshAudit, 'otherGroups' | 'duplicates'>,
 ): MeshAudit {
   const first: ServerAudit = {
     serverId: self,
@@ -139,8 +145,10 @@ export function describeAudit(
       books: verdict && describeBooks(verdict),
     }),
   )
-  const isOneMesh = otherGroups.length === 0
-  return { outcome: isOneMesh ? outcome : 'mismatch', servers: [first, ...others], otherGroups }
+  const found = { servers: [first, ...others], otherGroups, duplicates }
+  if (otherGroups.length > 0 || duplicates.some(({ state }) => state === 'unresolved'))
+    return { outcome: 'mismatch', ...found }
+  return { outcome: outcome === 'balanced' && duplicates.length > 0 ? 'incomplete' : outcome, ...found }
 }
 
 function describeBooks({ wrong, overdrawn, altered, forgeries, ...counts }: OwnVerdict): ServerBooks {

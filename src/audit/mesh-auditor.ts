@@ -5,6 +5,7 @@ import { AbortedError, InvalidArgumentError, NotRunningError, OverloadedError } 
 import type { Environment, Timer } from '../base/ports/environment.js'
 import { onAbort } from '../base/util/abort.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
+import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
@@ -43,6 +44,7 @@ export interface MeshAuditorOptions {
   readonly serverId: string
   readonly durableState: DurableState
   readonly settlements: WithdrawalDrivers
+  readonly duplicates: Pick<DuplicateWatch, 'list'>
   readonly view: MeshView
   readonly gossip: GossipDriver
   /** Linked servers that belong to another strong group. */
@@ -211,8 +213,9 @@ export class MeshAuditor {
     const findings = [...servers].map(([server, { comparison }]) =>
       comparison.findings(this.linkTo(server) !== undefined),
     )
-    const { groups, serverId } = this.options
-    return describeAudit(concludeAudit(verdict, findings), serverId, verdict, findings, groups.others)
+    const { duplicates, groups, serverId } = this.options
+    const others = { otherGroups: groups.others, duplicates: duplicates.list() }
+    return describeAudit(concludeAudit(verdict, findings), serverId, verdict, findings, others)
   }
 
   private end({ id, own, servers }: Audit): void {

@@ -25,6 +25,7 @@ import type { Anchors } from '../structure/registry/anchors.js'
 import type { ContainerTransfers } from '../structure/registry/container-transfers.js'
 import type { StorageDefinitions } from '../structure/registry/storages.js'
 import { Audits } from './api/audits.js'
+import { Duplicates } from './api/duplicates.js'
 import { Events } from './api/events.js'
 import { Invites } from './api/invites.js'
 import { Keys } from './api/keys.js'
@@ -83,6 +84,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   override readonly raft: RaftGroup & DeprecatedNodeMethods['raft']
   /** Compensations and conflicts of provisional withdrawals. */
   readonly withdrawals: WithdrawalGroup
+  /** Operations that took effect twice, because they were retried on a server that had not heard of them. */
+  readonly duplicates: Duplicates
   /** Small replicated values, where the last writer wins. */
   readonly state: StateGroup
   /** Published events, and what happens in the mesh. */
@@ -136,6 +139,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.home = new StrongHome(core)
     this.raft = callable(new RaftGroup(core), super.raft.bind(this))
     this.withdrawals = new WithdrawalGroup(core)
+    this.duplicates = new Duplicates(core)
     this.state = new StateGroup(core)
     this.events = callable(new Events(core), super.events.bind(this))
     this.members = callable(new Members(core), super.members.bind(this))

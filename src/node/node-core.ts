@@ -17,6 +17,7 @@ import type { JournalStatus } from '../durable/journal/journal.js'
 import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
+import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
 import { SharedState } from '../items/shared/shared-state.js'
 import { IdempotencyStore } from '../items/storage/idempotency-store.js'
 import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
@@ -40,6 +41,7 @@ import type { StrongGroup } from '../structure/group/strong-group.js'
 import { HOME_CELL, type StoreMigrator } from '../structure/home/store-migrator.js'
 import type { Registry } from '../structure/registry/registry.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
+import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
 import { createGossip } from './assembly/create-gossip.js'
@@ -73,6 +75,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly retirements: Retirements
   readonly departedNames: DepartedNames
   readonly settlements: WithdrawalDrivers
+  readonly duplicates: DuplicateWatch
   readonly auditor: MeshAuditor
   /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
@@ -142,6 +145,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts)
+    this.duplicates = createDuplicateWatch(parts, this, this.settlements)
     this.garbageCollector = createGarbageCollector(parts)
     this.state = new SharedState(shared, this.gossip.time, this)
 
@@ -295,8 +299,17 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   private buildAuditor(): MeshAuditor {
-    const { config, durableState, environment, gossip, groups, settlements, view } = this
-    return new MeshAuditor({ ...config, environment, durableState, gossip, groups, settlements, view })
+    const { config, duplicates, durableState, environment, gossip, groups, settlements, view } = this
+    return new MeshAuditor({
+      ...config,
+      duplicates,
+      environment,
+      durableState,
+      gossip,
+      groups,
+      settlements,
+      view,
+    })
   }
 
   private baseParts() {
@@ -355,6 +368,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.targets.now()
     for (const part of [this.gossip, this.settlements, this.garbageCollector, this.trust.upkeep, this.leave])
       part?.start()
+    this.duplicates.start()
   }
 
   get ready(): Promise<void> {
@@ -422,6 +436,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       case CellKind.provisional:
         this.settlements.changed(partition, entry)
         return
+      case CellKind.operation:
+      case CellKind.duplicate:
+        this.duplicates.changed(partition, entry)
+        return
       case CellKind.member:
         this.directory.changed(entry, writer)
         this.membersChanged()
@@ -474,6 +492,12 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   operations(partition: Partition): IdempotencyStore {
-    return new IdempotencyStore(partition, this.durableState.runningTime, this.config.operationRetentionMs)
+    const { config, durableState, environment } = this
+    return new IdempotencyStore(
+      partition,
+      durableState.runningTime,
+      config.operationRetentionMs,
+      environment.clock,
+    )
   }
 }

@@ -3,6 +3,7 @@ import type { RefusalReason, SiloMeshError } from '../base/model/errors.js'
 import type { SyncEvent } from '../base/model/event.js'
 import type { Logger } from '../base/model/logger.js'
 import { callHost } from '../base/util/host-callback.js'
+import type { DuplicateOperation } from '../items/retries/duplicate-operation.js'
 import type { CapacityExcess } from '../items/storage/capacity-alarm.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 
@@ -84,6 +85,11 @@ export interface NodeEvents {
    * heals. It is reported once, and again only after the storage has been within that limit.
    */
   overCapacity: [excess: CapacityExcess]
+  /**
+   * An operation id took effect on more than one server. State 'reversed' is reported by the server that took its deposit
+   * back. State 'unresolved' is reported by every server, once per start, until `node.duplicates.resolve()` is called.
+   */
+  duplicateOperation: [duplicate: DuplicateOperation]
   /** This server has seen the strong group's leader change or disappear. */
   leader: [
     {

@@ -49,9 +49,18 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
       const onProgress = ({ done, total }: AuditProgress) => {
         if (++ticks % TICKS_A_LINE === 0) void send({ type: 'progress', done, total })
       }
-      const { otherGroups, outcome, servers } = await node.audit.mesh({ timeoutMs, signal, onProgress })
+      const { duplicates, otherGroups, outcome, servers } = await node.audit.mesh({
+        timeoutMs,
+        signal,
+        onProgress,
+      })
       for (const server of servers) await send({ type: 'server', ...describeServer(server) })
-      await send({ type: 'outcome', outcome, other_groups: toWire(otherGroups) })
+      await send({
+        type: 'outcome',
+        outcome,
+        other_groups: toWire(otherGroups),
+        duplicates: toWire(duplicates),
+      })
     },
     ledger: async ({ since_ms: sinceMs, ...query }, send, signal) => {
       const entries = node.ledger.entries({ ...query, ...(sinceMs !== undefined && { sinceMs }), signal })

@@ -16,6 +16,22 @@ import {
 /** The longest timeout of an audit, which is slow on a large mesh. */
 export const MAX_AUDIT_TIMEOUT_MS = 3_600_000
 
+const duplicate = v.object({
+  storage: v.string(),
+  world: nullableText,
+  operation_id: v.string(),
+  state: v.picklist(['reversing', 'reversed', 'unresolved']),
+  attempts: v.array(
+    v.object({
+      server_id: v.string(),
+      made_at_ms: nullableNumber,
+      operation: v.string(),
+      amount: v.nullable(quantity),
+      taken_back: quantity,
+    }),
+  ),
+})
+
 const retiring = v.object({
   server_id: v.string(),
   phase: v.picklist(['fenced', 'taken']),
@@ -247,6 +263,7 @@ export const reportRoutes = {
         type: v.literal('outcome'),
         outcome: v.picklist(['balanced', 'mismatch', 'incomplete']),
         other_groups: v.array(v.object({ server_id: v.string(), group_id: v.string() })),
+        duplicates: v.optional(v.array(duplicate)),
       }),
     ]),
   ),

@@ -42,7 +42,8 @@ export function addAudit(
 Goes over every cell of every server that this one is linked with, while they work on, and compares what both know;
 and over the books of each: deposited - withdrawn + compensated = rights = quantity, not negative unless provisional
 withdrawals explain it. Exit code 0: balanced. 1: a mismatch: keep the data directories. It is a defect, unless two
-processes ran on copies of one data directory and spent the same items; both are named. 75: no mismatch was found, but
+processes ran on copies of one data directory and spent the same items; both are named. An operation id that took
+effect twice is also a mismatch until it is resolved. 75: no mismatch was found, but
 not every server could be reached or compared in time.`,
   )
   command.action(async (options: TimedOptions) => setExitCode(EXIT_CODES[await audit(context, options)]))
@@ -63,9 +64,9 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
     }
     return { outcome: 'incomplete', other_groups: [] }
   })
-  const { outcome, other_groups } = conclusion
+  const { outcome, other_groups, duplicates = [] } = conclusion
   if (options.json) {
-    printJson(stdout, { outcome, servers, other_groups })
+    printJson(stdout, { outcome, servers, other_groups, duplicates })
     return outcome
   }
   const paint = painter(stdout, variables)
@@ -82,19 +83,32 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   for (const server of servers) for (const line of explain(server)) stdout.write(`${line}\n`)
   for (const { server_id, group_id } of other_groups)
     stdout.write(`${server_id} belongs to another strong group, ${group_id}: see \`silo-mesh status\`\n`)
+  for (const duplicate of duplicates) stdout.write(`${describeDuplicate(duplicate)}\n`)
   const tone = { balanced: 'good', mismatch: 'bad', incomplete: 'doubtful' } as const
   stdout.write(`${paint(outcome, tone[outcome])}\n`)
   if (outcome === 'mismatch')
     stderr.write(
       servers.some(isDefect) || other_groups.length > 0
         ? 'this is a bug in silo-mesh: keep the data directories and logs of these servers\n'
-        : 'more was withdrawn than there was: two processes have run on copies of one data directory, or it is a defect\n',
+        : duplicates.some(({ state }) => state === 'unresolved')
+          ? 'an operation took effect more than once: correct the items, and call node.duplicates.resolve()\n'
+          : 'more was withdrawn than there was: two processes have run on copies of one data directory, or it is a defect\n',
     )
   else if (outcome === 'incomplete')
     stderr.write(
       'no fault was found, but the audit is incomplete; repeat it when all servers are linked, or with a longer timeout\n',
     )
   return outcome
+}
+
+function describeDuplicate(duplicate: NonNullable<Conclusion['duplicates']>[number]): string {
+  const { attempts, operation_id, state, storage, world } = duplicate
+  const made = attempts.map(
+    ({ operation, server_id, taken_back }) =>
+      `${operation} on ${server_id}${taken_back === '0' ? '' : ` (${taken_back} taken back)`}`,
+  )
+  const place = world === null ? storage : `${storage} (${world})`
+  return `${place}: operation ${JSON.stringify(operation_id)} is duplicated, ${state}: ${made.join('; ')}`
 }
 
 function paintState(state: Server['state'], paint: Paint): string {

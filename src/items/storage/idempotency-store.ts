@@ -1,5 +1,6 @@
 import { isWellFormed } from '../../base/codec/encode.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
@@ -8,13 +9,12 @@ import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { operationFromValue, operationToValue, UNDONE } from '../retries/core/operation-cell.js'
 
 /** Longest operation id. */
 export const MAX_OPERATION_ID_LENGTH = 128
 /** Longer operation descriptions, such as a batch's, are replaced by a hash. A single-item operation always fits. */
 const MAX_CONTENT_LENGTH = 1_536
-/** The content of an operation that a checkpoint has undone. */
-const UNDONE = ''
 
 /** A call that carries an operation id, which makes retries idempotent. */
 interface NamedWrite {
@@ -22,6 +22,8 @@ interface NamedWrite {
   readonly operationId: string
   /** A description of the operation, compared on retry to detect reuse of the id. */
   readonly content: string
+  /** See `OperationCell.isReversible`. */
+  readonly isReversible?: boolean
 }
 
 /** What was done under an operation id. */
@@ -50,6 +52,7 @@ export class IdempotencyStore {
     private readonly partition: Partition,
     private readonly time: RunningTime,
     private readonly retentionMs: number,
+    private readonly clock: Environment['clock'],
   ) {}
 
   /**
@@ -64,8 +67,8 @@ export class IdempotencyStore {
     if (value[1] !== content && value[1] !== shortened(content)) {
       throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
     }
-    const amount = typeof value[3] === 'string' ? BigInt(value[3]) : undefined
-    return { withdrawalId: String(value[2] ?? ''), position, amount }
+    const { amount, withdrawalId } = operationFromValue(value)
+    return { withdrawalId, position, amount }
   }
 
   /** Whether the id has taken effect, whatever it was used for. @throws InvalidArgumentError for a malformed id */
@@ -94,7 +97,11 @@ export class IdempotencyStore {
     }
     // Prefer the current replica's cell: it may have undone an operation that a former incarnation still records as
     // done.
-    return values.get(ownReplica.replica) ?? values.values().next().value
+    const preferred = values.get(ownReplica.replica) ?? values.values().next().value
+    if (!preferred || !isTakenBack(preferred)) return preferred
+    // A receipt must follow the deposit that stays.
+    const stays = (other: Remembered) => other.value[1] === preferred.value[1] && !isTakenBack(other)
+    return [...values.values()].find(stays) ?? preferred
   }
 
   /** Returns the write that releases an id for reuse. It belongs in the batch that undoes the operation. */
@@ -103,15 +110,25 @@ export class IdempotencyStore {
   }
 
   /** Returns the write that records an operation. It belongs in the same batch as the operation. */
-  write({ storage, operationId, content }: NamedWrite, withdrawalId: string, amount?: Quantity): OwnWrite {
-    const { table } = this.partition
-    const entry = table.entry(table.namespace(CellKind.operation, storage), operationId)
-    const moved = amount === undefined ? [] : [String(amount)]
-    return {
-      entry,
-      object: [this.time.nowMs() + this.retentionMs, shortened(content), withdrawalId, ...moved],
-    }
+  write(call: NamedWrite, withdrawalId: string, amount?: Quantity): OwnWrite {
+    const { ownReplica, table } = this.partition
+    const entry = table.entry(table.namespace(CellKind.operation, call.storage), call.operationId)
+    const object = operationToValue({
+      expiresAtMs: this.time.nowMs() + this.retentionMs,
+      content: shortened(call.content),
+      withdrawalId,
+      amount: amount === undefined ? undefined : BigInt(amount),
+      origin: ownReplica.replica,
+      madeAtMs: Math.max(1, Math.floor(this.clock.wallMs())),
+      isReversible: call.isReversible ?? false,
+      takenBack: undefined,
+    })
+    return { entry, object }
   }
+}
+
+function isTakenBack({ value }: Remembered): boolean {
+  return operationFromValue(value).takenBack !== undefined
 }
 
 function shortened(content: string): string {
@@ -119,7 +136,8 @@ function shortened(content: string): string {
   return `${content.slice(0, content.indexOf(' '))} sha256 ${contentHash(content)}`
 }
 
-function requireOperationId(id: string): void {
+/** @throws InvalidArgumentError */
+export function requireOperationId(id: string): void {
   if (typeof id === 'string' && id.length > 0 && id.length <= MAX_OPERATION_ID_LENGTH && isWellFormed(id))
     return
   throw new InvalidArgumentError(

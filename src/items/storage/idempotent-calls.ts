@@ -13,6 +13,8 @@ import type { StorageHost } from './storage-host.js'
 export interface NamedCall {
   readonly operationId: string
   readonly content: string
+  /** True for a deposit that may be taken back if another server turns out to have made it too. */
+  readonly isReversible?: boolean
 }
 
 /** Ensures that each operation id on a storage takes effect only once. */
@@ -50,8 +52,13 @@ export class IdempotentCalls {
    * Returns the write that records the call, to be batched with the call's own writes. It allocates a table row, so
    * call it only once the operation is certain to happen.
    */
-  record({ operationId, content }: NamedCall, withdrawalId = '', amount?: number | bigint): OwnWrite {
-    return this.log.write({ storage: this.storage, operationId, content }, withdrawalId, amount)
+  record(call: NamedCall, withdrawalId = '', amount?: number | bigint): OwnWrite {
+    return this.log.write({ ...call, storage: this.storage }, withdrawalId, amount)
+  }
+
+  /** Whether the id has taken effect, even while a call that reserved it is still waiting. */
+  isUsed({ operationId }: NamedCall): boolean {
+    return this.log.has(this.storage, operationId)
   }
 
   /** Reserves the operation id while `work` runs, so that a concurrent call cannot use it. */

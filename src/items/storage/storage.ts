@@ -11,6 +11,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import { ScopedWrites, withdrawalCaller } from '../checkpoints/scoped-writes.js'
 import { checkReadOptions, type ReadOptions } from '../levels/fresh-reads.js'
 import { type CheckOperationOptions, checkOperation } from '../retries/check-operation.js'
+import type { AlsoWrite } from '../withdrawals/core/withdraw-request.js'
 import {
   type BorrowOptions,
   type CheckedWithdrawOptions,
@@ -110,6 +111,7 @@ export class Storage {
     const call = {
       operationId: options.operationId!,
       content: `deposit ${quantity} ${this.#lookup.key(item)}`,
+      isReversible: options.scope === undefined,
     }
     const known = this.#named.receipt(call, quantity)
     if (known) return known
@@ -221,7 +223,7 @@ export class Storage {
    * that the journal of the server `triedAt` holds, and resolves to whether the operation id has taken effect. If it
    * has, repeating the call here changes nothing and returns the receipt of the first attempt.
    *
-   * A first attempt that the other server has yet to commit is not seen.
+   * A first attempt that the other server has yet to commit is not seen; `node.duplicates` deals with that case.
    * @throws InvalidArgumentError; ReadLevelNotReachedError when that server does not answer in time, so that the
    * outcome is still unknown; AbortedError, OverloadedError, NotRunningError
    */
@@ -233,10 +235,11 @@ export class Storage {
     verb: 'insert' | 'take',
     item: string | ItemKey,
     most: number | bigint,
-    { operationId }: OperationOptions,
+    { operationId, scope }: OperationOptions,
   ): NamedCall | undefined {
     if (operationId === undefined) return undefined
-    return { operationId, content: `${verb} ${most} ${this.#lookup.key(item)}` }
+    const isReversible = verb === 'insert' && scope === undefined
+    return { operationId, content: `${verb} ${most} ${this.#lookup.key(item)}`, isReversible }
   }
 
   /**
@@ -349,13 +352,28 @@ export class Storage {
     const id = this.#host.withdrawalId()
     const record = call && (() => this.#named.record(call, id))
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
+    // Another server's attempt may arrive while this one waits for rights, often along with them. The write that takes
+    // the items then puts them back.
+    let isRetry = false
+    const unlessRetry = (alsoWrite: AlsoWrite | undefined): AlsoWrite | undefined =>
+      call && alsoWrite
+        ? () => {
+            isRetry = this.#named.isUsed(call)
+            return isRetry ? { entry, deposited: quantity } : alsoWrite()
+          }
+        : alsoWrite
     const made = await this.#named.alone(call, () =>
       this.#scoped.borrowing(
         { entry, withdrawn: quantity, caller: options, record, withdrawalId: id },
         (alsoWrite) =>
-          this.#withdrawals.withdrawBacked(place, quantity, id, { timeoutMs, signal, alsoWrite }),
+          this.#withdrawals.withdrawBacked(place, quantity, id, {
+            timeoutMs,
+            signal,
+            alsoWrite: unlessRetry(alsoWrite),
+          }),
       ),
     )
+    if (isRetry) return this.#withdrawInMode(key, quantity, options)
     return this.#withdrawn(entry, quantity, made.group, made, options)
   }
 

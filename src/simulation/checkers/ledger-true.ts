@@ -1,4 +1,5 @@
 import type { LedgerEntry, LedgerLine } from '../../durable/ledger/entry.js'
+import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import type { FaultKind } from '../faults/fault.js'
@@ -90,6 +91,8 @@ function compare(run: Run, server: Server<MeshNode>, reading: Reading): void {
     // In runs with transfers the operations of players have no names.
     if (run.transfers.storages.size > 0) break
     if (entry.type === 'gap' || entry.type === 'settlement' || entry.outcome !== 'durable') continue
+    // A server that lost its disk may apply a retried deposit again, and then takes it back unasked.
+    if (entry.by === TAKEN_BACK_BY && run.ledger.hasForgotten(server.number)) continue
     const known = entry.by === undefined ? undefined : run.named.get(entry.by)
     if (known === undefined || known.server !== server.number || !tellsOf(known, entry)) {
       run.fail(

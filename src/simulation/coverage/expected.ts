@@ -232,6 +232,7 @@ export const EXPECTED = {
     W16: 'must occur',
     W17: 'must occur',
     W18: 'must occur',
+    W19: 'must occur',
     'RAFT-10': 'must occur',
     'RAFT-11': 'must occur',
     'RAFT-12': 'must occur',

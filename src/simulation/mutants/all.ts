@@ -17,6 +17,7 @@ import { olderCopyMutants } from './older-copies.js'
 import { renameMutants } from './renames.js'
 import { replicationMutants } from './replication.js'
 import { retirementMutants } from './retirements.js'
+import { retryMutants } from './retries.js'
 import { saveMutants } from './saves.js'
 import { snapshotMutants } from './snapshots.js'
 import { strongMutants } from './strong.js'
@@ -44,6 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...freeingMutants,
   ...transferMutants,
   ...renameMutants,
+  ...retryMutants,
   ...chestMutants,
   ...containerMutants,
   ...ledgerMutants,

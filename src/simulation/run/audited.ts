@@ -33,12 +33,16 @@ export async function audited(
   if (fault) run.fail('A1', `the audit by ${auditor.name} ends ${audit.outcome}: ${fault}`, auditor.number)
 }
 
-function faultIn(run: Run, { outcome, servers }: MeshAudit): string | undefined {
+function faultIn(run: Run, { duplicates, outcome, servers }: MeshAudit): string | undefined {
   if (outcome === 'balanced') return undefined
   // A server that lost its disk may have been the only one that knew of a deposit or a grant on which others rely.
   const hasForgotten = run.cluster.servers.some(({ number }) => run.ledger.hasForgotten(number))
   const isForgiven = hasForgotten && servers.every(isSoundButOverdrawn)
-  return isForgiven ? undefined : servers.map(describe).join('; ')
+  if (isForgiven) return undefined
+  const unexplained = duplicates.find(({ operationId }) => (run.repeated.get(operationId)?.effects ?? 0) < 2)
+  if (unexplained) return `it reports a duplicate that nobody made: ${JSON.stringify(unexplained)}`
+  const isSound = (server: ServerAudit) => isSoundButOverdrawn(server) && server.books?.overdrawnCount === 0
+  return duplicates.length > 0 && servers.every(isSound) ? undefined : servers.map(describe).join('; ')
 }
 
 function isSoundButOverdrawn({ state, books }: ServerAudit): boolean {

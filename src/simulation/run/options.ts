@@ -279,7 +279,7 @@ const STRONG_WORKLOADS: ReadonlySet<string> = new Set([
   'upper-case',
 ])
 /** Workloads whose promises end with what a disk has forgotten. */
-const KEEPING_WORKLOADS: ReadonlySet<string> = new Set(['transfers', 'reads'])
+const KEEPING_WORKLOADS: ReadonlySet<string> = new Set(['transfers', 'retries', 'reads'])
 
 /**
  * Faults that remove acknowledged entries from a disk at any moment: if a majority of voters lost them, the group would

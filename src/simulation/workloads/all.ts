@@ -27,6 +27,7 @@ import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
 import { reads } from './reads.js'
 import { renames, upperCase } from './renames.js'
+import { retries } from './retries.js'
 import { saves } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { strong } from './strong.js'
@@ -86,6 +87,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     upperCase,
     chests,
     containers,
+    retries,
     reads,
     freeing,
     checkpoints,

@@ -103,6 +103,8 @@ function ask(run: Run, server: Server<MeshNode>, operationId: string): void {
         run.fail('K1', `${operationId} took effect again within its retention`, server.number)
       const what = { kind: 'deposit', storage: STORAGE, item, amount: AMOUNT } as const
       const entry = run.ledger.record({ ...what, server: server.number, atUs: run.nowUs })
+      // Of two deposits that did not know of each other, one is taken back.
+      entry.isOptional = repeated.effects > 0
       run.ask(server, operationId, receipt.durable, (error) => {
         if (error === undefined) entry.durableUs = run.nowUs
         else if (!hasCode(error, REFUSALS)) run.fail('O2', `${operationId}: ${textOf(error)}`, server.number)

@@ -36,6 +36,8 @@ export const CellKind = {
   swept: 12,
   /** Marks where the numbering of a set of unnumbered writes begins. Namespace '', key = the set's id. */
   numberedFrom: 13,
+  /** Reports an operation id that took effect more than once: namespace = storage id, key = operation id. */
+  duplicate: 14,
 } as const
 
 /** Highest kind number accepted; kinds unknown to this version are kept and passed on, never dropped. */

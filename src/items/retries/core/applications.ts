@@ -1,0 +1,256 @@
+/**
+ * Two servers that have not heard from each other can both apply one operation id. Each such *application* leaves an
+ * operation cell under the same key, so every server sees the duplicate once it has merged both.
+ *
+ * Operation cells expire, and a fold keeps only one per id. A duplicate that needs a person is therefore copied into a
+ * *report cell*, which is renewed until the duplicate is resolved. Any server may write one, and their values merge
+ * by union: an application's `takenBack`, `isVoid` and `isResolved` are each set once and never unset.
+ */
+
+import type { WireValue } from '../../../base/codec/wire-value.js'
+import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { CellKind, type ObjectValue } from '../../../state/model/cell.js'
+import { isUpTo } from '../../../state/model/fold.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { outcomeOf, readProvisional } from '../../../state/partition/provisional.js'
+import type { ReplicaState } from '../../../state/partition/replica-state.js'
+import {
+  amountFromWire,
+  depositOf,
+  type OperationCell,
+  operationFromValue,
+  UNDONE,
+} from './operation-cell.js'
+
+/** An operation id in its storage. */
+export interface OperationPlace {
+  readonly partition: Partition
+  readonly storage: string
+  readonly operationId: string
+}
+
+/** An operation cell that has not expired. */
+export interface LiveCell extends OperationCell {
+  readonly writer: ReplicaState
+  /** The last sequence number of the cell's batch, or undefined while the cell is on its way to the journal. */
+  readonly number: number | undefined
+}
+
+/** One replica's application of an operation id. */
+export interface Application {
+  readonly origin: ReplicaId
+  /** 0 for an operation of version 0.1.0. */
+  readonly madeAtMs: number
+  readonly content: string
+  readonly withdrawalId: string
+  /** What a deposit, an insertion or a take moved. */
+  readonly amount: bigint | undefined
+  readonly takenBack: bigint | undefined
+  /** True if it was undone by a checkpoint, or was a provisional withdrawal and has been compensated. */
+  readonly isVoid: boolean
+  readonly isResolved: boolean
+  /** Undefined when only a report remembers the application. */
+  readonly cell?: LiveCell | undefined
+}
+
+/** One server's report cell. */
+export interface Report {
+  readonly writer: ReplicaId
+  readonly expiresAtMs: number
+  readonly applications: readonly Application[]
+}
+
+/** Everything that this server knows about one operation id. */
+export interface Findings {
+  /** Earliest first, in an order on which all servers agree. */
+  readonly applications: readonly Application[]
+  /** The applications that still have an effect. */
+  readonly standing: readonly Application[]
+  /** Whether the id has taken effect more than once, and nobody has resolved that. */
+  readonly isOpen: boolean
+  readonly reports: readonly Report[]
+}
+
+export function examine(place: OperationPlace): Findings {
+  const reports = reportsOf(place)
+  const cells = liveCells(place)
+  const merged = new Map<string, Application>()
+  const add = (next: Application) => merged.set(identityOf(next), join(merged.get(identityOf(next)), next))
+  for (const report of reports) report.applications.forEach(add)
+  for (const cell of cells) {
+    const application = cell.content === UNDONE ? undefined : applicationOf(cell, cells, merged)
+    if (application) add(application)
+  }
+  const applications = [...merged.values()]
+    .map((each) => ({ ...each, isVoid: each.isVoid || hasBecomeVoid(place, each, cells) }))
+    .sort((left, right) => left.madeAtMs - right.madeAtMs || (left.origin < right.origin ? -1 : 1))
+  // An id may be used again once it has expired, so a resolved application counts only while its cell lives.
+  const standing = applications.filter(
+    (each) => !each.isVoid && !isWhollyTakenBack(each) && (each.cell !== undefined || !each.isResolved),
+  )
+  const isOpen = standing.length > 1 && standing.some(({ isResolved }) => !isResolved)
+  return { applications, standing, isOpen, reports }
+}
+
+/**
+ * If `later` is a deposit that its origin has yet to take back, returns the equal, earlier deposit that stays. The
+ * order is total, so the earliest deposit is never taken back, whichever of the others a server has seen.
+ */
+export function twinOf({ standing }: Findings, later: Application): Application | undefined {
+  if (!later.cell?.isReversible || later.takenBack !== undefined || later.isResolved) return undefined
+  return standing
+    .slice(0, standing.indexOf(later))
+    .find(
+      ({ amount, cell, content }) =>
+        cell?.isReversible && content === later.content && amount === later.amount,
+    )
+}
+
+/** Whether taking deposits back can still end the duplicate without a person. */
+export function isReversible(findings: Findings): boolean {
+  return findings.standing.slice(1).every((later) => twinOf(findings, later) !== undefined)
+}
+
+/** Whether a report already says everything that is known about these applications. */
+export function covers(report: Report, applications: readonly Application[]): boolean {
+  const listed = new Map(report.applications.map((each) => [identityOf(each), each]))
+  return applications.every((each) => {
+    const known = listed.get(identityOf(each))
+    return known?.isResolved || (known && JSON.stringify(toWire(known)) === JSON.stringify(toWire(each)))
+  })
+}
+
+/** Returns the value of a report cell. It omits past uses of the id that every report has closed. */
+export function reportToValue(
+  expiresAtMs: number,
+  applications: readonly Application[],
+  reports: readonly Report[],
+): ObjectValue {
+  const open = new Set(reports.flatMap((report) => report.applications.filter(isUnresolved).map(identityOf)))
+  const kept = applications.filter((each) => each.cell !== undefined || open.has(identityOf(each)))
+  return [expiresAtMs, kept.map(toWire)]
+}
+
+export function isUnresolved({ isResolved }: Application): boolean {
+  return !isResolved
+}
+
+export function identityOf({ madeAtMs, origin }: Application): string {
+  return madeAtMs === 0 ? serverOfReplica(origin) : `${origin} ${madeAtMs}`
+}
+
+export function entryOf(
+  { operationId, partition, storage }: OperationPlace,
+  kind: number,
+): EntryRow | undefined {
+  return partition.table.findNamespace(kind, storage)?.entries.get(operationId)
+}
+
+function isWhollyTakenBack({ amount, takenBack }: Application): boolean {
+  return takenBack !== undefined && takenBack === amount
+}
+
+function join(known: Application | undefined, next: Application): Application {
+  if (!known) return next
+  return {
+    ...known,
+    takenBack: known.takenBack ?? next.takenBack,
+    isVoid: known.isVoid || next.isVoid,
+    isResolved: known.isResolved || next.isResolved,
+    // Of a cell and its copy, the copy lasts longer.
+    cell: next.cell && next.cell.writer.coveredBy.length === 0 ? next.cell : (known.cell ?? next.cell),
+  }
+}
+
+/** Returns undefined for a cell that merely repeats another one. */
+function applicationOf(
+  cell: LiveCell,
+  cells: readonly LiveCell[],
+  known: ReadonlyMap<string, Application>,
+): Application | undefined {
+  const { content, madeAtMs, takenBack, withdrawalId, writer } = cell
+  const amount = depositOf(cell)?.amount ?? cell.amount
+  const facts = { madeAtMs, content, withdrawalId, amount, takenBack, isVoid: false, isResolved: false, cell }
+  if (cell.origin !== undefined) return { ...facts, origin: cell.origin }
+
+  // A cell of version 0.1.0 does not name its origin, so a fold's copy is recognised by its content.
+  const isCopied = writer.coveredBy.some(({ by }) =>
+    cells.some((other) => other.writer === by && other.origin === undefined && other.content === content),
+  )
+  if (isCopied) return undefined
+  const isCopy = writer.folds.length > 0 && !known.has(serverOfReplica(writer.replica))
+  const original = [...known.values()].find(
+    (each) => !each.cell && each.madeAtMs === 0 && each.content === content,
+  )
+  return { ...facts, origin: isCopy && original ? original.origin : writer.replica }
+}
+
+function hasBecomeVoid(
+  { partition, storage }: OperationPlace,
+  { origin, withdrawalId }: Application,
+  cells: readonly LiveCell[],
+): boolean {
+  if (cells.some((cell) => cell.content === UNDONE && isUpTo(origin, cell.origin ?? cell.writer.replica)))
+    return true
+  const entry = partition.table.findNamespace(CellKind.provisional, storage)?.entries.get(withdrawalId)
+  const found = entry === undefined ? undefined : readProvisional(partition, entry)
+  return found !== undefined && outcomeOf(found.withdrawal.state) === 'compensated'
+}
+
+function liveCells(place: OperationPlace): LiveCell[] {
+  return valuesOf(place, CellKind.operation)
+    .filter(({ isExpired }) => !isExpired)
+    .map(({ number, value, writer }) => ({ ...operationFromValue(value), writer, number }))
+}
+
+/** Includes expired reports. They are all removed together, so an open one cannot outlast the one that closed it. */
+function reportsOf(place: OperationPlace): Report[] {
+  return valuesOf(place, CellKind.duplicate).map(({ value: [expiresAtMs, listed], writer }) => ({
+    writer: writer.replica,
+    expiresAtMs,
+    applications: Array.isArray(listed) ? listed.flatMap((each) => fromWire(each) ?? []) : [],
+  }))
+}
+
+/** Returns each replica's latest value under the id, including this server's write on its way to the journal. */
+function valuesOf(place: OperationPlace, kind: number) {
+  const entry = entryOf(place, kind)
+  if (entry === undefined) return []
+  const { partition } = place
+  const { own, ownReplica, table } = partition
+  const pending = own.pendingObject(entry)
+  const stored = table.cellsOf(entry).map((row) => ({
+    value: table.objectValue(row),
+    writer: partition.stateAt(table.replicaOf(row)),
+    number: (table.numberOf(row) + table.batchRestOf(row)) as number | undefined,
+    isExpired: partition.isForgotten(row),
+  }))
+  // The cells of a dropped replica are removed in slices, and its successor already holds what counts of them.
+  const present = stored.filter(({ writer }) => partition.replica(writer.replica) === writer)
+  if (!pending) return present
+  const others = present.filter(({ writer }) => writer !== ownReplica)
+  return [...others, { value: pending, writer: ownReplica, number: undefined, isExpired: false }]
+}
+
+function toWire(application: Application): WireValue {
+  const { amount, content, isResolved, isVoid, madeAtMs, origin, takenBack, withdrawalId } = application
+  const amounts = [amount, takenBack].map((each) => (each === undefined ? null : String(each)))
+  return [origin, madeAtMs, content, withdrawalId, ...amounts, isVoid, isResolved]
+}
+
+function fromWire(value: WireValue): Application | undefined {
+  if (!Array.isArray(value)) return undefined
+  const [origin, madeAtMs, content, withdrawalId, amount, takenBack, isVoid, isResolved] = value
+  if (typeof origin !== 'string' || typeof madeAtMs !== 'number') return undefined
+  return {
+    origin,
+    madeAtMs,
+    content: String(content),
+    withdrawalId: String(withdrawalId),
+    amount: amountFromWire(amount),
+    takenBack: amountFromWire(takenBack),
+    isVoid: isVoid === true,
+    isResolved: isResolved === true,
+  }
+}

@@ -1,0 +1,247 @@
+import { SiloMeshError } from '../../base/model/errors.js'
+import type { Timer } from '../../base/ports/environment.js'
+import type { RunningTime } from '../../durable/commit/running-time.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import {
+  type Application,
+  covers,
+  examine,
+  type Findings,
+  identityOf,
+  isReversible,
+  isUnresolved,
+  type OperationPlace,
+  reportToValue,
+} from './core/applications.js'
+import { type DuplicateOperation, describeDuplicate } from './duplicate-operation.js'
+import { TakeBack, type TakeBackPorts } from './take-back.js'
+
+/** The pause between two reviews of the duplicates. There is no timer while there are none. */
+const REVIEW_EVERY_MS = 500
+/** Duplicates that are reviewed, and operation ids that are scanned after a start, in one turn of the event loop. */
+const REVIEWS_A_TURN = 100
+const SCANS_A_TURN = 5_000
+/** How long a server waits for rights that are out of reach, before it takes back as much as it can. */
+const RIGHTS_PATIENCE_MS = 20_000
+/** How long the servers that made a duplicate have to deal with it, before any server reports it. */
+const REPORT_AFTER_MS = 30_000
+/** A report must outlive the operation cells, and those of an absent server last 30 times their retention. */
+const REPORT_RETENTIONS = 32
+/** The most duplicate deposits that a server takes back at a time. The others wait for their turn. */
+export const MAX_TAKE_BACKS = 256
+
+export interface DuplicateWatchPorts extends TakeBackPorts {
+  readonly partitions: ReadonlyMap<string, Partition>
+  readonly runningTime: RunningTime
+  readonly operationRetentionMs: number
+  /** Called when this server has taken a deposit back in full, and when it learns of an unresolved duplicate. */
+  readonly announce: (duplicate: DuplicateOperation) => void
+}
+
+interface Watched extends OperationPlace {
+  readonly sinceMs: number
+  /** The applications that were standing at the last announcement. */
+  announced: string
+  isTakingBack: boolean
+}
+
+/**
+ * Notices operation ids that took effect more than once, takes this replica's duplicate deposits back, and reports the
+ * rest (see core/applications.ts). All progress is derived from the cells, so a restarted server continues where it
+ * left off.
+ */
+export class DuplicateWatch {
+  private readonly watched = new Map<string, Watched>()
+  private readonly takeBack: TakeBack
+  /** The scan of the cells that were replayed from the journal, which `changed` has not seen. */
+  private scan: IterableIterator<[Partition, EntryRow]> | undefined
+  private pass: IterableIterator<Watched> | undefined
+  private timer: Timer | undefined
+  private takingBack = 0
+  private isStopped = false
+
+  constructor(private readonly ports: DuplicateWatchPorts) {
+    this.takeBack = new TakeBack(ports)
+    this.scan = operationEntries([...ports.partitions.values()])
+  }
+
+  start(): void {
+    this.workAfter(REVIEW_EVERY_MS)
+  }
+
+  stop(): void {
+    this.isStopped = true
+    this.timer?.cancel()
+  }
+
+  /** An operation cell or a report cell has been merged. */
+  changed(partition: Partition, entry: EntryRow): void {
+    const { own, table } = partition
+    const { kind, name: storage } = table.namespaceOf(entry)
+    const cells = table.cellsOf(entry).length + (own.pendingObject(entry) ? 1 : 0)
+    if (kind === CellKind.operation && cells < 2) return
+    const place = { partition, storage, operationId: table.keyOf(entry) }
+    const key = keyOf(place)
+    if (this.watched.get(key)?.partition === partition) return
+    this.watched.set(key, { ...place, sinceMs: this.nowMs(), announced: '', isTakingBack: false })
+    this.workAfter(REVIEW_EVERY_MS)
+  }
+
+  /** Returns the duplicates that are neither reversed nor resolved. */
+  list(): DuplicateOperation[] {
+    this.scanSome(Number.POSITIVE_INFINITY)
+    return [...this.watched.values()].flatMap((watched) => {
+      const findings = this.isHosted(watched) ? examine(watched) : undefined
+      return findings?.isOpen ? [describeDuplicate(watched, findings, stateOf(findings))] : []
+    })
+  }
+
+  /** Marks every application that this server knows of as resolved. Returns false if there is no open duplicate. */
+  resolve(place: OperationPlace): boolean {
+    const findings = examine(place)
+    if (findings.isOpen) this.writeReport(place, findings, closed(findings))
+    return findings.isOpen
+  }
+
+  private workAfter(delayMs: number): void {
+    if (this.isStopped) return
+    this.timer ??= this.ports.host.environment.scheduler.after(delayMs, () => {
+      this.scanSome(SCANS_A_TURN)
+      this.reviewSome(REVIEWS_A_TURN)
+      this.timer = undefined
+      if (this.scan || this.pass) this.workAfter(1)
+      else if (this.watched.size > 0) this.workAfter(REVIEW_EVERY_MS)
+    })
+  }
+
+  private scanSome(limit: number): void {
+    for (let left = limit; this.scan && left > 0; left--) {
+      const next = this.scan.next()
+      if (next.done) this.scan = undefined
+      else this.changed(...next.value)
+    }
+  }
+
+  private reviewSome(limit: number): void {
+    this.pass ??= this.watched.values()
+    for (let left = limit; this.pass && left > 0; left--) {
+      const next = this.pass.next()
+      if (next.done) this.pass = undefined
+      else if (!this.isHosted(next.value) || !this.review(next.value)) this.watched.delete(keyOf(next.value))
+    }
+  }
+
+  /** Does what the duplicate needs now, and returns whether it must be reviewed again. */
+  private review(watched: Watched): boolean {
+    const findings = examine(watched)
+    if (!findings.isOpen) return !this.closeReport(watched, findings) || watched.isTakingBack
+    const ageMs = this.nowMs() - watched.sinceMs
+    if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched, ageMs >= RIGHTS_PATIENCE_MS)
+
+    // A bystander waits, because it may be about to learn that one of the cells has expired or was undone.
+    const isParty = findings.standing.some(({ origin }) => origin === watched.partition.ownReplica.replica)
+    const isDue = isReported(findings) || ageMs >= REPORT_AFTER_MS || (isParty && !isReversible(findings))
+    if (!isDue) return true
+    if (this.ports.canWrite(watched.partition) && !this.hasCurrentReport(watched, findings))
+      this.writeReport(watched, findings, findings.applications)
+    const standing = findings.standing.map(identityOf).join()
+    if (watched.announced !== standing) {
+      watched.announced = standing
+      this.ports.announce(describeDuplicate(watched, findings, 'unresolved'))
+    }
+    return true
+  }
+
+  private beginTakeBack(watched: Watched, isLastChance: boolean): void {
+    if (watched.isTakingBack || this.takingBack >= MAX_TAKE_BACKS) return
+    watched.isTakingBack = true
+    this.takingBack += 1
+    const end = (isWritten: boolean) => {
+      watched.isTakingBack = false
+      this.takingBack -= 1
+      if (!isWritten || this.isStopped) return
+      const findings = examine(watched)
+      if (findings.standing.length < 2) this.ports.announce(describeDuplicate(watched, findings, 'reversed'))
+    }
+    this.takeBack.attempt(watched, isLastChance).then(end, (error: unknown) => {
+      // A timeout or a refusal has changed nothing, and the next review tries again.
+      end(false)
+      if (!(error instanceof SiloMeshError)) throw error
+    })
+  }
+
+  /** Whether some report says all that is known, and has more than half of its retention left. */
+  private hasCurrentReport({ partition }: OperationPlace, { applications, reports }: Findings): boolean {
+    const soonMs = this.nowMs() + this.retentionMs / 2
+    const unresolved = applications.filter(isUnresolved)
+    return reports.some(
+      (report) =>
+        covers(report, unresolved) && partition.inOwnTime(report.expiresAtMs, report.writer) > soonMs,
+    )
+  }
+
+  /**
+   * Closes this replica's report of a duplicate that has ended, so that the outcome does not depend on another server's
+   * cell, which a fold may drop. Returns false if that has to wait.
+   */
+  private closeReport(place: OperationPlace, findings: Findings): boolean {
+    const { partition } = place
+    const own = findings.reports.find(({ writer }) => writer === partition.ownReplica.replica)
+    if (!own?.applications.some(isUnresolved) && !isReported(findings)) return true
+    if (!this.ports.canWrite(partition)) return false
+    this.writeReport(place, findings, closed(findings))
+    return true
+  }
+
+  private writeReport(
+    place: OperationPlace,
+    { reports }: Findings,
+    applications: readonly Application[],
+  ): void {
+    const { own, table } = place.partition
+    const entry = table.entry(table.namespace(CellKind.duplicate, place.storage), place.operationId)
+    own.setObject(entry, reportToValue(this.nowMs() + this.retentionMs, applications, reports))
+    this.ports.host.groupOf(place.partition)
+  }
+
+  private isHosted({ partition }: OperationPlace): boolean {
+    return this.ports.partitions.get(partition.name) === partition
+  }
+
+  private get retentionMs(): number {
+    return REPORT_RETENTIONS * this.ports.operationRetentionMs
+  }
+
+  private nowMs(): number {
+    return this.ports.runningTime.nowMs()
+  }
+}
+
+function stateOf(findings: Findings): DuplicateOperation['state'] {
+  return isReversible(findings) && !isReported(findings) ? 'reversing' : 'unresolved'
+}
+
+/** Whether a report lists an application that nobody has resolved. */
+function isReported({ applications, reports }: Findings): boolean {
+  const unresolved = new Set(applications.filter(isUnresolved).map(identityOf))
+  return reports.some((report) => report.applications.some((each) => unresolved.has(identityOf(each))))
+}
+
+function closed({ applications }: Findings): Application[] {
+  return applications.map((each) => ({ ...each, isResolved: true }))
+}
+
+function keyOf({ operationId, partition, storage }: OperationPlace): string {
+  return `${partition.name}\n${storage}\n${operationId}`
+}
+
+function* operationEntries(partitions: readonly Partition[]): IterableIterator<[Partition, EntryRow]> {
+  for (const partition of partitions) {
+    for (const { entries, kind } of partition.table.namespaces.values()) {
+      if (kind !== CellKind.operation && kind !== CellKind.duplicate) continue
+      for (const entry of entries.values()) yield [partition, entry]
+    }
+  }
+}
