@@ -359,6 +359,7 @@ const onceMutants: readonly Mutant[] = [
     'W12',
     60,
     (run) => {
+      run.override(IdempotentCalls.prototype, 'isUsed', () => () => false)
       run.override(IdempotentCalls.prototype, 'alone', () => {
         return (_call, work) => work()
       })
