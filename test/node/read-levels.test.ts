@@ -103,7 +103,7 @@ t.test('a read whose level makes no sense is refused', async (t) => {
     { level: 'QUORUM', timeoutMs: -1 },
   ])
     await t.rejects(vault.read(ITEM, options as never), InvalidArgumentError)
-  await t.rejects(vault.read('No', { level: 'LOCAL' }), InvalidArgumentError)
+  await t.rejects(vault.read('no item', { level: 'LOCAL' }), InvalidArgumentError)
 })
 
 t.test('withdrawals at a level', async (t) => {

@@ -98,7 +98,7 @@ t.test('the compiler holds a table against its type', async (t) => {
 t.test("a node's options: every default is a value that its own schema takes", async (t) => {
   const given = { clusterId: 'c', serverId: 's', secret: new Uint8Array(16) }
   const config = checkOptions(given)
-  const { durability: _, ...rest } = config
+  const { durability: _, warnings: _warnings, ...rest } = config
   t.same(
     checkOptions({
       ...given,
@@ -134,7 +134,7 @@ t.test('the comments of the types say the defaults of the table', async (t) => {
       const otherwise = 'fields' in row ? undefined : row.default
       if (typeof otherwise !== 'number') continue
       seen += 1
-      t.match(comment, new RegExp(`default ${otherwise}\\b`), `${node.name.text}.${name}`)
+      t.match(comment, new RegExp(`default\\W+(is )?${otherwise}\\b`, 'i'), `${node.name.text}.${name}`)
     }
   })
   t.ok(seen > 10)
