@@ -2,7 +2,7 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'
-import { JournalFailedError, type MeshNode } from '../../src/index.js'
+import { JournalFailedError, MeshNode } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../src/platform/run-file.js'
@@ -273,6 +273,11 @@ t.test(
     t.equal(second.status().replica, replica)
   },
 )
+
+t.test('onlyCopy is refused without a data directory', async (t) => {
+  const options = { clusterId: 'c', serverId: 'a', secret: new Uint8Array(32).fill(1), onlyCopy: true }
+  await t.rejects(MeshNode.start(options), { message: /onlyCopy: it needs a dataDir/ })
+})
 
 t.test('the refusals of a copy name the remedy, and onlyCopy unlocks its items later too', async (t) => {
   const { servers, save, options } = await copiedWithCheckpoint(t)

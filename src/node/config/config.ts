@@ -292,6 +292,7 @@ function checkTogether(config: CheckedOptions): void {
     throw new ConfigError(
       'observer: it needs a dataDir, and has no backend, hosts no world and founds no group',
     )
+  if (config.onlyCopy && dataDir === undefined) throw new ConfigError('onlyCopy: it needs a dataDir')
   if (ephemeral && dataDir !== undefined) throw new ConfigError('ephemeral: goes without a dataDir')
 }
 
