@@ -73,7 +73,7 @@ t.test('two servers on one machine, as an operator runs them', async (t) => {
 
   const change = (...words: string[]) => silo(['storage', ...words, ...two])
   t.match(await change('withdraw', 'vault', 'minecraft:stone', '1'), { exitCode: 77, stderr: /only 0/ })
-  t.match(await change('deposit', 'vault', 'Stone', '1'), { exitCode: 64, stderr: /item id "Stone"/ })
+  t.match(await change('deposit', 'vault', 'st%ne', '1'), { exitCode: 64, stderr: /item id "st%ne"/ })
   t.match(await change('deposit', "Bob's \u202echest", 'stone[damage=5]', '1'), {
     exitCode: 0,
     stdout: /Bob's \\u202echest now holds 1/,

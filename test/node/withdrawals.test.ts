@@ -35,7 +35,8 @@ t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', as
   const mesh = new TestMesh(t)
   const [a, b] = await three(mesh)
   await vaultOf(a).deposit(DIAMOND, 100).reached('STRONG')
-  t.equal(vaultOf(b).tryWithdraw(DIAMOND, 10), undefined, 'no rights there yet')
+  // A refused tryWithdraw would fetch the rights.
+  t.match((await vaultOf(b).list()).entries, [{ available: 0n }], 'no rights there yet')
   t.equal(vaultOf(b).quantity(DIAMOND), 100n)
   t.equal(vaultOf(a).tryWithdraw(DIAMOND, 10)!.kind, 'backed')
   await until(() => vaultOf(b).quantity(DIAMOND) === 90n)
