@@ -6,6 +6,7 @@ import type {
   PreparedItem,
   StoredSave,
 } from '../../src/index.js'
+import { MAX_ATTACHED_CONTAINERS } from '../../src/items/containers/containers.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const PLACE = { world: 'overworld', position: { x: 1, y: 64, z: -3 } }
@@ -251,4 +252,23 @@ t.test('attach refuses what cannot work, and ends with its signal or the node', 
   node.containers.attach(new Chest(), options)
   await mesh.passUntil(node.stop())
   t.throws(() => node.containers.attach(new Chest(), options), { code: 'NOT_RUNNING' })
+})
+
+t.test('attached containers are bounded, and detaching one makes room', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const chest = new Chest()
+  const attach = (x: number, signal?: AbortSignal) =>
+    node.containers.attach(chest, {
+      ...PLACE,
+      position: { x, y: 0, z: 0 },
+      scope: null,
+      ...(signal && { signal }),
+    })
+  const first = new AbortController()
+  attach(0, first.signal)
+  for (let x = 1; x < MAX_ATTACHED_CONTAINERS; x++) attach(x)
+  t.throws(() => attach(-1), { code: 'OVERLOADED' })
+  first.abort()
+  t.doesNotThrow(() => attach(-1))
 })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { StoredSave } from '../../../src/index.js'
+import { MAX_SESSIONS } from '../../../src/items/saves/saves.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a disconnect in the middle of a take saves both halves of it', async (t) => {
@@ -191,4 +192,19 @@ t.test('closeAll saves every session; a stop without it ends them unsaved', asyn
   t.match(steve.session.signal.reason, { code: 'NOT_RUNNING' })
   await t.rejects(steve.session.close(), { code: 'NOT_RUNNING' })
   t.equal(file.stored?.state, 54)
+})
+
+t.test('sessions that fail to open give their place back', async (t) => {
+  await using world = await twoServers()
+  const { callbacks } = new Login(world.game, world.file)
+  const open = (player: number, read: () => Promise<undefined>, signal: AbortSignal) =>
+    world.game.saves.open({ player: `p${player}` }, { ...callbacks, read, signal })
+  const hanging = () => new Promise<undefined>(() => {})
+  const aborts = Array.from({ length: MAX_SESSIONS }, () => new AbortController())
+  const opening = Promise.allSettled(aborts.map(({ signal }, player) => open(player, hanging, signal)))
+  await world.mesh.pass(10)
+  await t.rejects(world.login(world.game), { code: 'OVERLOADED' })
+  for (const abort of aborts) abort.abort()
+  await world.mesh.passUntil(opening)
+  t.equal((await world.login(world.game)).diamonds, 64)
 })
