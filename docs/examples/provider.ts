@@ -5,10 +5,9 @@ import { createSyncProvider, type SyncProvider } from 'silo-mesh'
 async function sell(provider: SyncProvider, lot: string): Promise<void> {
   const number = await provider.incrementCounter('sales', 1, { level: 'STRONG' })
   await provider.executeAtomic(`auction:${lot}`, async () => {
-    // A lock does not wait for replication, so the read and the write both name a level.
-    if (await provider.getState(`sold:${lot}`, { level: 'QUORUM' })) return
-    const options = { timeToLiveMs: 3_600_000, level: 'QUORUM' } as const
-    await provider.setState(`sold:${lot}`, Buffer.from(String(number)), options)
+    // A lock's holder has what the earlier holders wrote, whichever server they were on.
+    if (await provider.getState(`sold:${lot}`)) return
+    await provider.setState(`sold:${lot}`, Buffer.from(String(number)), { timeToLiveMs: 3_600_000 })
     await provider.publish({ type: 'custom:sold', entityType: 'lot', entityId: lot })
   })
 }

@@ -290,6 +290,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       awaitedPeers: () => this.swarm.awaited(),
       backends,
       state: this.state,
+      consistency: this.consistency,
       signChanged: () => this.gossip.sendHeartbeats(),
       withdrawals: this.settlements,
       changed: (partition, entry) => this.changedHere(partition, entry),

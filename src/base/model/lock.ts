@@ -7,6 +7,11 @@ export interface Lock {
    * it has seen. Then a holder that was frozen, and lost the lock without noticing, does no harm.
    */
   readonly fencingToken: bigint
+  /**
+   * Normally false: this server then has everything that earlier holders wrote while they held the lock. It is true
+   * if a lease expired or a disk was lost since the last release, so that such writes may be missing, or arrive later.
+   */
+  readonly mayLackWrites: boolean
   /** Aborts with a LockLostError when the lock is lost or about to be. Stop the operation then. */
   readonly signal: AbortSignal
 }

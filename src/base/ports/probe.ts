@@ -190,6 +190,17 @@ export interface ProbeEvents {
     readonly command: Uint8Array
     readonly result: object
   }
+  /** This member writes entries to its log, after an entry of `previousTerm`. */
+  logAppended: {
+    readonly group: string
+    readonly previousTerm: number
+    readonly entries: readonly {
+      readonly index: number
+      readonly term: number
+      readonly kind: string
+      readonly data?: Uint8Array
+    }[]
+  }
   /** Entries from `from` on were replaced by those of another leader. */
   logTruncated: { readonly from: number }
   /** The log up to `index` was replaced by a snapshot of this member. */

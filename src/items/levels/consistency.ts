@@ -1,6 +1,7 @@
 import type { ConsistencyLevel } from '../../base/model/consistency.js'
 import { NotRunningError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
 import type { Milestone, WriteGroup } from '../../durable/commit/write-group.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -23,6 +24,7 @@ export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
   private readonly pollPorts: HolderPollPorts
+  private readonly mergeWatchers = new Set<() => void>()
   private stopping = false
 
   constructor({ gossip, readiness, scheduler, serverId, view }: ConsistencyOptions) {
@@ -57,6 +59,19 @@ export class Consistency {
     return this.reads.read(partition, options, take)
   }
 
+  /** Resolves after the first merge that makes the condition true, or when the signal fires. */
+  whenMerged(condition: () => boolean, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const end = () => {
+        this.mergeWatchers.delete(watcher)
+        resolve()
+      }
+      const watcher = () => condition() && end()
+      this.mergeWatchers.add(watcher)
+      onAbort(signal, end)
+    })
+  }
+
   /** Called when a peer has acknowledged more writes. */
   acknowledged(): void {
     this.waiters.check()
@@ -64,6 +79,7 @@ export class Consistency {
 
   /** Called when this server has merged more writes. */
   merged(): void {
+    for (const watcher of this.mergeWatchers) watcher()
     this.reads.check()
   }
 

@@ -85,6 +85,12 @@ export class MeshView {
     return servers
   }
 
+  /** Whether the server's member cell has arrived, and does not list the partition's world. */
+  isKnownNotToHost(server: string, partition: string): boolean {
+    const world = worldOfPartition(partition)
+    return world !== undefined && this.directory.get(server)?.worlds.includes(world) === false
+  }
+
   /** Whether the server is known to have left the mesh permanently. */
   hasDeparted(server: string): boolean {
     const card = this.directory.get(server)

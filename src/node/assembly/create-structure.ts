@@ -3,6 +3,8 @@ import { ConfigError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
+import type { Consistency } from '../../items/levels/consistency.js'
+import { WritesUnderLocks } from '../../items/levels/writes-under-locks.js'
 import type { SharedState } from '../../items/shared/shared-state.js'
 import { Crossings } from '../../items/transfers/crossings.js'
 import { TransferRunner } from '../../items/transfers/transfer-runner.js'
@@ -40,6 +42,7 @@ export interface StructureOptions extends NodeParts {
   readonly awaitedPeers: () => readonly string[]
   readonly backends: readonly BackendDriver[]
   readonly state: SharedState
+  readonly consistency: Consistency
   /** Called when this server's advertisement of its strong group has changed. */
   readonly signChanged: () => void
   readonly withdrawals: WithdrawalDrivers
@@ -108,6 +111,12 @@ export function createStructure(options: StructureOptions): Structure {
     onRenamed: options.signChanged,
     liveServers: () => view.liveServers(),
     hostsOf: (world) => view.hostsOf(world),
+    writes: new WritesUnderLocks({
+      durableState,
+      consistency: options.consistency,
+      view,
+      scheduler: environment.scheduler,
+    }),
     onEvent: (event) => emitter.emit('event', event),
     logger,
   })

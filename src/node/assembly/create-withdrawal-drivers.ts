@@ -5,6 +5,7 @@ import type { NodeParts } from './node-parts.js'
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
   const { config, environment, durableState, emitter, recorder, view } = parts
+  const { acknowledgements } = parts.gossip.replicator
   return new WithdrawalDrivers({
     partitions: durableState.partitions.byName,
     environment,
@@ -19,6 +20,11 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
       isSuperseded: (replica) => view.isSuperseded(replica),
       knowsNames: parts.knowsRenames,
       knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
+      isHeldByAll: (number) => {
+        const { name, ownReplica } = partition
+        const holds = (server: string) => acknowledgements.get(server, name, ownReplica.replica) >= number
+        return view.knownServers(name).every((server) => server === config.serverId || holds(server))
+      },
     }),
     names: parts.names,
     checkpoints: durableState.checkpoints,
@@ -29,6 +35,6 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
     areMoreExpected: () => view.expectsCards(parts.gossip.replicator.peers.keys()),
     isHeld: (server, { number, partition, replica }) =>
-      parts.gossip.replicator.acknowledgements.get(server, partition, replica) >= number,
+      acknowledgements.get(server, partition, replica) >= number,
   })
 }

@@ -22,6 +22,7 @@ import { keptVotes } from './kept-votes.js'
 import { ledgerTrue } from './ledger-true.js'
 import { lockExclusion } from './lock-exclusion.js'
 import { majorityThere } from './majority-there.js'
+import { matchingLogs } from './matching-logs.js'
 import { namedSubscribers } from './named-subscribers.js'
 import { noGrowth } from './no-growth.js'
 import { oneGroup } from './one-group.js'
@@ -82,6 +83,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   keptVotes,
   majorityThere,
   equalLogs,
+  matchingLogs,
   strongWritesKept,
   strongLinearizable,
   lockExclusion,

@@ -7,7 +7,7 @@ import type { Checker } from './checker.js'
 
 /**
  * Members apply the same commands at the same log indexes, with the same results (RAFT-11). So they have the same state
- * at the same index (RAFT-12). These are Raft's log matching and state-machine safety.
+ * at the same index (RAFT-12). This is Raft's state-machine safety.
  */
 export function equalLogs(run: Run): Checker {
   const entries = new Map<string, number>()

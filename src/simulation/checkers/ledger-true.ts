@@ -17,7 +17,7 @@ const READ_EVERY_MS = 10_000
  */
 const WRITTEN_WITHIN_US = 3_000_000
 const SLOWLY_WRITTEN_WITHIN_US = 15_000_000
-const SLOW: ReadonlySet<FaultKind> = new Set(['slow-disk', 'freeze', 'lag'])
+const SLOW: ReadonlySet<FaultKind> = new Set(['slow-disk', 'freeze', 'lag', 'ambush'])
 /** During these faults lines wait for the disk, and a crash loses the waiting lines. */
 const DISK_TROUBLE: ReadonlySet<FaultKind> = new Set(['full-disk', 'disk-error', 'flip-bit'])
 const DISK_ERRORS = new Set(['DISK_FAILED', 'DISK_FULL', 'NOT_RUNNING'])

@@ -55,6 +55,7 @@ function look(run: Run, server: number, node: MeshNode, decision: ProbeEvents['w
   }
   if (after !== 'compensated' || before === 'parked') return
   const names = namesOf(node, item)
+  if (names.length > 1) run.coverage.count('branch', 'compensatedAcrossRename')
   const rights = new Map<string, bigint>()
   for (const name of names) {
     for (const [holder, held] of naiveRights(partition, storage, name))

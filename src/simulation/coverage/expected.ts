@@ -1,6 +1,7 @@
 import type { MessageType } from '../../base/codec/message-type.js'
 import type { ProbeEventName } from '../../base/ports/probe.js'
 import type { MessageType as RaftMessageType } from '../../structure/raft/messages.js'
+import type { Phase } from '../faults/ambushes.js'
 import type { FaultKind } from '../faults/fault.js'
 
 /**
@@ -94,6 +95,7 @@ export const EXPECTED = {
     'flip-bit': 'not yet: in 2 of 98 runs, too rare to rely on',
     restore: 'must occur',
     wipe: 'must occur',
+    ambush: 'must occur',
     'store-away': 'must occur',
     'store-frozen': 'must occur',
     'store-late': 'must occur',
@@ -110,6 +112,27 @@ export const EXPECTED = {
     /** Bad memory: a cell is altered, with its checksum or without. */
     alter: 'must occur',
   } satisfies Record<FaultKind | 'alter', Expectation>,
+
+  /** Phases of protocols that a cut, a loss of power or a slow disk has met. */
+  ambush: {
+    rightsRequested: 'must occur',
+    rightsAnswered: 'must occur',
+    withdrawalDecided: 'must occur',
+    journalSnapshotWritten: 'must occur',
+    horizonReached: 'must occur',
+    startupGraceOver: 'must occur',
+    foldBegun: 'must occur',
+    foldReleased: 'must occur',
+    leaderElected: 'must occur',
+    logTruncated: 'must occur',
+    logCompacted: 'must occur',
+    snapshotInstalled: 'must occur',
+    itemsMoved: 'must occur',
+    leasesExpired: 'must occur',
+    rightsHandedOver: 'must occur',
+    hostingChanged: 'must occur',
+    handOverEnded: 'must occur',
+  } satisfies Record<Phase, Expectation>,
 
   /** Reported by nodes (src/base/ports/probe.ts). */
   event: {
@@ -141,6 +164,7 @@ export const EXPECTED = {
     memberStopped: 'not yet: no journal fails under a member alone',
     leaderElected: 'must occur',
     commandApplied: 'must occur',
+    logAppended: 'must occur',
     logTruncated: 'must occur',
     logCompacted: 'must occur',
     snapshotInstalled: 'must occur',
@@ -156,6 +180,8 @@ export const EXPECTED = {
     rightsRefused: 'must occur',
     withdrawalConfirmed: 'must occur',
     withdrawalCompensated: 'must occur',
+    /** A withdrawal made under one name of an item is compensated after the server has learnt the other. */
+    compensatedAcrossRename: 'must occur',
     withdrawalParked: 'not yet: in 1 of 98 runs, too rare to rely on',
     withdrawalKept: 'not yet: in 1 of 98 runs, too rare to rely on',
     voteRefused: 'must occur',
@@ -244,6 +270,8 @@ export const EXPECTED = {
     'RAFT-19': 'must occur',
     'RAFT-20': 'must occur',
     'RAFT-21': 'must occur',
+    'RAFT-22': 'must occur',
+    'RAFT-23': 'must occur',
   } satisfies Record<string, Expectation>,
 } as const
 

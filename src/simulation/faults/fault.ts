@@ -1,4 +1,5 @@
 import type { BreakKind } from '../../virtual/network/network.js'
+import type { Ambush } from './ambushes.js'
 
 interface At {
   /**
@@ -56,6 +57,7 @@ export type Fault = At &
       }
     | { readonly kind: 'wipe'; readonly server: number; readonly forMs: number }
     | StoreTrouble
+    | Ambush
   )
 
 export type FaultKind = Fault['kind']

@@ -4,6 +4,7 @@ import type { Kernel } from '../../virtual/kernel/kernel.js'
 import type { VirtualNetwork } from '../../virtual/network/network.js'
 import type { HostedNode, Server } from '../cluster/server.js'
 import type { TraceRecorder, TraceSpan } from '../trace/recorder.js'
+import type { Ambush, Phase } from './ambushes.js'
 import { describeFault, type Fault, type FaultKind, isStoreTrouble, type StoreTrouble } from './fault.js'
 
 /** What faults happen to. */
@@ -34,16 +35,36 @@ export interface StoreTarget {
 }
 
 const US = 1000
+/** A struck disk is this many times slower. With a loss of power to follow, it stays so for `LAG_MS`. */
+const SLOWDOWN = 1_000
+const LAG_MS = 150
 
 /** Carries out a schedule of faults. Faults that have begun can be ended early for some servers and kept for others. */
 export class FaultInjector {
   #over = false
+  readonly #ambushes = new Set<Ambush>()
 
   constructor(readonly target: FaultTarget) {}
 
   /** Schedules everything from now on. */
   begin(faults: readonly Fault[]): void {
     for (const fault of faults) this.#later(fault.atMs, () => this.#apply(fault))
+  }
+
+  /**
+   * Springs the ambushes that wait for this phase. `opposite` lists the servers on the other side, and is empty if the
+   * phase names none. Returns whether any was sprung.
+   */
+  phaseReached(phase: Phase, here: number, opposite: readonly number[]): boolean {
+    const waiting = this.#ambushes.size
+    for (const ambush of this.#ambushes) {
+      const { server, side } = ambush
+      const isOpposite = server !== here && (opposite.length === 0 || opposite.includes(server))
+      if (this.#over || ambush.phase !== phase || !(side === 'here' ? server === here : isOpposite)) continue
+      this.#ambushes.delete(ambush)
+      this.#later(ambush.afterMs, () => this.#strike(ambush))
+    }
+    return this.#ambushes.size < waiting
   }
 
   /**
@@ -137,8 +158,28 @@ export class FaultInjector {
       case 'restore':
         this.#restore(fault.server, fault.restoreAfterMs, fault.forMs)
         break
+      case 'ambush':
+        this.#ambushes.add(fault)
+        break
       case 'wipe':
         this.#replaceDisk(fault.server, new Map(), undefined, fault.forMs)
+    }
+  }
+
+  #strike({ blow, forMs, phase, server }: Ambush): void {
+    this.target.faultHappened('ambush')
+    const losePower = () =>
+      this.#down(server, forMs, `power lost at ${phase}`, (struck) => struck.losePower())
+    const slowDown = (ms: number) =>
+      this.#disk(server, ms, `disk slow at ${phase}`, (disk, on) => {
+        disk.slowdown = on ? SLOWDOWN : 1
+      })
+    if (blow === 'cut') this.#partition([server], 'both', forMs)
+    else if (blow === 'power') losePower()
+    else if (blow === 'slow-disk') slowDown(forMs)
+    else {
+      slowDown(LAG_MS)
+      this.#later(LAG_MS, losePower)
     }
   }
 

@@ -1,7 +1,9 @@
+import { WritesUnderLocks } from '../../items/levels/writes-under-locks.js'
 import { Locks } from '../../structure/group/locks.js'
 import type { RaftTransport } from '../../structure/group/raft-transport.js'
 import { StrongGroup, type StrongGroupOptions } from '../../structure/group/strong-group.js'
 import { HomeStore } from '../../structure/home/home-store.js'
+import { RaftLog } from '../../structure/raft/log.js'
 import type { RaftOptions } from '../../structure/raft/options.js'
 import { joining } from '../../structure/raft/raft-node.js'
 import type { NodeId } from '../../structure/raft/types.js'
@@ -10,7 +12,7 @@ import { everyVoterCounts } from './older-copies.js'
 import { RAFT_DEFECTS, type RaftDefect } from './raft-defects.js'
 
 /** The invariants that a broken log may violate first, depending on which checker runs first. */
-const LOG_BROKEN = ['RAFT-2', 'RAFT-5', 'RAFT-11', 'RAFT-12', 'RAFT-13', 'RAFT-14']
+const LOG_BROKEN = ['RAFT-2', 'RAFT-5', 'RAFT-11', 'RAFT-12', 'RAFT-13', 'RAFT-14', 'RAFT-22']
 
 /** A defect of the Raft core, in every member of the run. */
 function raftMutant(
@@ -81,6 +83,32 @@ const lockWithoutQueue: Mutant = {
       return function (_, waiter) {
         const { options } = this as unknown as { options: { store: StrongGroup } }
         return options.store.get(waiter.key)?.createRevision
+      }
+    })
+  },
+}
+
+const lockWithoutWrites: Mutant = {
+  name: 'a-lock-does-not-wait-for-earlier-writes',
+  invariant: 'RAFT-23',
+  withinSeeds: 20,
+  workload: 'lock-hunt',
+  apply(run) {
+    run.override(WritesUnderLocks.prototype, 'has', () => () => true)
+  },
+}
+
+/** A follower appends after a tail of an earlier term, because it compares only the index. */
+const staleTailStays: Mutant = {
+  name: 'a-follower-keeps-its-stale-tail',
+  invariant: 'RAFT-22',
+  withinSeeds: 20,
+  workload: 'term-hunt',
+  apply(run) {
+    run.override(RaftLog.prototype, 'accept', (original) => {
+      return function (this: RaftLog, previousIndex, previousTerm, entries) {
+        const term = Math.min(previousTerm, this.termAt(previousIndex) ?? previousTerm)
+        return original.call(this, previousIndex, term, entries)
       }
     })
   },
@@ -185,5 +213,7 @@ export const strongMutants: readonly Mutant[] = [
   emptiedVoterVotes,
   lockWithoutFencing,
   lockWithoutQueue,
+  lockWithoutWrites,
+  staleTailStays,
   deletionWithoutALook,
 ]

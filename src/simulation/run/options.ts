@@ -3,6 +3,7 @@ import type { RaftConfigOptions } from '../../node/config/config.js'
 import type { RaftSizes } from '../../structure/group/raft-sizes.js'
 import type { DiskProfile } from '../../virtual/disk/store.js'
 import type { NetworkProfile } from '../../virtual/network/conditions.js'
+import { withAmbushes } from '../faults/ambushes.js'
 import { drawFaultRates, drawFaults, type FaultRates, NO_FAULTS } from '../faults/draw-faults.js'
 import type { Fault, FaultKind } from '../faults/fault.js'
 import { drawRaftSizes } from '../strong/raft-sizes.js'
@@ -120,6 +121,12 @@ const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
 const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  const options = drawForWorkload(seed, workload)
+  const faults = withAmbushes(options, options.names.length, new SeededRandom(seed).fork('ambushes'))
+  return { ...options, faults }
+}
+
+function drawForWorkload(seed: number, workload: string): RunOptions {
   const random = new SeededRandom(seed).fork('options')
   const flood = workload === 'flood'
   const servers =
@@ -206,7 +213,9 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
   if (workload === 'saves' || workload === 'containers')
     return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
-  return workload === 'withdrawals' ? { ...rates, partition: Math.max(rates.partition, 4) } : rates
+  return workload === 'withdrawals' || workload === 'renames'
+    ? { ...rates, partition: Math.max(rates.partition, 4) }
+    : rates
 }
 
 /** Disks that keep what they had, yet take long for it, and messages that are faster than they are. */

@@ -1,3 +1,4 @@
+import { serverOfReplica } from '../../base/model/identity.js'
 import { SILENT_LINK_MS } from '../../mesh/link/open-link.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { MemberStatus } from '../../node/status/member-status.js'
@@ -5,6 +6,7 @@ import { isUndecided } from '../../state/partition/provisional.js'
 import { OBSERVE_EVERY_MS } from '../checkers/checker.js'
 import type { Server } from '../cluster/server.js'
 import type { Coverage } from '../coverage/coverage.js'
+import { ALL_PHASES } from '../faults/ambushes.js'
 import { FaultInjector } from '../faults/injector.js'
 import type { Mutant } from '../mutants/mutant.js'
 import type { RecordedTrace } from '../trace/recorder.js'
@@ -92,6 +94,7 @@ const STABLE_MS = 2_000
 async function phases(run: Run): Promise<void> {
   const { options, cluster } = run
   const injector = new FaultInjector(cluster)
+  springAmbushes(run, injector)
   const all = run.members.map(({ number }) => number)
   const starts = cluster.kernel.random.fork('starts')
   for (const server of run.members) {
@@ -123,6 +126,16 @@ async function phases(run: Run): Promise<void> {
   for (const checker of run.checkers) {
     checker.observe?.()
     checker.atEnd?.()
+  }
+}
+
+function springAmbushes({ coverage, options, probes }: Run, injector: FaultInjector): void {
+  for (const phase of ALL_PHASES) {
+    probes.on(phase, (event, server) => {
+      const sides = 'donor' in event ? [event.donor, event.receiver] : []
+      const opposite = sides.map((replica) => options.names.indexOf(serverOfReplica(replica)))
+      if (injector.phaseReached(phase, server, opposite)) coverage.count('ambush', phase)
+    })
   }
 }
 

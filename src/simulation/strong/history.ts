@@ -54,6 +54,11 @@ export class StrongHistory {
   readonly anchors = new Map<string, CreatedEntity>()
   readonly transfers = new Map<string, CreatedTransfer>()
   readonly lockSteps: LockStep[] = []
+  /** By lock, the last holder that wrote shared state under it. */
+  readonly lockWrites = new Map<
+    string,
+    { readonly holder: number; readonly group: string; readonly token: bigint }
+  >()
   /** True once something was acknowledged: from then on the mesh is founded for certain. */
   founded = false
   /** Operations that were acknowledged. */

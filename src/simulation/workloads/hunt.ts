@@ -91,6 +91,11 @@ export abstract class Hunt {
     this.heals.push(cutBetween(this.run, side, others))
   }
 
+  /** Cuts the network between two servers, which both still reach the others. */
+  protected cutApart(one: Server<MeshNode>, other: Server<MeshNode>): void {
+    this.heals.push(cutBetween(this.run, [one], [other]))
+  }
+
   protected heal(): void {
     for (const heal of this.heals.splice(0)) heal()
   }

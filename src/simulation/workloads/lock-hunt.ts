@@ -26,6 +26,24 @@ export const lockHunt: Workload = {
 
 class LockHunt extends Hunt {
   protected play(draw: SeededRandom): void {
+    if (draw.fork('scene').chance(0.3)) this.passAcrossACut(draw)
+    else this.loseALease(draw)
+  }
+
+  /** The lock passes by way of the leader between two followers that cannot send each other their writes. */
+  private passAcrossACut(draw: SeededRandom): void {
+    this.when(
+      () => this.leaders().find(({ status }) => status.committedInTerm),
+      (leader) => {
+        const [one, other] = draw.shuffle(this.run.cluster.servers.filter((each) => each !== leader.server))
+        this.cutApart(one!, other!)
+        for (const server of [one!, other!]) this.lock(server, 1)
+        this.after(draw.integer(1_000, 6_000), () => this.endRound())
+      },
+    )
+  }
+
+  private loseALease(draw: SeededRandom): void {
     const [holder, ...others] = draw.shuffle(this.run.cluster.servers)
     this.when(
       () => this.leaders().find(({ status }) => status.committedInTerm),

@@ -3,10 +3,13 @@ import type { Lock } from '../../base/model/lock.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { uuidV7 } from '../../base/util/uuid.js'
 import { SILENT_LINK_MS } from '../../mesh/link/open-link.js'
+import { inspect } from '../../node/inspect.js'
+import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { TransactionResult } from '../../structure/group/strong-store.js'
 import { EventKind } from '../../virtual/kernel/event.js'
 import type { Server } from '../cluster/server.js'
+import type { Fault } from '../faults/fault.js'
 import { losesStrongKeys } from '../run/for-backends.js'
 import { type Run, textOf } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
@@ -296,6 +299,7 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
   }
   const operation = async (held: Lock) => {
     act('granted', held)
+    requireEarlierWrite(asked, key, held)
     for (let step = 0; step < steps && !held.signal.aborted; step++) {
       await new Promise<void>((resolve) => {
         process?.schedule(LOCK_STEP_MS * 1000, EventKind.harness, resolve)
@@ -303,12 +307,39 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
       act('step', held)
     }
     act('ended', held)
+    if (!coreOf(node).isWritable) return
+    node.state.set(writeOf(holder), new Uint8Array(1))
+    run.strong.lockWrites.set(key, { holder, group: inspect(node).strongGroup, token: held.fencingToken })
   }
   const promise = node.locks.executeAtomic(key, operation, { timeoutMs })
   run.ask(server, `lock ${key}`, promise, (error) => {
     if (error !== undefined && !hasCode(error, LOCK_REFUSALS))
       run.fail('O2', `lock ${key}: ${textOf(error)}`, server.number)
   })
+}
+
+/** A holder has what its predecessor wrote under the lock, or is told that it may not (RAFT-23). */
+function requireEarlierWrite({ node, run, server }: Asked, key: string, held: Lock): void {
+  const last = run.strong.lockWrites.get(key)
+  const isPredecessor = last?.group === inspect(node).strongGroup && last.token < held.fencingToken
+  if (!isPredecessor || held.mayLackWrites || losesStrongKeys(run.options) || mayLoseWrites(run)) return
+  run.checked('RAFT-23')
+  if (node.state.get(writeOf(last.holder)) === undefined)
+    run.fail(
+      'RAFT-23',
+      `${server.name} holds lock ${key} without the write of holder ${last.holder}`,
+      server.number,
+    )
+}
+
+/** The loss of a write goes unreported once its replica has been folded. */
+function mayLoseWrites({ options }: Run): boolean {
+  const isForgetful = ({ kind }: Fault) => kind === 'restore' || kind === 'wipe' || kind === 'flip-bit'
+  return options.durability.includes('memory') || options.faults.some(isForgetful)
+}
+
+function writeOf(holder: number): string {
+  return `written-by-holder-${holder}`
 }
 
 function bytesOf(text: string): Uint8Array {

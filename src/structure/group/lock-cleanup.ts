@@ -1,7 +1,10 @@
+import { ConflictError, OverloadedError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { Operation } from '../kv/commands.js'
 import type { LeaseUse } from './lease-pool.js'
 import type { LockGates } from './lock-gates.js'
+import { intentKey } from './lock-keys.js'
 import type { StrongStore } from './strong-store.js'
 
 /** The delay before a failed removal is retried. */
@@ -13,6 +16,8 @@ export interface Waiter {
   readonly use: LeaseUse
   /** Whether the waiter's key is in the store. It is 'unknown' as long as a write may still put it there. */
   state: 'absent' | 'present' | 'unknown'
+  /** What a holder's release writes besides deleting the waiter. By default it only withdraws the intent. */
+  release?: readonly Operation[]
 }
 
 /**
@@ -52,19 +57,21 @@ export class LockCleanup {
 
   private async attempt(waiter: Waiter): Promise<void> {
     const { store, gates, logger, environment } = this.options
-    const { key, use, state } = waiter
+    const { key, use, state, release = [{ kind: 'delete', key: intentKey(key) }] } = waiter
     if (!use.lease.isValid()) return this.done(waiter)
     const { id } = use.lease
     const closeGate = state === 'unknown' ? [gates.put(id)] : []
     try {
       const { revision } = await store.transact(
-        { success: [...closeGate, { kind: 'delete', key }] },
+        { success: [...closeGate, { kind: 'delete', key }, ...release] },
         { timeoutMs: TRY_MS },
       )
       if (state === 'unknown') gates.moved(id, revision)
       this.done(waiter)
     } catch (error) {
       logger.debug({ key, error }, 'a lock is not released yet')
+      // A full store refuses the holder's position, which must not keep the lock held.
+      if (error instanceof OverloadedError || error instanceof ConflictError) waiter.release = []
       if (this.stopped) return this.done(waiter)
       this.pending.set(
         waiter,

@@ -11,21 +11,26 @@ import {
   OutcomeUnknownError,
   OverloadedError,
 } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import type { Lock, LockOptions } from '../../base/model/lock.js'
 import type { Logger } from '../../base/model/logger.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { Deadline, pause } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import type { Operation } from '../kv/commands.js'
 import type { LeasePool, LeaseUse } from './lease-pool.js'
 import { LockCleanup, type Waiter } from './lock-cleanup.js'
 import { LockGates } from './lock-gates.js'
-import { gateKey, lockPrefix } from './lock-keys.js'
+import { gateKey, intentKey, lockPrefix } from './lock-keys.js'
+import { type GuardedWrites, type HolderPosition, LockRecords, removalsOf } from './lock-records.js'
 import type { StrongStore } from './strong-store.js'
 
 export const DEFAULT_LOCK_TIMEOUT_MS = 10_000
 export const MAX_LOCK_TIMEOUT_MS = 24 * 60 * 60 * 1000
 const GRANT_RETRY_MS = 100
+/** How long a release waits for the journal. After that, the next holder is told that writes may be missing. */
+const NUMBERING_TIMEOUT_MS = 10_000
 /** Locks that one server holds, waits for or still has to release. */
 export const MAX_LOCAL_LOCKS = 512
 
@@ -33,7 +38,17 @@ export interface LocksOptions {
   readonly store: StrongStore
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly leases: LeasePool
+  readonly writes: GuardedWrites
   readonly logger: Logger
+}
+
+/** A waiter that has reached the head of its queue, and has the writes of the earlier holders. */
+interface Grant {
+  readonly waiter: Waiter
+  readonly fencingToken: bigint
+  readonly mayLackWrites: boolean
+  /** The keys of the records that this holder has dealt with, which its release removes. */
+  readonly stale: readonly string[]
 }
 
 interface Holding {
@@ -53,18 +68,21 @@ const holdings = new AsyncLocalStorage<Holding>()
  * Fair mesh-wide locks, following etcd's recipe (clientv3/concurrency Mutex) and Burrows 2006 (Chubby) for leases
  * and sequencers. Each waiter is a key under its server's lease. The oldest waiter holds the lock, and every other
  * one watches only its predecessor. A server that dies loses its lease, and with it its locks and its places in the
- * queues.
+ * queues. A holder sees what earlier holders wrote to the replicated state (lock-records.ts).
  */
 export class Locks {
   private readonly deadlines = new Set<Deadline>()
   private readonly gates: LockGates
   private readonly cleanup: LockCleanup
+  private readonly records: LockRecords
+  private trimmedForLease = 0
   private active = 0
   private waiters = 0
   private stopped = false
 
   constructor(private readonly options: LocksOptions) {
     this.gates = new LockGates(options.store)
+    this.records = new LockRecords(options.store)
     this.cleanup = new LockCleanup({ ...options, gates: this.gates })
   }
 
@@ -96,8 +114,8 @@ export class Locks {
     }
     this.active += 1
     try {
-      const { waiter, fencingToken } = await this.acquire(key, timeoutMs, options.signal)
-      return await this.run({ locks: this, key, active: true, within }, waiter, fencingToken, operation)
+      const grant = await this.acquire(key, timeoutMs, options.signal)
+      return await this.run({ locks: this, key, active: true, within }, grant, operation)
     } finally {
       this.active -= 1
     }
@@ -112,38 +130,66 @@ export class Locks {
 
   private async run<T>(
     holding: Holding,
-    waiter: Waiter,
-    fencingToken: bigint,
+    grant: Grant,
     operation: (lock: Lock) => Promise<T> | T,
   ): Promise<T> {
+    const { key } = holding
+    const { fencingToken, mayLackWrites, waiter } = grant
     const controller = new AbortController()
     const { lease } = waiter.use
     const unlisten = lease.onLost((reason) => controller.abort(reason))
+    const end = this.options.writes.begin()
     try {
-      const lock = Object.freeze(jsonSafe({ key: holding.key, fencingToken, signal: controller.signal }))
+      const lock = Object.freeze(jsonSafe({ key, fencingToken, mayLackWrites, signal: controller.signal }))
       const result = await holdings.run(holding, async () => operation(lock))
       if (lease.isValid()) return result
-      throw new LockLostError(`lock ${JSON.stringify(holding.key)} was lost while the operation ran`)
+      throw new LockLostError(`lock ${JSON.stringify(key)} was lost while the operation ran`)
     } finally {
       holding.active = false
       unlisten()
+      if (lease.isValid() && !this.stopped) waiter.release = await this.release(key, grant, end())
       await this.cleanup.remove(waiter)
     }
   }
 
-  private async acquire(
+  /** Returns the writes of a release. Without a position, the intent stays behind and warns the next holder. */
+  private async release(
     key: string,
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-  ): Promise<{ waiter: Waiter; fencingToken: bigint }> {
-    const expired = () =>
-      new LockTimeoutError(`lock ${JSON.stringify(key)} was not acquired within ${timeoutMs} ms`)
+    { stale, waiter }: Grant,
+    numbered: Promise<HolderPosition | undefined>,
+  ): Promise<Operation[]> {
+    const { environment, logger } = this.options
+    const expired = () => new Error(`the journal took more than ${NUMBERING_TIMEOUT_MS} ms`)
+    const deadline = new Deadline({ environment, timeoutMs: NUMBERING_TIMEOUT_MS, expired })
+    this.deadlines.add(deadline)
+    try {
+      const position = await deadline.wait(numbered)
+      const removals = removalsOf([intentKey(waiter.key), ...stale])
+      return position ? [...removals, ...this.records.record(key, position)] : removals
+    } catch (error) {
+      logger.warn({ key, error }, 'a lock is released before its writes can be replicated')
+      return []
+    } finally {
+      this.deadlines.delete(deadline)
+      deadline.dispose()
+    }
+  }
+
+  private async acquire(key: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<Grant> {
+    const lagging = new Set<string>()
+    const expired = () => {
+      const why =
+        lagging.size > 0
+          ? `: what an earlier holder wrote on ${[...lagging].join(', ')} has not arrived. Bring that server back, or retire it`
+          : ''
+      return new LockTimeoutError(`lock ${JSON.stringify(key)} was not acquired within ${timeoutMs} ms${why}`)
+    }
     const deadline = new Deadline({ environment: this.options.environment, timeoutMs, signal, expired })
     this.deadlines.add(deadline)
     try {
       for (;;) {
-        const acquired = await this.attempt(lockPrefix(key), deadline)
-        if (acquired !== undefined) return acquired
+        const grant = await this.attempt(key, deadline, lagging)
+        if (grant !== undefined) return grant
       }
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError)) throw error
@@ -155,16 +201,19 @@ export class Locks {
   }
 
   /** Returns undefined if the lease was lost while waiting. The caller then queues again with a new lease. */
-  private async attempt(prefix: string, deadline: Deadline) {
+  private async attempt(key: string, deadline: Deadline, lagging: Set<string>): Promise<Grant | undefined> {
     deadline.restMs()
+    const prefix = lockPrefix(key)
     const use = await this.useLease(deadline)
     const { lease } = use
     const waiter: Waiter = { key: `${prefix}${lease.id}-${++this.waiters}`, use, state: 'absent' }
     try {
       await this.enter(waiter, deadline)
+      this.trimOncePer(lease.id)
       const revision = await this.turn(prefix, waiter, deadline)
+      const inherited = revision === undefined ? undefined : await this.catchUp(key, deadline, lagging)
       // Check the lease after the last wait, so that the operation begins in the same turn as the check.
-      if (revision !== undefined && lease.isValid()) return { waiter, fencingToken: BigInt(revision) }
+      if (inherited && lease.isValid()) return { waiter, fencingToken: BigInt(revision!), ...inherited }
     } catch (error) {
       void this.cleanup.remove(waiter)
       // The state machine may have refused the write because the lease has expired.
@@ -176,6 +225,49 @@ export class Locks {
     void this.cleanup.remove(waiter)
     await deadline.wait(lease.verify())
     return undefined
+  }
+
+  /** Waits for the writes of the earlier holders. `lagging` names the servers whose writes it is waiting for. */
+  private async catchUp(
+    key: string,
+    deadline: Deadline,
+    lagging: Set<string>,
+  ): Promise<Pick<Grant, 'mayLackWrites' | 'stale'>> {
+    const { writes } = this.options
+    const orphans = this.records.orphans(key)
+    let isAnyLost = false
+    const positions = this.records.positions(key)
+    for (const position of positions) {
+      if (writes.has(position)) continue
+      if (this.records.isLost(position)) {
+        isAnyLost = true
+        continue
+      }
+      const server = serverOfReplica(position.replica)
+      const waiting = new AbortController()
+      lagging.add(server)
+      try {
+        if (!(await deadline.wait(writes.arrival(position, waiting.signal)))) this.records.markLost(position)
+      } finally {
+        waiting.abort()
+      }
+      lagging.delete(server)
+      isAnyLost ||= this.records.isLost(position)
+    }
+    const obsolete = positions.filter(({ replica }) => writes.isObsolete(replica))
+    return {
+      mayLackWrites: isAnyLost || orphans.length > 0,
+      stale: [...orphans, ...obsolete.map(({ key }) => key)],
+    }
+  }
+
+  /** Only a lost lease leaves orphans behind, and its server then needs a new one. */
+  private trimOncePer(lease: number): void {
+    if (this.trimmedForLease === lease) return
+    this.trimmedForLease = lease
+    this.records
+      .trim()
+      .catch((error) => this.options.logger.debug({ error }, 'old lock intents stay for now'))
   }
 
   /**
@@ -217,7 +309,10 @@ export class Locks {
           this.options.store.transact(
             {
               comparisons: [{ key: gateKey(id), target: 'mod-revision', operator: '=', operand }],
-              success: [{ kind: 'put', key, value: new Uint8Array(0), lease: id }],
+              success: [
+                { kind: 'put', key, value: new Uint8Array(0), lease: id },
+                { kind: 'put', key: intentKey(key), value: new Uint8Array(0), lease: 0 },
+              ],
             },
             { timeoutMs },
           ),

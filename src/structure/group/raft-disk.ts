@@ -134,14 +134,20 @@ export class RaftDisk {
     return { epoch: group.epoch, term: hardState.term, vote: hardState.vote, lastIndex, lastTerm }
   }
 
+  /** Undefined if the entry is compacted or does not exist. */
+  termAt(index: number): number | undefined {
+    const { entries } = this
+    return index === this.base.index ? this.base.term : entries[index - (entries[0]?.index ?? 0)]?.term
+  }
+
   /** Whether the disk holds everything that the watermark promised. If not, the disk is an older copy. */
   keeps({ epoch, term, vote, lastIndex, lastTerm }: RaftWatermark): boolean {
-    const { entries, group, hardState } = this
+    const { group, hardState } = this
     if (group.epoch !== epoch) return group.epoch > epoch
     if (hardState.term < term) return false
     if (hardState.term === term && vote !== undefined && hardState.vote !== vote) return false
     if (lastIndex <= this.base.index) return true
-    return entries[lastIndex - (entries[0]?.index ?? 0)]?.term === lastTerm
+    return this.termAt(lastIndex) === lastTerm
   }
 
   /** Where the log begins. */

@@ -15,7 +15,10 @@ export class RaftReports {
   /** Call before the disk takes note of the entries. */
   persisting({ entries }: Ready): void {
     const from = entries[0]?.index
-    if (from !== undefined && from <= this.disk.lastIndex) this.probe.logTruncated?.({ from })
+    if (from === undefined) return
+    if (from <= this.disk.lastIndex) this.probe.logTruncated?.({ from })
+    const previousTerm = this.disk.termAt(from - 1)
+    if (previousTerm !== undefined) this.probe.logAppended?.({ group: this.group, previousTerm, entries })
   }
 
   roleChanged({ leader, role, term }: SoftState): void {

@@ -4,6 +4,7 @@ import { type ItemNames, RenamedIds } from '../../base/model/items/item-names.js
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { LeasePool } from '../group/lease-pool.js'
+import type { GuardedWrites } from '../group/lock-records.js'
 import { Locks } from '../group/locks.js'
 import { DEFAULT_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../group/node-lease.js'
 import type { StrongStore } from '../group/strong-store.js'
@@ -36,6 +37,8 @@ export interface RegistryOptions {
   readonly hostsOf: (world: string) => readonly string[]
   /** Gets ANCHOR_* and TRANSFER_* events from `start` on, in order. Must not throw. */
   readonly onEvent: (event: SyncEvent) => void
+  /** The replicated data that locks order. */
+  readonly writes: GuardedWrites
   readonly logger: Logger
   /** The time to live of the leases behind locks and transfer ownership. Default `DEFAULT_LEASE_TTL_MS`. */
   readonly leaseTtlMs?: number
@@ -75,7 +78,7 @@ export function createRegistry(options: RegistryOptions): Registry {
   if (!(ttlMs >= MIN_LEASE_TTL_MS))
     throw new InvalidArgumentError(`leaseTtlMs: at least ${MIN_LEASE_TTL_MS}, got ${ttlMs}`)
   const leases = new LeasePool({ store, environment, logger, ttlMs })
-  const locks = new Locks({ store, environment, leases, logger })
+  const locks = new Locks({ store, environment, leases, writes: options.writes, logger })
   // The index must watch the store before the feed does, so that a listener can find a newly created anchor.
   const places = new AnchorPlaces(store)
   const feed = new RegistryFeed({ store, logger })

@@ -13,9 +13,10 @@ import {
 import type { Lock, LockOptions } from '../../../src/base/model/lock.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { LeasePool } from '../../../src/structure/group/lease-pool.js'
+import { MAX_ORPHANED_INTENTS } from '../../../src/structure/group/lock-records.js'
 import { Locks, MAX_LOCAL_LOCKS } from '../../../src/structure/group/locks.js'
 import { FakeWorld } from '../../mesh/link/fake-environment.js'
-import { type Fault, MemoryGroup, type MemoryStore } from './memory-store.js'
+import { type Fault, MemoryGroup, type MemoryStore, NO_WRITES } from './memory-store.js'
 
 const TTL_MS = 3_000
 
@@ -34,7 +35,11 @@ class LockWorld {
     const environment = this.world.environment()
     const store = this.group.client(name)
     const leases = new LeasePool({ store, environment, logger: silentLogger, ttlMs: TTL_MS })
-    return { store, leases, locks: new Locks({ store, environment, leases, logger: silentLogger }) }
+    return {
+      store,
+      leases,
+      locks: new Locks({ store, environment, leases, writes: NO_WRITES, logger: silentLogger }),
+    }
   }
 
   pass(ms: number): Promise<void> {
@@ -454,4 +459,23 @@ t.test('a holder whose machine was suspended knows when it wakes that its lease 
   t.equal(held[0]?.signal.aborted, true)
   await world.pass(200)
   await outcome
+})
+
+t.test('the intents of interrupted holders are bounded, and the oldest are forgotten', async (t) => {
+  const world = new LockWorld()
+  const server = world.server('a')
+  for (let number = 0; number < MAX_ORPHANED_INTENTS + 200; number++) {
+    const key = `lock-intent/lot-${number}/7-${number}`
+    void server.store.transact({ success: [{ kind: 'put', key, value: new Uint8Array(0), lease: 0 }] })
+    await world.pass(20)
+  }
+  world.begin(server, 'other', () => undefined)
+  await world.pass(1_000)
+  t.equal(server.store.list('lock-intent/').length, MAX_ORPHANED_INTENTS)
+  const runs = ['lot-199', 'lot-200'].map((key) => world.begin(server, key, (lock) => lock.mayLackWrites))
+  await world.pass(1_000)
+  t.same(
+    runs.map(({ result }) => result),
+    [false, true],
+  )
 })

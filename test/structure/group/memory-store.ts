@@ -1,5 +1,6 @@
 import { ConflictError, NoQuorumError, OutcomeUnknownError } from '../../../src/base/model/errors.js'
 import type { Environment } from '../../../src/base/ports/environment.js'
+import type { GuardedWrites } from '../../../src/structure/group/lock-records.js'
 import type {
   ListPart,
   StrongChange,
@@ -238,4 +239,12 @@ export class MemoryStore implements StrongStore {
 
 function refusal(result: Result): Error {
   return new ConflictError(result.status === 'refused' ? result.reason : result.status)
+}
+
+/** For locks that guard no replicated data. */
+export const NO_WRITES: GuardedWrites = {
+  begin: () => async () => undefined,
+  has: () => true,
+  arrival: async () => true,
+  isObsolete: () => false,
 }

@@ -2,7 +2,7 @@ import type { SyncEvent } from '../../../src/base/model/event.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { createRegistry, type Registry } from '../../../src/structure/registry/registry.js'
 import { FakeWorld } from '../../mesh/link/fake-environment.js'
-import { MemoryGroup, type MemoryStore } from '../group/memory-store.js'
+import { MemoryGroup, type MemoryStore, NO_WRITES } from '../group/memory-store.js'
 
 export interface RegistryServer extends Registry {
   readonly serverId: string
@@ -29,6 +29,7 @@ export class RegistryMesh {
       liveServers: () => this.live,
       hostsOf: (world) => this.live.filter((server) => this.hosts.get(world)?.has(server)),
       onEvent: (event) => events.push(event),
+      writes: NO_WRITES,
       logger: silentLogger,
       leaseTtlMs: 3_000,
     })

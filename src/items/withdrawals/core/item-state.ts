@@ -19,6 +19,8 @@ export class ItemState {
   readonly waiting: WaitingWithdrawal[] = []
   /** Since when an explained overdraw has been visible. */
   overdrawnSinceMs: number | undefined
+  /** Since when a covered withdrawal has been waiting for rivals that this server may not have heard of. */
+  coveredSinceMs: number | undefined
   /**
    * Each purpose borrows separately, so that a refused reserve does not delay a debt. All three are created lazily,
    * because most items never borrow.

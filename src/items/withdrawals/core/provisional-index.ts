@@ -1,7 +1,7 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { CellKind } from '../../../state/model/cell.js'
-import type { EntryRow } from '../../../state/model/rows.js'
+import { type EntryRow, NO_CELL } from '../../../state/model/rows.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import {
@@ -129,6 +129,14 @@ export class ProvisionalIndex {
     const { table, own } = this.partition
     const entry = table.findNamespace(CellKind.provisional, storage)?.entries.get(id)
     return entry !== undefined && own.pendingObject(entry) !== undefined
+  }
+
+  /** The sequence number of the withdrawal's cell, or infinity while this replica has not numbered it. */
+  numberOf({ storage, id }: ProvisionalWithdrawal): number {
+    const { ownReplica, table } = this.partition
+    const entry = table.findNamespace(CellKind.provisional, storage)?.entries.get(id)
+    const cell = entry === undefined ? NO_CELL : table.findCell(entry, ownReplica.index)
+    return cell === NO_CELL ? Number.POSITIVE_INFINITY : table.numberOf(cell)
   }
 
   private get self(): ReplicaId {

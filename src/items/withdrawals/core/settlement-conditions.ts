@@ -27,6 +27,11 @@ export interface SettlementConditions {
    * only its own cells, and appears to owe everything it borrowed until those grants arrive.
    */
   knowsGrants(): boolean
+  /**
+   * Whether every known server has acknowledged this replica's writes up to `number`. This server has then most likely
+   * received the withdrawals that they made before.
+   */
+  isHeldByAll(number: number): boolean
 }
 
 /** The conditions of a mesh in which no server has lost state or changed incarnation. */
@@ -36,4 +41,5 @@ export const ALL_CERTAIN: SettlementConditions = {
   isSuperseded: () => false,
   knowsNames: () => true,
   knowsGrants: () => true,
+  isHeldByAll: () => true,
 }

@@ -50,8 +50,11 @@ export type { WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
 /** After so long a conflict is decided by the order of ids, whatever resolvers say. */
 export const RESOLVER_PATIENCE_MS = 10_000
+/** With a resolver, a confirmation waits this long for servers that may hold a rival withdrawal. */
+const RIVAL_PATIENCE_MS = 3_000
 /** Entries scanned per tick for rights that remain under an item's former names. */
 const NAMES_PER_TICK = 1_024
+const NO_LOSERS: ReadonlySet<string> = new Set()
 
 /**
  * Withdrawals of one partition: backed by rights at once, or provisional and settled later. A pure state machine: calls
@@ -377,44 +380,61 @@ export class Settlement {
     if (!this.conditions.isCertain()) return
     const entry = this.entries.current(changed)
     if (entry !== changed) this.waiting.rename(changed, entry, nowMs)
-    this.confirmCovered(entry, nowMs)
-    this.compensateLosers(entry, nowMs)
-    // The rights returned by a compensation may cover other withdrawals.
-    this.confirmCovered(entry, nowMs)
+    this.debts.gather(entry)
+    // A known conflict goes to the resolver first. Otherwise the faster borrower would win it.
+    this.confirmCovered(entry, this.compensateLosers(entry, nowMs), nowMs)
     this.waiting.make(entry, (amount, alsoWrite) => this.takeOut(entry, amount, alsoWrite))
     this.borrow(entry, nowMs)
     if (!this.claims.isEmpty) this.borrowForClaims(entry, nowMs)
   }
 
-  /** Confirms what the rights that are here now cover. */
-  private confirmCovered(entry: EntryRow, nowMs: number): void {
+  /** Confirms what the rights that are here now cover, except the losers of a conflict. */
+  private confirmCovered(entry: EntryRow, losers: ReadonlySet<string>, nowMs: number): void {
     this.debts.gather(entry)
-    for (const each of this.entries.former(entry)) this.confirmIn(each, nowMs)
-    this.confirmIn(entry, nowMs)
+    for (const each of this.entries.former(entry)) this.confirmIn(each, losers, nowMs)
+    this.confirmIn(entry, losers, nowMs)
   }
 
   /** Confirms the covered withdrawals of one entry, lowest id first. */
-  private confirmIn(entry: EntryRow, nowMs: number): void {
+  private confirmIn(entry: EntryRow, losers: ReadonlySet<string>, nowMs: number): void {
     if (!this.index.hasUndecided(entry)) return
     this.debts.coverFormer(entry)
     for (const [maker, made] of this.debts.undecided(entry)) {
       let covered: Quantity = -this.debts.of(entry, maker)
       for (const { amount } of made) covered = addQuantities(covered, amount)
       for (const withdrawal of made) {
+        if (losers.has(withdrawal.id)) continue
         covered = subtractQuantities(covered, withdrawal.amount)
         if (covered < 0) break
+        if (this.awaitsRivals(entry, withdrawal, nowMs)) return
         this.close(withdrawal, 'confirmed', undefined, nowMs)
       }
     }
+    const state = this.items.get(entry)
+    if (state) state.coveredSinceMs = undefined
   }
 
-  private compensateLosers(entry: EntryRow, nowMs: number): void {
+  /**
+   * Links return one by one after a split, so rights can arrive before a rival's withdrawal does. Where the application
+   * has chosen who wins, a confirmation therefore waits a moment for the servers that have not been heard since.
+   */
+  private awaitsRivals(entry: EntryRow, withdrawal: ProvisionalWithdrawal, nowMs: number): boolean {
+    if (this.resolver === lowerIdResolver || withdrawal.replica !== this.partition.ownReplica.replica)
+      return false
+    if (this.conditions.isHeldByAll(this.index.numberOf(withdrawal))) return false
+    const state = this.items.of(entry, nowMs)
+    state.coveredSinceMs ??= nowMs
+    return nowMs - state.coveredSinceMs < RIVAL_PATIENCE_MS
+  }
+
+  /** Compensates or parks this server's losers of a visible overdraw. Returns the ids of all losers. */
+  private compensateLosers(entry: EntryRow, nowMs: number): ReadonlySet<string> {
     const overdraw = this.debts.overdraw(entry)
     const state = overdraw > 0 ? this.items.of(entry, nowMs) : this.items.get(entry)
-    if (!state) return
+    if (!state) return NO_LOSERS
     if (overdraw === 0) {
       state.overdrawnSinceMs = undefined
-      return
+      return NO_LOSERS
     }
     state.overdrawnSinceMs ??= nowMs
     const isPatient = nowMs - state.overdrawnSinceMs < RESOLVER_PATIENCE_MS
@@ -429,6 +449,7 @@ export class Settlement {
       if (requiresPerson(this.resolver, loser, rival)) this.close(loser, 'parked', undefined, nowMs)
       else this.compensate(this.index.itemEntry(loser), loser, nowMs)
     }
+    return new Set(losers.map(({ id }) => id))
   }
 
   private compensate(entry: EntryRow, loser: ProvisionalWithdrawal, nowMs: number): void {

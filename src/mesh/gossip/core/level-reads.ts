@@ -289,17 +289,20 @@ function takeAnswer(round: Round, server: string, parts: readonly PartitionRows[
 }
 
 /**
- * Whether the local state includes every write that the answers reported. Reaching the sequence numbers is not
- * enough, because overwritten cells may be missing until the horizon is reached too (invariant D3).
+ * Whether the partition includes a replica's writes up to `number`. Reaching the sequence number is not enough,
+ * because overwritten cells may be missing until the horizon is reached too (invariant D3).
  */
+export function hasWritesUpTo(partition: Partition, replica: ReplicaId, number: number): boolean {
+  const state = partition.replica(replica)
+  // A released replica's cells are included in those of its successor, which held them all.
+  if (state === undefined) return partition.folds.isReleased(replica)
+  return state.known >= number && isComplete(state)
+}
+
+/** Whether the local state includes every write that the answers reported. */
 function hasReached(round: Round): boolean {
   const { partition, points } = round
-  const isThere = (replica: ReplicaId) => {
-    const state = partition.replica(replica)
-    // A released replica's cells are included in those of its successor, which held them all.
-    if (state === undefined && partition.folds.isReleased(replica)) return true
-    return state !== undefined && state.known >= points.get(replica)! && isComplete(state)
-  }
+  const isThere = (replica: ReplicaId) => hasWritesUpTo(partition, replica, points.get(replica)!)
   if (round.behind !== undefined && !isThere(round.behind)) return false
   for (const replica of points.keys()) {
     if (isThere(replica)) continue

@@ -24,6 +24,7 @@ class Incarnation {
       knowsFormer: () => conditions.knowsFormer,
       isSuperseded: (other) => conditions.superseded.has(other),
       knowsNames: () => true,
+      isHeldByAll: () => true,
       knowsGrants: () => conditions.knowsGrants,
     }
     this.settlement = new Settlement(partition, undefined, asked)

@@ -1,0 +1,99 @@
+import { ReadLevelNotReachedError } from '../../base/model/errors.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import type { DurableState } from '../../durable/commit/durable-state.js'
+import { hasWritesUpTo } from '../../mesh/gossip/core/level-reads.js'
+import type { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { GuardedWrites, HolderPosition } from '../../structure/group/lock-records.js'
+import type { Consistency } from './consistency.js'
+
+/** How long a holder waits for gossip before it finds out whether the writes that it lacks still exist. */
+const PATIENCE_MS = 1_500
+
+export interface WritesUnderLocksOptions {
+  readonly durableState: DurableState
+  readonly consistency: Consistency
+  readonly view: MeshView
+  readonly scheduler: Scheduler
+}
+
+/** Gives locks the positions of this server's writes, and waits for those of earlier holders. */
+export class WritesUnderLocks implements GuardedWrites {
+  constructor(private readonly options: WritesUnderLocksOptions) {}
+
+  begin(): () => Promise<HolderPosition | undefined> {
+    const { durableState } = this.options
+    const partitions = durableState.partitions.byName
+    const before = new Map([...partitions].map(([name, { ownReplica }]) => [name, ownReplica.known]))
+    const startedAs = durableState.incarnation.replica
+    return async () => {
+      const numbered = [...partitions.values()].map((each) => durableState.groupOf(each).numbered.wait())
+      const positions = await Promise.all(numbered)
+      const { replica } = durableState.incarnation
+      if (replica !== startedAs) throw new Error('the server took a new incarnation while it held the lock')
+      const own = positions.filter((position) => position.replica === replica && position.number > 0)
+      if (own.every(({ number, partition }) => number <= (before.get(partition) ?? 0))) return undefined
+      return { replica, numbers: own.map(({ number, partition }) => [partition, number]) }
+    }
+  }
+
+  has(position: HolderPosition): boolean {
+    return this.lagging(position) === undefined
+  }
+
+  async arrival(position: HolderPosition, signal: AbortSignal): Promise<boolean> {
+    const done = new AbortController()
+    const ended = AbortSignal.any([signal, done.signal])
+    try {
+      await Promise.race([
+        this.options.consistency.whenMerged(() => this.has(position), ended),
+        this.whenNoMoreCanCome(position, ended),
+      ])
+      return this.has(position)
+    } finally {
+      done.abort()
+    }
+  }
+
+  isObsolete(replica: ReplicaId): boolean {
+    return this.options.durableState.partitions.shared.folds.isReleased(replica)
+  }
+
+  /**
+   * Resolves when the writer has gone for good, or when this server holds all that the writer's journal does. Without
+   * this, writes that were lost with a disk would block the lock for ever. A writer that is merely away may return with
+   * them, so the wait goes on.
+   */
+  private async whenNoMoreCanCome(position: HolderPosition, signal: AbortSignal): Promise<void> {
+    const { consistency, durableState, scheduler, view } = this.options
+    const { replica } = position
+    await pause(scheduler, PATIENCE_MS, signal)
+    for (let partition = this.lagging(position); partition; partition = this.lagging(position)) {
+      if (view.isFormer(replica) || replica === durableState.incarnation.replica) return
+      const read = {
+        level: 'STRONG',
+        from: serverOfReplica(replica),
+        timeoutMs: PATIENCE_MS,
+        signal,
+      } as const
+      try {
+        if (await consistency.read(partition, read, () => this.lagging(position) === partition)) return
+      } catch (error) {
+        if (!(error instanceof ReadLevelNotReachedError)) throw error
+      }
+    }
+  }
+
+  /** Returns a partition in which writes are missing. A world counts only while both servers host it. */
+  private lagging({ numbers, replica }: HolderPosition): Partition | undefined {
+    const { durableState, view } = this.options
+    for (const [name, number] of numbers) {
+      const partition = durableState.partitions.byName.get(name)
+      if (!partition || partition.takes === 'nothing' || hasWritesUpTo(partition, replica, number)) continue
+      if (!view.isKnownNotToHost(serverOfReplica(replica), name)) return partition
+    }
+    return undefined
+  }
+}

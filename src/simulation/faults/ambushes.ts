@@ -1,0 +1,74 @@
+/**
+ * Most phases of a protocol last milliseconds, so a fault at a random time almost never meets them. An ambush waits for
+ * a phase, and then strikes the server that is in it or the server on the other side.
+ */
+
+import type { ProbeEventName } from '../../base/ports/probe.js'
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { Fault } from './fault.js'
+
+const WITHDRAWING = ['rightsRequested', 'rightsAnswered', 'withdrawalDecided'] as const
+const JOURNALLING = ['journalSnapshotWritten', 'horizonReached', 'startupGraceOver'] as const
+const FOLDING = ['foldBegun', 'foldReleased'] as const
+const REPLICATING_A_LOG = ['leaderElected', 'logTruncated', 'logCompacted', 'snapshotInstalled'] as const
+
+/** The phases that each workload reaches. */
+const PHASES = {
+  mixed: [...JOURNALLING, ...FOLDING],
+  withdrawals: [...WITHDRAWING, ...FOLDING],
+  renames: WITHDRAWING,
+  checkpoints: [...WITHDRAWING, ...JOURNALLING],
+  saves: WITHDRAWING,
+  retries: WITHDRAWING,
+  chests: WITHDRAWING,
+  containers: ['itemsMoved', ...WITHDRAWING],
+  transfers: ['itemsMoved', 'leasesExpired', 'rightsAnswered'],
+  crossings: ['itemsMoved', 'rightsHandedOver', 'hostingChanged'],
+  worlds: ['rightsHandedOver', 'handOverEnded', 'hostingChanged'],
+  membership: [...FOLDING, 'rightsHandedOver'],
+  strong: [...REPLICATING_A_LOG, 'leasesExpired'],
+} as const satisfies Record<string, readonly ProbeEventName[]>
+
+export type Phase = (typeof PHASES)[keyof typeof PHASES][number]
+export const ALL_PHASES: readonly Phase[] = [...new Set(Object.values(PHASES).flat())]
+
+const BLOWS = ['cut', 'power', 'slow-disk', 'slow-disk-then-power'] as const
+
+export interface Ambush {
+  readonly kind: 'ambush'
+  /** The server that is struck. */
+  readonly server: number
+  readonly phase: Phase
+  /** Whether `server` is the one that reaches the phase, or is struck when another one does. */
+  readonly side: 'here' | 'opposite'
+  readonly blow: (typeof BLOWS)[number]
+  /** The time between the phase and the blow, so that the blow also meets the messages and writes that follow. */
+  readonly afterMs: number
+  readonly forMs: number
+}
+
+/** Adds ambushes to half of the runs that have faults. */
+export function withAmbushes(
+  run: { readonly workload: string; readonly faults: readonly Fault[]; readonly safetyMs: number },
+  servers: number,
+  random: SeededRandom,
+): readonly Fault[] {
+  const phases: readonly Phase[] | undefined = PHASES[run.workload as keyof typeof PHASES]
+  if (phases === undefined || run.faults.length === 0 || random.chance(0.5)) return run.faults
+  const firstId = Math.max(...run.faults.map(({ id }) => id)) + 1
+  const ambushes = Array.from(
+    { length: random.integer(2, 8) },
+    (_, index): Fault => ({
+      id: firstId + index,
+      atMs: random.integer(0, Math.floor(run.safetyMs / 2)),
+      kind: 'ambush',
+      server: random.integer(0, servers - 1),
+      phase: random.pick(phases),
+      side: random.pick(['here', 'opposite'] as const),
+      blow: random.pick(BLOWS),
+      afterMs: random.pick([0, 0, 2, 20]),
+      forMs: random.pick([300, 2_000, 6_000]),
+    }),
+  )
+  return [...run.faults, ...ambushes]
+}

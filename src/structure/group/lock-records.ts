@@ -1,0 +1,130 @@
+/**
+ * A lock is granted by the strong store, while the data that it guards travels by gossip. The records here close that
+ * gap. A holder that has written leaves its *position* when it releases the lock, and the next holder waits until it
+ * has those writes. Each waiter also leaves an *intent*, which its release removes. Unlike the waiter's own key, the
+ * intent is not attached to a lease, so one that outlives its waiter shows that a holder may have been interrupted.
+ */
+
+import { encodeMessage } from '../../base/codec/encode.js'
+import { expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import { decodeTuple } from '../../base/codec/safe-cbor.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { Operation } from '../kv/commands.js'
+import { STATE_MACHINE_LIMITS } from '../kv/limits.js'
+import { INTENT_PREFIX, intentKey, lockPrefix, positionPrefix, waiterOfIntent } from './lock-keys.js'
+import type { StrongStore } from './strong-store.js'
+
+/** How far one replica had written when it released a lock. */
+export interface HolderPosition {
+  readonly replica: ReplicaId
+  /** The replica's last sequence number in each partition. */
+  readonly numbers: readonly (readonly [partition: string, number: number])[]
+}
+
+interface RecordedPosition extends HolderPosition {
+  readonly key: string
+}
+
+/** The replicated data that locks order. */
+export interface GuardedWrites {
+  /**
+   * Begins a critical section. The returned function ends it, and resolves with this server's position once its writes
+   * are numbered, or with undefined if it wrote nothing. It rejects if the journal does not take the writes.
+   */
+  begin(): () => Promise<HolderPosition | undefined>
+  /** Whether the local state includes the position. */
+  has(position: HolderPosition): boolean
+  /** Resolves with true when the local state includes the position, and with false when those writes are lost. */
+  arrival(position: HolderPosition, signal: AbortSignal): Promise<boolean>
+  /** Whether every server has replaced the replica by a successor, so that nobody waits for it again. */
+  isObsolete(replica: ReplicaId): boolean
+}
+
+/** The intents of interrupted waiters that the store keeps. Beyond that, the oldest are forgotten. */
+export const MAX_ORPHANED_INTENTS = 1_024
+/** The stale records that one transaction removes. The rest of its operations belong to the release itself. */
+const MAX_REMOVALS = STATE_MACHINE_LIMITS.maxOperations - 8
+
+/** Reads and writes the positions and intents in the strong store. */
+export class LockRecords {
+  private recorded = 0
+  /** The keys of positions whose writes are lost. They stay in the store, since other locks share them. */
+  private readonly lost = new Set<string>()
+
+  constructor(private readonly store: StrongStore) {}
+
+  /** The positions that the next holder of the lock must wait for, with their keys. */
+  positions(lock: string): RecordedPosition[] {
+    return this.store.list(positionPrefix(lock)).map(({ key, value }) => ({ key, ...decodePosition(value) }))
+  }
+
+  isLost({ key }: RecordedPosition): boolean {
+    return this.lost.has(key)
+  }
+
+  /** Spares later holders on this server the wait for these writes. */
+  markLost({ key }: RecordedPosition): void {
+    for (const each of this.lost) if (this.store.get(each) === undefined) this.lost.delete(each)
+    this.lost.add(key)
+  }
+
+  /** The keys of the lock's intents whose waiters ended without a release. */
+  orphans(lock: string): string[] {
+    return this.orphansAt(intentKey(lockPrefix(lock))).map(({ key }) => key)
+  }
+
+  /**
+   * Replaces the replica's position. The keys of one replica ascend, and a write deletes only those below its own, so a
+   * release that commits late cannot lower the position.
+   */
+  record(lock: string, position: HolderPosition): Operation[] {
+    const from = `${positionPrefix(lock)}${position.replica}/`
+    const key = `${from}${ascending(this.store.revision)}-${ascending(++this.recorded)}`
+    return [
+      { kind: 'delete-range', from, to: key },
+      { kind: 'put', key, value: encodePosition(position), lease: 0 },
+    ]
+  }
+
+  /** Removes the oldest orphans of locks that nobody has taken again. Each lost lease can add some. */
+  async trim(): Promise<void> {
+    const orphans = this.orphansAt(INTENT_PREFIX).sort(
+      (left, right) => right.createRevision - left.createRevision,
+    )
+    const surplus = orphans.slice(MAX_ORPHANED_INTENTS).map(({ key }) => key)
+    while (surplus.length > 0)
+      await this.store.transact({ success: removalsOf(surplus.splice(0, MAX_REMOVALS)) })
+  }
+
+  private orphansAt(prefix: string) {
+    return this.store.list(prefix).filter(({ key }) => this.store.get(waiterOfIntent(key)) === undefined)
+  }
+}
+
+/** Deletes as many of the keys as fit into a release. The following holders delete the others. */
+export function removalsOf(keys: readonly string[]): Operation[] {
+  return keys.slice(0, MAX_REMOVALS).map((key) => ({ kind: 'delete', key }))
+}
+
+function ascending(number: number): string {
+  return number.toString(36).padStart(11, '0')
+}
+
+function encodePosition({ numbers, replica }: HolderPosition): Uint8Array {
+  return encodeMessage([replica, ...numbers.map((row) => [...row])])
+}
+
+function decodePosition(value: Uint8Array): HolderPosition {
+  const [replica, ...rows] = decodeTuple(value)
+  const { maxKeyLength } = STATE_MACHINE_LIMITS
+  return {
+    replica: expectString(replica, maxKeyLength, 'lock_position.replica'),
+    numbers: rows.map((row) => {
+      const [partition, number] = expectTuple(row, 2, 'lock_position.row')
+      return [
+        expectString(partition, maxKeyLength, 'lock_position.partition'),
+        expectUint(number, 'lock_position.number'),
+      ]
+    }),
+  }
+}
