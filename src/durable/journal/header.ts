@@ -16,7 +16,8 @@ import type { RandomSource } from '../../base/ports/environment.js'
  * records whose content imitates a frame.
  */
 export const HEADER_BYTES = 40
-export const FORMAT_VERSION = 1
+/** Version 2 has further records and fields, which version 1 would drop or misread. The framing is the same. */
+export const FORMAT_VERSION = 2
 
 const MAGIC = { segment: 'SILOJRNL', snapshot: 'SILOSNAP' } as const
 export type FileKind = keyof typeof MAGIC
@@ -28,7 +29,7 @@ export interface FileHeader {
 }
 
 export type ParsedHeader =
-  | { readonly kind: 'valid'; readonly header: FileHeader }
+  | { readonly kind: 'valid'; readonly header: FileHeader; readonly version: number }
   | { readonly kind: 'unknown-version'; readonly version: number }
   | { readonly kind: 'invalid' }
 
@@ -58,14 +59,14 @@ export function parseHeader(kind: FileKind, bytes: Uint8Array): ParsedHeader {
   if (magic.some((byte, position) => bytes[position] !== byte)) return { kind: 'invalid' }
   if (view.getUint32(12, true) !== crc32(bytes.subarray(0, 12))) return { kind: 'invalid' }
   const version = view.getUint32(8, true)
-  if (version !== FORMAT_VERSION) return { kind: 'unknown-version', version }
+  if (version < 1 || version > FORMAT_VERSION) return { kind: 'unknown-version', version }
   if (view.getUint32(36, true) !== crc32(bytes.subarray(0, 36))) return { kind: 'invalid' }
   const header = {
     number: Number(view.getBigUint64(16, true)),
     firstSequence: Number(view.getBigUint64(24, true)),
     mark: view.getUint32(32, true),
   }
-  return { kind: 'valid', header }
+  return { kind: 'valid', header, version }
 }
 
 function magicBytes(kind: FileKind): Uint8Array {

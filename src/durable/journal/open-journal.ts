@@ -1,7 +1,7 @@
 import type { Disk } from '../../base/ports/environment.js'
 import { DiskJournal } from './disk-journal.js'
 import { segmentName } from './file-names.js'
-import { HEADER_BYTES, newMark } from './header.js'
+import { FORMAT_VERSION, HEADER_BYTES, newMark } from './header.js'
 import type { JournalOptions, OpenedJournal, RecoveryReport } from './journal.js'
 import { type Recovered, recover } from './recovery.js'
 import { Replayer } from './replayer.js'
@@ -49,12 +49,19 @@ export async function openJournal(options: JournalOptions): Promise<OpenedJourna
   }
 }
 
-function prepareSegment(options: JournalOptions, recovered: Recovered): Promise<SegmentFile> {
+async function prepareSegment(options: JournalOptions, recovered: Recovered): Promise<SegmentFile> {
   const { environment, directory } = options
   const { last, nextSequence } = recovered
-  if (last !== undefined && last.goodBytes > 0) return SegmentFile.resume(environment.disk, directory, last)
+  let number = last?.number ?? 1
+  if (last !== undefined && last.goodBytes > 0) {
+    const resumed = await SegmentFile.resume(environment.disk, directory, last)
+    if (last.version === FORMAT_VERSION) return resumed
+    // New records go into a segment of the present version, by which an older program knows to refuse the directory.
+    await resumed.close()
+    number += 1
+  }
   return SegmentFile.create(environment.disk, directory, {
-    number: last?.number ?? 1,
+    number,
     firstSequence: nextSequence,
     mark: newMark(environment.random),
   })

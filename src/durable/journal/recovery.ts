@@ -23,6 +23,7 @@ export interface Recovered {
 interface LastSegment {
   readonly number: number
   readonly mark: number
+  readonly version: number
   /** Bytes up to the end of the last complete group; 0 when even the header was not finished. */
   readonly goodBytes: number
   /** Up to the last byte that is not zero; above `goodBytes` when a crash left a piece of a group. */
@@ -58,7 +59,13 @@ export async function recover(disk: Disk, directory: string, replayer: Replayer)
     nextSequence = end.nextSequence
     cleanStop = end.cleanStop
     replayBytes += end.goodBytes
-    last = { number, mark: end.mark, goodBytes: end.goodBytes, dataBytes: end.dataBytes }
+    last = {
+      number,
+      mark: end.mark,
+      version: end.version,
+      goodBytes: end.goodBytes,
+      dataBytes: end.dataBytes,
+    }
   }
   await replayer.flush()
   return { contents, snapshot, last, nextSequence, replayBytes, cleanStop }

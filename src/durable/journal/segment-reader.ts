@@ -16,6 +16,8 @@ export interface ExpectedSegment {
 export interface SegmentEnd {
   /** 0 when the header was not finished. */
   readonly mark: number
+  /** The format version in the header. */
+  readonly version: number
   readonly nextSequence: number
   readonly goodBytes: number
   /** The file without the zeros at its end: what lies between the good bytes and here was left by a crash. */
@@ -44,7 +46,14 @@ export async function readSegment(
     // The header is durable before the first frame is written, so a crash leaves nothing behind it.
     if (!expected.isLast || file.size > HEADER_BYTES)
       throw new JournalDamagedError({ file: path, offset: 0, detail: 'the file header is invalid' })
-    return { mark: 0, nextSequence: expected.sequence, goodBytes: 0, dataBytes: file.size, cleanStop: false }
+    return {
+      mark: 0,
+      version: 0,
+      nextSequence: expected.sequence,
+      goodBytes: 0,
+      dataBytes: file.size,
+      cleanStop: false,
+    }
   }
   const { header } = parsed
   if (header.number !== expected.number)
@@ -58,7 +67,7 @@ export async function readSegment(
     throw new JournalDamagedError({ file: path, offset: 24, detail })
   }
   const end = await new GroupReader(path, file, header.mark, expected, replayer).readAll()
-  return { ...end, mark: header.mark }
+  return { ...end, mark: header.mark, version: parsed.version }
 }
 
 class GroupReader {
@@ -84,7 +93,7 @@ class GroupReader {
     this.#dataBytes = file.size
   }
 
-  async readAll(): Promise<Omit<SegmentEnd, 'mark'>> {
+  async readAll(): Promise<Omit<SegmentEnd, 'mark' | 'version'>> {
     let offset = HEADER_BYTES
     while (offset < this.#file.size) {
       const frame = await this.#file.frameAt(offset, this.#mark)
