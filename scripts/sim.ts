@@ -6,6 +6,7 @@
  *   npm run sim -- --random --seconds 60       fresh seeds for a minute
  *   npm run sim -- mixed:60 --drawn-from abc   sixty seeds that this text gives: others for each text
  *   npm run sim -- mixed:60 strong:10          several workloads, from seed 1 on, in one process
+ *   npm run sim -- mixed:60 others:2           two seeds also of each workload that is not named
  *   npm run sim -- --past                      the seeds that once failed
  *   npm run sim -- --coverage                  with a table of what occurred; --require-coverage fails for what did not
  *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants: each must be caught
@@ -54,7 +55,15 @@ requireKnown(workload)
 if (values.mutants) await runMutants()
 else if (values.past) await runMany(pastParts())
 else if (values.seed !== undefined) await runOne(wholeNumber('seed', values.seed))
-else await runMany(positionals.length > 0 ? positionals.map(partOf) : [{ workload, count: seedCount() }])
+else await runMany(positionals.length > 0 ? planOf(positionals) : [{ workload, count: seedCount() }])
+
+/** Reads `workload:count` arguments, in which `others` stands for each workload that none of them names. */
+function planOf(words: readonly string[]): Part[] {
+  const others = [...WORKLOADS.keys()].filter((name) => !words.some((word) => word.split(':')[0] === name))
+  const expand = (word: string) =>
+    /^others(:|$)/.test(word) ? others.map((name) => word.replace('others', name)) : word
+  return words.flatMap(expand).map(partOf)
+}
 
 /** Many seeds, in as many processes as there are jobs. What occurred is counted over all of them. */
 async function runMany(plan: readonly Part[]): Promise<void> {

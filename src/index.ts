@@ -399,6 +399,7 @@ export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
 
 // Deprecated names of earlier releases
 
+export type { HubWish } from './mesh/overlay/core/ranking.js'
 export {
   ControlProtocolError,
   type DeprecatedNodeMethods,

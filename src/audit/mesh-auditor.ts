@@ -225,7 +225,7 @@ export class MeshAuditor {
   }
 
   private linkTo(server: string): PeerLink | undefined {
-    return this.options.gossip.replicator.peers.get(server)?.link
+    return this.options.gossip.linkTo(server)
   }
 
   private workSoon(): void {

@@ -1,5 +1,6 @@
 import { BackendStore } from '../backends/driver/keys/backend-store.js'
 import type { ReplicaId } from '../base/model/identity.js'
+import type { Tier } from '../mesh/gossip/core/tier.js'
 import type { Link } from '../mesh/link/link.js'
 import type { Generation } from '../state/partition/own-writes.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
@@ -28,6 +29,8 @@ export interface NodeInspection {
    * Identifies the group and epoch of `strongState`. Indexes and terms are comparable only within one such value.
    */
   readonly strongGroup: string
+  /** This server's place in the overlay. */
+  readonly tier: Tier
   /** The clock of `lastHeardMs`. */
   readonly nowMs: number
   /** Open links by server id, with what waits in their queues. */
@@ -87,6 +90,9 @@ function inspectionOf(core: NodeCore): NodeInspection {
     },
     get groupId() {
       return raftDisk.belongsTo
+    },
+    get tier() {
+      return gossip.place.tier
     },
     get nowMs() {
       return environment.clock.monotonicMs()

@@ -3,7 +3,7 @@ import type { BackendDriver } from '../backends/driver/backend-driver.js'
 import type { JournalPosition } from '../base/model/brand.js'
 import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
-import type { ReplicaId } from '../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
 import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
@@ -25,6 +25,7 @@ import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { GossipDriver, GossipDriverOptions } from '../mesh/gossip/gossip-driver.js'
+import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
@@ -33,6 +34,7 @@ import { Presence } from '../mesh/membership/presence.js'
 import type { Retirements } from '../mesh/membership/retirements.js'
 import { StartupCheck } from '../mesh/membership/startup-check.js'
 import { WriterIdentity } from '../mesh/membership/writer-identity.js'
+import { Overlay } from '../mesh/overlay/overlay.js'
 import { CellKind } from '../state/model/cell.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
@@ -97,9 +99,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly startedMs: number
   private readonly startStrong: () => void
   private readonly backends: readonly BackendDriver[]
-  /** Recomputes the addresses that the link manager dials. */
-  readonly targets: Coalesced
-  /** Recomputes the linked replicas that can be asked for rights. */
+  readonly overlay: Overlay
+  /** Wakes what waits for other servers, after the members or the ways to them have changed. */
   readonly reachable: Coalesced
   stopping: Promise<void> | undefined
 
@@ -114,7 +115,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const names = new RenamedIds()
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
-    this.readiness = new Readiness(this.emitter)
+    this.readiness = new Readiness(this.emitter, environment.clock, (server) => this.view.isHeard(server))
     this.directory = new MemberDirectory(shared, config.logger)
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
 
@@ -128,7 +129,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.startupCheck = this.buildStartupCheck()
 
     // Connections to other servers.
-    this.targets = new Coalesced(environment.scheduler, () => this.updateTargets())
     this.reachable = new Coalesced(environment.scheduler, () => this.updateReachable())
     const base = this.baseParts()
     this.returned = new ReturnedServer({
@@ -139,6 +139,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
     this.backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
     this.links = this.buildLinks(opened)
+    this.overlay = this.buildOverlay()
     this.presence = this.buildPresence(opened)
 
     // Items and shared values.
@@ -189,6 +190,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isReady: () => this.readiness.reached,
       isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),
+      holders: (partition) => this.view.holders(partition),
+      awaitedReports: (partition) => this.view.formerWrites.takeAwaited(partition),
+      takesRouted: (server) => (this.directory.get(server)?.protocolVersion ?? 0) >= ROUTING_PROTOCOL_VERSION,
+      onStance: () => this.overlay.linksChanged(),
+      onStatusChange: () => this.reachable.ask(),
     })
   }
 
@@ -207,7 +213,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   private buildSwarm(opened: OpenParts): NodeSwarm {
     const { config, directory, environment, view } = this
-    return new NodeSwarm({ ...opened, config, environment, directory, view }, () => this.targets.ask())
+    return new NodeSwarm({ ...opened, config, environment, directory, view }, () =>
+      this.overlay.membersChanged(),
+    )
   }
 
   private buildConsistency(): Consistency {
@@ -247,6 +255,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isClockSet: this.gossip.time.isSet(),
       hasDisk: config.dataDir !== undefined,
       others: () => this.view.others([...firstPeers(config), ...this.swarm.firstPeers()]),
+      mayBeReady: () => this.readiness.crowdedOut === undefined,
       onVerified: () => this.writerIdentity.verified(),
       onReady: () => {
         this.readiness.reach(undefined)
@@ -261,14 +270,35 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...opened,
       view: this.view,
       trust: this.trust,
+      crowdedOut: () => this.readiness.crowdedOut,
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),
-      onLinksChanged: () => this.reachable.ask(),
+      onLinksChanged: () => {
+        this.reachable.ask()
+        this.overlay.linksChanged()
+      },
       onLinkLost: (server) => this.groups.linkLost(server),
+    })
+  }
+
+  private buildOverlay(): Overlay {
+    const { config, directory, environment, gossip, links, view } = this
+    return new Overlay({
+      ...config,
+      environment,
+      directory,
+      gossip,
+      links,
+      maxVoters: config.raft.maxVoters,
+      allAddresses: () => [...view.addresses(config.peers, this.backends), ...this.swarm.addresses()],
+      isObserver: (server) => view.isObserver(server),
+      mayVote: (server) => view.roleOf(server) === 'voter',
+      voters: () => this.strong.voters.map(serverOfReplica),
     })
   }
 
   private buildPresence(opened: OpenParts): Presence {
     const { config, durableState, environment } = this
+    const isPlain = this.backends.length === 0 && this.swarm.relay === undefined
     return new Presence({
       ...config,
       environment,
@@ -276,6 +306,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       directory: this.directory,
       publicKey: opened.keyPair.publicKey,
       address: () => this.links.listenAddress,
+      // A backend and the swarm offer a link to every server, and have no addresses by which to choose among them.
+      hub: isPlain && config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? config.hub : undefined,
+      secretGeneration: () => opened.ring.generation,
       decidesAlone: () => this.strong.decidesAlone,
     })
   }
@@ -286,6 +319,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...parts,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
+      overlay: this.overlay,
       directory,
       awaitedPeers: () => this.swarm.awaited(),
       backends,
@@ -333,14 +367,12 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     }
   }
 
-  private updateTargets(): void {
-    const addresses = this.view.addresses(this.config.peers, this.backends)
-    this.links.setTargets([...addresses, ...this.swarm.addresses()])
-    this.consistency.membersMayDiffer()
-  }
-
   private updateReachable(): void {
-    this.settlements.setReachable(this.view.replicasOf(this.links.links.keys()))
+    const { gossip, view } = this
+    const has = (replica: ReplicaId) =>
+      view.isCurrent(replica) && gossip.linkTo(serverOfReplica(replica)) !== undefined
+    this.settlements.setReachable({ has })
+    this.consistency.membersMayDiffer()
   }
 
   /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
@@ -366,7 +398,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     await this.links.start()
     this.presence.announce()
     await nextTurn(scheduler)
-    this.targets.now()
+    this.overlay.start()
     for (const part of [this.gossip, this.settlements, this.garbageCollector, this.trust.upkeep, this.leave])
       part?.start()
     this.duplicates.start()
@@ -455,7 +487,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   membersChanged(): void {
-    for (const task of [this.reachable, this.targets]) task.ask()
+    this.reachable.ask()
+    this.overlay.membersChanged()
+    this.gossip.inquiries.membersChanged()
   }
 
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void {

@@ -273,3 +273,18 @@ t.test('a drain that is aborted halfway still says what it removed', async (t) =
   t.ok(removed.length > 0 && remaining.length > 0)
   t.equal(removed.length + remaining.length, 600)
 })
+
+t.test('once some servers have run short of a plentiful item, the others fetch it ahead', async (t) => {
+  await using mesh = new TestMesh()
+  const nodes = []
+  for (const name of 'abcdef') nodes.push(await mesh.start(name))
+  const vaults = nodes.map((node) => node.storage('vault'))
+  await mesh.pass(3_000)
+  vaults[0]!.deposit('stone', 100_000)
+  vaults[0]!.deposit('diamond', 100)
+  await mesh.pass(1_000)
+  for (const vault of vaults.slice(1, 4)) for (const item of ['stone', 'diamond']) vault.withdrawNow(item, 10)
+  await mesh.pass(1_000)
+  t.equal(vaults[5]!.withdrawNow('stone', 40).kind, 'backed', 'also for more than anybody has taken so far')
+  t.equal(vaults[5]!.withdrawNow('diamond', 10).kind, 'provisional', 'a scarce item stays where it is')
+})

@@ -43,6 +43,24 @@ export const MessageType = {
   saveRequest: 28,
   /** The progress of that request, or the corrections for the save. */
   saveAnswer: 29,
+  /** Messages for a server to which the sender has no link. */
+  routed: 30,
+  /** Acknowledgements of several servers, on their way to the writers. */
+  holdings: 31,
+  /** A hash of each of the sender's version vectors, in place of a digest. */
+  vectorSums: 32,
+  /** Which servers a hub takes for alive. */
+  verdicts: 33,
+  /** Asks a server for its digest of one partition. */
+  reportRequest: 34,
+  /** That digest. */
+  report: 35,
+  /** Asks a server to repeat an acknowledgement. */
+  acknowledgeRequest: 36,
+  /** Asks a member of the Raft group for the committed log after a position. */
+  follow: 37,
+  /** The next piece of that log. */
+  feed: 38,
   /** Asks another server to go over its books, and for what it has found so far. */
   audit: 19,
   /** What it has found. */

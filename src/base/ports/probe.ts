@@ -86,6 +86,9 @@ export interface ProbeEvents {
   /** A message of a link, by its type in docs/reference/protocol.md. */
   messageReceived: { readonly peer: string; readonly type: number; readonly bytes: number }
 
+  /** A message that other servers have routed here. */
+  routedReceived: { readonly sender: string; readonly type: number }
+
   /** This server asks the donor to raise its cumulative grant to `target`. */
   rightsRequested: {
     readonly partition: string

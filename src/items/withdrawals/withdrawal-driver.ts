@@ -29,7 +29,7 @@ import { type Effect, type ItemPlace, URGENT_EFFECTS } from './core/effects.js'
 import type { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
 import { Settlement, type WithdrawRequest } from './core/settlement.js'
-import type { SettlementConditions } from './core/settlement-conditions.js'
+import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { reportSettlement } from './report-settlement.js'
@@ -62,7 +62,7 @@ export class WithdrawalDriver {
   private running = false
   private stopped = false
   private paused = false
-  private reachable: ReadonlySet<ReplicaId> = new Set()
+  private reachable: Reachable = new Set()
 
   constructor(private readonly options: WithdrawalDriverOptions) {
     this.settlement = this.settle()
@@ -116,7 +116,7 @@ export class WithdrawalDriver {
     this.runSoon()
   }
 
-  setReachable(replicas: ReadonlySet<ReplicaId>): void {
+  setReachable(replicas: Reachable): void {
     this.reachable = replicas
     this.settlement.setReachable(replicas)
     this.runSoon()

@@ -1,6 +1,6 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
@@ -14,7 +14,7 @@ import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import { askedReplica, asksFromTuple, borrowHeader } from './borrow-messages.js'
 import { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
-import type { SettlementConditions } from './core/settlement-conditions.js'
+import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import { HandOver, type HandOverOptions } from './hand-over.js'
 import { describeCase, type WithdrawalCase } from './withdrawal.js'
 import { WithdrawalDriver } from './withdrawal-driver.js'
@@ -47,7 +47,7 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
 export class WithdrawalDrivers {
   private readonly byPartition = new Map<Partition, WithdrawalDriver>()
   private isRunning = false
-  private reachable: ReadonlySet<ReplicaId> = new Set()
+  private reachable: Reachable = new Set()
   /**
    * Called when a peer asks this server for rights in a partition that is not hosted here. The peer has seen this
    * server's writes in that partition up to `known`.
@@ -120,7 +120,7 @@ export class WithdrawalDrivers {
     for (const withdrawals of this.byPartition.values()) withdrawals.changeIncarnation()
   }
 
-  setReachable(replicas: ReadonlySet<ReplicaId>): void {
+  setReachable(replicas: Reachable): void {
     this.reachable = replicas
     for (const withdrawals of this.byPartition.values()) withdrawals.setReachable(replicas)
   }

@@ -9,6 +9,8 @@
  * Failure detection uses heartbeat counters that servers forward to each other, judged by a phi accrual detector
  * (Hayashibara et al., "The φ Accrual Failure Detector").
  *
+ * Requests for a server that is not linked are routed along the paths of the heartbeats (core/router.ts).
+ *
  * The logic in core/ is pure; this driver supplies timers and links. See docs/internals/replication.md.
  */
 
@@ -22,11 +24,15 @@ import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { definitionFromTuple, definitionRequestFromTuple } from '../../state/codec/definition-codec.js'
 import type { GroupAdvertisement } from '../../structure/group/core/group-advertisement.js'
 import { serverAtBackend } from '../link/backend-address.js'
-import { TRUST_PROTOCOL_VERSION } from '../link/hello.js'
+import { ROUTING_PROTOCOL_VERSION, TRUST_PROTOCOL_VERSION } from '../link/hello.js'
 import type { InboundMessage, Link, LinkHandler } from '../link/link.js'
+import { NOT_NEEDED } from '../link/link.js'
 import { judgeObserver } from '../trust/core/observer-rule.js'
+import { holdingsFromTuple } from './core/acknowledgement-relay.js'
 import { CellCheck } from './core/cell-check.js'
 import { FormerSums, formerSumsFromTuple } from './core/former-sums.js'
+import { Heartbeats } from './core/heartbeats.js'
+import { Inquiries, type InquiryPorts } from './core/inquiries.js'
 import { LevelReads } from './core/level-reads.js'
 import { Membership, type StatusChange } from './core/membership.js'
 import { MeshTime } from './core/mesh-time.js'
@@ -35,17 +41,18 @@ import {
   checksumsFromTuple,
   digestFromTuple,
   heartbeatFromTuple,
-  heartbeatToTuple,
   repairRequestFromTuple,
 } from './core/messages.js'
-import type { Peer } from './core/peer.js'
+import type { Contact, Peer, PeerLink } from './core/peer.js'
 import { positionsFromTuple, positionsRequestFromTuple } from './core/position-messages.js'
 import { Replicator, type ReplicatorPorts } from './core/replicator.js'
+import { Router } from './core/router.js'
 import { signedSumFromTuple } from './core/signed-sum.js'
 import { SIGN_EVERY_MS, type Signatures, SignedSums } from './core/signed-sums.js'
 import { SilentLinks } from './core/silent-links.js'
+import { FLAT, NO_TIERS, type Place, stanceTowards } from './core/tier.js'
 
-export interface GossipDriverOptions {
+export interface GossipDriverOptions extends Pick<InquiryPorts, 'holders' | 'awaitedReports'> {
   readonly environment: Environment
   readonly ports: ReplicatorPorts
   readonly signatures: Signatures
@@ -54,7 +61,7 @@ export interface GossipDriverOptions {
   readonly heartbeatIntervalMs: number
   readonly checksumIntervalMs: number
   readonly acceptablePauseMs: number
-  /** A message of the Raft group, over the link to that server. */
+  /** A message about the Raft group or its log, from that server. */
   readonly onRaftMessage: (server: string, tuple: WireTuple) => void
   /** The strong group advertisement that this server sends in each heartbeat. */
   readonly groupSign: () => GroupAdvertisement
@@ -73,6 +80,12 @@ export interface GossipDriverOptions {
   readonly knownServers: (partition: string) => readonly string[]
   readonly isReady: () => boolean
   readonly isObserver: (server: string) => boolean
+  /** Whether the server's member cell says that it understands routed messages. */
+  readonly takesRouted: (server: string) => boolean
+  /** Called when a linked server has changed what it asks of this one. */
+  readonly onStance: () => void
+  /** Reports a routed message that was dropped because it is malformed or lacks its sender's signature. */
+  readonly onBadRouted: (sender: string, problem: string) => void
   /** Whether the replica is known to write no more. */
   readonly isFormer: (replica: ReplicaId) => boolean
 }
@@ -81,6 +94,10 @@ export interface GossipDriverOptions {
 const SUSPECT_PHI = 3
 const DEAD_PHI = 8
 const LOOKS_A_HEARTBEAT = 4
+/** With tiers, changes of links and verdicts are collected for so long before others are told. */
+const COLLECT_NEWS_MS = 100
+
+const OBSERVERS_ONLY_READ = 'an observer neither borrows nor changes the strong store'
 
 /** Rows of cells that are scanned in one turn of the event loop: well below a millisecond. */
 const ROWS_A_TURN = 1_000
@@ -94,6 +111,11 @@ export class GossipDriver {
   readonly membership: Membership
   readonly time: MeshTime
   readonly silence: SilentLinks
+  readonly router: Router
+  readonly inquiries: Inquiries
+  /** This server's place in the overlay. */
+  place: Place = NO_TIERS
+  private readonly heartbeats: Heartbeats
   private readonly timers = new Map<string, Timer>()
   private check: CellCheck | undefined
   private stopped = false
@@ -107,34 +129,104 @@ export class GossipDriver {
       () => clock.monotonicMs(),
     )
     this.silence = new SilentLinks(Math.ceil(acceptablePauseMs / heartbeatIntervalMs) + 2)
-    this.replicator = new Replicator(ports, (peer, delta) => this.signedSums.merged(peer, delta))
+    this.membership = new Membership(
+      incarnation.replica,
+      incarnation.starts,
+      { intervalMs: heartbeatIntervalMs, suspectPhi: SUSPECT_PHI, deadPhi: DEAD_PHI, acceptablePauseMs },
+      (change) => {
+        if (this.place.tier === 'core') this.soonOnce('verdicts', () => this.heartbeats.sendChangedVerdicts())
+        options.onStatusChange(change)
+      },
+    )
+    const { membership, silence } = this
+    const place = () => this.place
+    const tiers = {
+      place,
+      nextHop: (server: string) => this.router.nextHop(server),
+      after: (delayMs: number, task: () => void) => this.after('holdings', delayMs, task),
+    }
+    this.replicator = new Replicator({ ...ports, tiers }, (peer, delta) =>
+      this.signedSums.merged(peer, delta),
+    )
+    const { acknowledgements, checksums, peers } = this.replicator
+    this.router = new Router({
+      ...options.signatures,
+      ...ports,
+      peers,
+      membership,
+      feeder: () => this.place.feeder,
+      takesRouted: options.takesRouted,
+      isSilent: (server) => silence.isSilent(server),
+      deliver: (sender, tuple) => this.receiveRouted(sender, tuple),
+      forged: (sender, relay) =>
+        options.onBadRouted(sender, `it came by way of ${relay} without a valid signature`),
+    })
+    const routedLinkTo = (server: string) => (peers.has(server) ? undefined : this.router.linkTo(server))
+    this.heartbeats = new Heartbeats({
+      ...options,
+      peers,
+      membership,
+      silence,
+      place,
+      timeMs: () => this.time.nowMs(),
+    })
+    this.inquiries = new Inquiries({
+      ...options,
+      ...ports,
+      acknowledgements,
+      linkTo: (server) => this.linkTo(server),
+    })
     this.signedSums = new SignedSums({
       ...options.signatures,
       partitions: ports.partitions,
-      peers: this.replicator.peers,
-      checksums: this.replicator.checksums,
-      aliveAs: (server) =>
-        this.membership.status(server) === 'alive' ? this.membership.replicaOf(server) : undefined,
+      peers,
+      checksums,
+      tier: () => this.place.tier,
+      aliveAs: (server) => (membership.status(server) === 'alive' ? membership.replicaOf(server) : undefined),
     })
-    const { acknowledgements } = this.replicator
-    this.reads = new LevelReads({ ...ports, acknowledgements, knownServers, isReady })
+    const firstNumber = Math.floor(ports.uniform() * 2 ** 31)
+    this.reads = new LevelReads({
+      ...ports,
+      acknowledgements,
+      knownServers,
+      isReady,
+      routedLinkTo,
+      firstNumber,
+    })
     this.formerSums = new FormerSums({
       ...ports,
-      peers: this.replicator.peers,
+      peers,
       knownServers,
+      routedLinkTo,
       isFormer: options.isFormer,
-      requestCopy: (...copy) => this.replicator.checksums.requestCopy(...copy),
+      requestCopy: (...copy) => checksums.requestCopy(...copy),
       agreed: (partition, replica) => {
         options.environment.probe?.formerReplicaAgreed?.({ partition, replica })
         this.reads.check()
       },
     })
-    this.membership = new Membership(
-      incarnation.replica,
-      incarnation.starts,
-      { intervalMs: heartbeatIntervalMs, suspectPhi: SUSPECT_PHI, deadPhi: DEAD_PHI, acceptablePauseMs },
-      options.onStatusChange,
+  }
+
+  /** A link to the server, direct or routed; undefined if there is no way to it. Routed messages may get lost. */
+  linkTo(server: string): PeerLink | undefined {
+    return this.router.linkTo(server)
+  }
+
+  /** Takes the place that the overlay has chosen, and tells the peers for which something changes. */
+  setPlace(place: Place): void {
+    const before = this.place
+    this.place = place
+    if (place === before || this.stopped) return
+    const { peers } = this.replicator
+    const changed = [...peers.values()].filter(
+      ({ server }) =>
+        place.tier !== before.tier || stanceTowards(place, server).ask !== stanceTowards(before, server).ask,
     )
+    if (changed.length > 0) this.heartbeats.send(changed)
+    // Whoever is to send this server new deltas from now on does not know what it has got from others.
+    const feeder = place.feeder === before.feeder ? undefined : peers.get(place.feeder ?? '')
+    const senders = before.tier === 'edge' && place.tier !== 'edge' ? changed : feeder ? [feeder] : []
+    for (const peer of senders) this.replicator.synchronise(peer)
   }
 
   start(): void {
@@ -143,6 +235,9 @@ export class GossipDriver {
     this.repeat('sync', syncIntervalMs, () => {
       this.replicator.exchangeDigests()
       this.formerSums.ask(false)
+      this.reads.retry()
+      this.inquiries.requestReports()
+      if (this.place.tier !== 'flat') this.inquiries.requestAcknowledgements()
     })
     this.repeat('checksum', checksumIntervalMs, () => {
       this.checkCells()
@@ -170,10 +265,12 @@ export class GossipDriver {
     const isAtBackend = serverAtBackend(link.remote.remoteAddress) !== undefined
     const peer = this.replicator.linkUp(serverId, link, isAtBackend)
     peer.signs = link.remote.protocolVersion >= TRUST_PROTOCOL_VERSION
+    peer.routes = link.remote.protocolVersion >= ROUTING_PROTOCOL_VERSION
     this.reads.linkUp(peer)
     this.membership.linked(serverId)
     this.silence.linkUp(serverId, link)
-    this.sendHeartbeats()
+    if (this.place.tier !== 'flat') this.heartbeats.send([peer])
+    this.announceLinks()
     return {
       message: (message) => this.receive(peer, message),
       bulkDrained: () => this.replicator.drained(peer),
@@ -184,11 +281,20 @@ export class GossipDriver {
     const { serverId } = link.remote
     this.reads.linkDown(serverId, link)
     this.replicator.linkDown(serverId, link)
-    this.membership.linkBroken(serverId, reason)
+    if (reason !== NOT_NEEDED) this.membership.linkBroken(serverId, reason)
     this.silence.linkDown(serverId, link)
     this.time.linkLost(serverId)
-    // The other servers now have to forward that server's writes: a heartbeat informs them at once.
-    if (!this.stopped) this.sendHeartbeats()
+    if (!this.stopped) this.announceLinks()
+  }
+
+  /** Other servers forward writes and signs by this server's list of links, so they hear of a change at once. */
+  private announceLinks(): void {
+    if (this.place.tier === 'flat') {
+      this.sendHeartbeats()
+      return
+    }
+    const relays = () => [...this.replicator.peers.values()].filter(({ stance }) => stance.tier !== 'edge')
+    this.soonOnce('links', () => this.heartbeats.send(relays()))
   }
 
   /** Scans all cells in slices. A scan that takes longer than the interval goes on instead of a new one. */
@@ -210,6 +316,8 @@ export class GossipDriver {
     this.judge(nowMs + this.options.heartbeatIntervalMs)
     for (const server of this.silence.beat()) this.options.onSilence(server, this.silence.isSilent(server))
     this.time.compare()
+    this.heartbeats.tick(nowMs)
+    this.heartbeats.sendChangedVerdicts()
     this.sendHeartbeats()
   }
 
@@ -233,15 +341,7 @@ export class GossipDriver {
 
   /** A heartbeat now, and not only when the next one is due. */
   sendHeartbeats(): void {
-    const { peers } = this.replicator
-    if (peers.size === 0) return
-    const group = this.options.groupSign()
-    const timeMs = this.time.nowMs()
-    // Omit silent links, so that other servers forward what those links fail to deliver.
-    const linked = [...peers.keys()].filter((server) => !this.silence.isSilent(server))
-    const message = { signs: this.membership.beat(), linked, timeMs, group }
-    const bytes = encodeMessage(heartbeatToTuple(message))
-    for (const peer of peers.values()) peer.link.sendControl(bytes)
+    this.heartbeats.send(this.replicator.peers.values())
   }
 
   private receive(peer: Peer, message: InboundMessage): boolean {
@@ -252,7 +352,7 @@ export class GossipDriver {
     const verdict = peer.isObserver
       ? judgeObserver(peer.server, message.type, () => message.decode())
       : 'take'
-    if (verdict === 'refuse') throw new FrameError('an observer neither borrows nor changes the strong store')
+    if (verdict === 'refuse') throw new FrameError(OBSERVERS_ONLY_READ)
     if (verdict === 'ignore') return true
     switch (message.type) {
       case MessageType.delta:
@@ -280,34 +380,85 @@ export class GossipDriver {
         this.replicator.checksums.onRepairRequest(peer, repairRequestFromTuple(message.decode()))
         return true
       case MessageType.leave:
+        this.heartbeats.announceLeft(peer.server)
         this.membership.left(peer.server, this.options.environment.clock.monotonicMs())
-        return true
-      case MessageType.borrow:
-      case MessageType.borrowAnswer:
-        this.options.onBorrowMessage(peer.server, message.type, message.decode())
-        return true
-      case MessageType.audit:
-      case MessageType.auditAnswer:
-        this.options.onAuditMessage(peer.server, message.type, message.decode())
-        return true
-      case MessageType.saveRequest:
-      case MessageType.saveAnswer:
-        this.options.onSaveMessage(peer.server, message.type, message.decode())
-        return true
-      case MessageType.positionsRequest:
-        this.reads.onRequest(peer, positionsRequestFromTuple(message.decode()))
-        return true
-      case MessageType.positions:
-        this.reads.onPositions(peer, positionsFromTuple(message.decode()))
-        return true
-      case MessageType.formerSums:
-        this.formerSums.onMessage(peer, formerSumsFromTuple(message.decode()))
         return true
       case MessageType.signedSum:
         this.signedSums.receive(peer, signedSumFromTuple(message.decode()))
         return true
+      case MessageType.routed:
+        this.router.receive(peer, message.decode())
+        return true
+      case MessageType.holdings:
+        this.replicator.onHoldings(peer, holdingsFromTuple(message.decode()))
+        return true
+      case MessageType.vectorSums:
+        this.replicator.onVectorSums(peer, message.decode())
+        return true
+      case MessageType.verdicts:
+        this.heartbeats.onVerdicts(peer, message.decode(), this.options.environment.clock.monotonicMs())
+        return true
+      default:
+        return this.receiveRoutable(peer, message.type, () => message.decode())
+    }
+  }
+
+  /** A bad routed message is dropped, since closing the link would punish the relay instead of the sender. */
+  private receiveRouted(sender: Contact, tuple: WireTuple): void {
+    const type = Number(tuple[0])
+    this.options.environment.probe?.routedReceived?.({ sender: sender.server, type })
+    try {
+      const isObserver = this.options.isObserver(sender.server)
+      const verdict = isObserver ? judgeObserver(sender.server, type, () => tuple) : 'take'
+      if (verdict === 'refuse') throw new FrameError(OBSERVERS_ONLY_READ)
+      if (verdict === 'ignore') return
+      if (type !== MessageType.acknowledge) this.receiveRoutable(sender, type, () => tuple)
+      else if (tuple[1] === sender.server)
+        this.replicator.onAcknowledge(undefined, acknowledgeFromTuple(tuple))
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+      this.options.onBadRouted(sender.server, error.message)
+    }
+  }
+
+  /** Handles the requests and answers that may come over a link or a route alike. Returns false for any other type. */
+  private receiveRoutable(sender: Contact, type: number, decode: () => WireTuple): boolean {
+    const { server } = sender
+    switch (type) {
+      case MessageType.borrow:
+      case MessageType.borrowAnswer:
+        this.options.onBorrowMessage(server, type, decode())
+        return true
+      case MessageType.audit:
+      case MessageType.auditAnswer:
+        this.options.onAuditMessage(server, type, decode())
+        return true
+      case MessageType.saveRequest:
+      case MessageType.saveAnswer:
+        this.options.onSaveMessage(server, type, decode())
+        return true
+      case MessageType.positionsRequest:
+        this.reads.onRequest(sender, positionsRequestFromTuple(decode()))
+        return true
+      case MessageType.positions:
+        this.reads.onPositions(sender, positionsFromTuple(decode()))
+        return true
+      case MessageType.formerSums:
+        this.formerSums.onMessage(sender, formerSumsFromTuple(decode()))
+        return true
+      case MessageType.reportRequest:
+        this.inquiries.onReportRequest(sender, decode())
+        return true
+      case MessageType.report:
+        this.inquiries.onReport(sender, decode())
+        return true
+      case MessageType.acknowledgeRequest:
+        this.inquiries.onAcknowledgeRequest(sender, decode())
+        return true
       case MessageType.raft:
-        this.options.onRaftMessage(peer.server, message.decode())
+      case MessageType.follow:
+      case MessageType.feed:
+        this.options.onRaftMessage(server, decode())
         return true
       default:
         return false
@@ -315,16 +466,37 @@ export class GossipDriver {
   }
 
   private onHeartbeat(peer: Peer, message: InboundMessage): void {
-    const { signs, linked, timeMs, group } = heartbeatFromTuple(message.decode())
+    const { signs, linked, timeMs, group, stance = FLAT } = heartbeatFromTuple(message.decode())
     const nowMs = this.options.environment.clock.monotonicMs()
     this.replicator.onLinked(peer, linked)
+    const before = peer.stance
+    peer.stance = stance
+    peer.hasGreeted = true
+    peer.replica = signs.find(({ server }) => server === peer.server)?.replica
+    if (stance.ask === 'feed' && before.ask !== 'feed') this.heartbeats.sendAllVerdicts(peer)
+    if (stance.tier === 'core' && before.tier !== 'core') this.signedSums.coreGrew()
+    if (stance.ask !== before.ask) this.options.onStance()
     if (peer.isObserver) {
-      for (const sign of signs) if (sign.server === peer.server) this.membership.hear(sign, nowMs, true)
+      for (const sign of signs)
+        if (sign.server === peer.server) this.membership.hear(sign, nowMs, peer.server)
       return
     }
     if (this.replicator.peers.get(peer.server) === peer) this.time.heard(peer.server, timeMs)
-    for (const sign of signs) this.membership.hear(sign, nowMs, sign.server === peer.server)
+    for (const sign of signs) this.membership.hear(sign, nowMs, peer.server)
     if (group) this.options.onGroupAdvertisement(peer.server, group)
+  }
+
+  private soonOnce(name: string, task: () => void): void {
+    if (!this.timers.has(name)) this.after(name, COLLECT_NEWS_MS, task)
+  }
+
+  private after(name: string, delayMs: number, task: () => void): void {
+    if (this.stopped) return
+    const run = () => {
+      this.timers.delete(name)
+      task()
+    }
+    this.timers.set(name, this.options.environment.scheduler.after(delayMs, run))
   }
 
   private repeat(name: string, intervalMs: number, task: () => void): void {

@@ -10,6 +10,7 @@ export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
   readonly maxLinks: number
+  readonly crowdedOut: () => string | undefined
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -87,7 +88,8 @@ export class Admission {
     if (links.size >= maxLinks && !links.has(hello.serverId)) {
       return { reason: 'too-many-links', detail: `there are ${links.size} links already` }
     }
-    return undefined
+    const crowdedOut = channel.initiator ? undefined : this.options.crowdedOut()
+    return crowdedOut === undefined ? undefined : { reason: 'too-many-links', detail: crowdedOut }
   }
 
   private async refusalByOldLink(

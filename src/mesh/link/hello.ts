@@ -50,9 +50,11 @@ export interface JoinMessage {
 
 /** Protocol versions that this program speaks. */
 export const MIN_PROTOCOL_VERSION = 4
-export const MAX_PROTOCOL_VERSION = 5
+export const MAX_PROTOCOL_VERSION = 6
 /** From this version on servers sign their sums, and know tokens and rotated secrets. */
 export const TRUST_PROTOCOL_VERSION = 5
+/** From this version on servers route messages for each other, and form tiers. */
+export const ROUTING_PROTOCOL_VERSION = 6
 
 const MAX_HELLO_MESSAGE_BYTES = 4096
 const MAX_FEATURES = 32

@@ -32,6 +32,11 @@ export interface LinkManagerOptions {
   readonly protocolVersion?: number
   /** Default `MAX_LINKS`. */
   readonly maxLinks?: number
+  /**
+   * Says why the mesh has no link left for this server, if that is so. The server then refuses those that dial it for the
+   * same reason, or they would form a mesh of their own with it.
+   */
+  readonly crowdedOut?: () => string | undefined
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
   /** Whether the server that writes as this replica was retired, as far as known. */
@@ -127,7 +132,7 @@ export interface LinkOwner {
 }
 
 /** Most links at once, whatever the overlay asks for. */
-export const MAX_LINKS = 64
+export const MAX_LINKS = 256
 /** Most addresses to keep dialling. */
 export const MAX_TARGETS = 1024
 /** First wait before dialling again, doubled each time up to the maximum; the real wait is 50 to 100 % of it. */

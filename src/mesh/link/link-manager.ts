@@ -94,6 +94,7 @@ export class LinkManager {
       ownServerId: options.serverId,
       ownInstanceId: this.instanceId,
       maxLinks: options.maxLinks ?? MAX_LINKS,
+      crowdedOut: () => options.crowdedOut?.(),
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       isTrusted: (hello, channel) => options.trust?.admits(hello, channel) ?? true,
@@ -117,6 +118,11 @@ export class LinkManager {
     if (this.options.advertisedAddress !== undefined) return this.options.advertisedAddress
     const bound = this.listener?.address ?? ''
     return isWildcard(bound) ? '' : bound
+  }
+
+  /** The server that answered at an address that is being dialled; undefined while none has. */
+  serverAt(address: string): string | undefined {
+    return this.dialler.serverAt(address)
   }
 
   /** Those of the addresses at which neither this server nor a linked one listens. */

@@ -99,6 +99,9 @@ export interface LinkDownReason {
   readonly error?: FrameError
 }
 
+/** The reason with which the overlay closes a healthy link. It says nothing against the peer. */
+export const NOT_NEEDED = 'no longer needed'
+
 /** The limit of a link's control queue; see `Link`. */
 export const MAX_CONTROL_QUEUE_BYTES = 4 * 1024 * 1024
 export const MAX_CONTROL_QUEUE_MESSAGES = 32_768

@@ -26,6 +26,8 @@ export class FormerWritesBarrier {
    * rights than it had.
    */
   private readonly knownAtFirst = new Map<string, Map<string, Map<ReplicaId, number>>>()
+  /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. */
+  private readonly wanted = new Set<string>()
   private isGraceOver = false
   /** The latest incarnation of this server that was ever named here. */
   private latest: ReplicaId | undefined
@@ -109,6 +111,7 @@ export class FormerWritesBarrier {
   forget({ name }: Partition): void {
     this.heard.delete(name)
     this.knownAtFirst.delete(name)
+    this.wanted.delete(name)
   }
 
   /** Called once servers that a restored backup does not know of have had time to connect. */
@@ -122,7 +125,21 @@ export class FormerWritesBarrier {
     return this.knownServers(name).filter((server) => server !== this.self && !heard?.has(server))
   }
 
+  /** The servers whose next report may open the barrier. There are none while nothing waits for it. */
+  takeAwaited(partition: Partition): string[] {
+    if (!this.wanted.delete(partition.name)) return []
+    const reports = [this.heard, this.knownAtFirst].flatMap((all) => [...(all.get(partition.name) ?? [])])
+    const ahead = reports.flatMap(([server, report]) => (report.size > 0 ? [server] : []))
+    return [...new Set([...this.missing(partition), ...ahead])]
+  }
+
   areKnown(partition: Partition): boolean {
+    const isOpen = this.isOpen(partition)
+    if (!isOpen) this.wanted.add(partition.name)
+    return isOpen
+  }
+
+  private isOpen(partition: Partition): boolean {
     if (!this.isGraceOver || !this.knowsRetirements() || this.missing(partition).length > 0) return false
     for (const [server, report] of this.heard.get(partition.name) ?? []) {
       if (this.hasLeft(server)) continue

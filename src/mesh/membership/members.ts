@@ -12,6 +12,7 @@ import type { Logger } from '../../base/model/logger.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
+import { HUB_WISHES, type HubWish } from '../overlay/core/ranking.js'
 
 /** A server's description of itself, stored in its member cell in the shared partition. */
 export interface MemberRecord {
@@ -29,6 +30,12 @@ export interface MemberRecord {
   readonly departed: boolean
   /** Wall time of its start. */
   readonly startedMs: number
+  /** The highest protocol version that it offers. Version 0.1.0 omits this and the following fields. */
+  readonly protocolVersion?: number
+  /** Whether it wants to be a hub. Undefined if it cannot take part in tiers. */
+  readonly hub?: HubWish | undefined
+  /** How many rotations of the mesh secret it holds. */
+  readonly secretGeneration?: number
 }
 
 const MAX_ADDRESS_LENGTH = 512
@@ -38,7 +45,9 @@ const PUBLIC_KEY_BYTES = 32
 
 export function memberToValue(card: MemberRecord): ObjectValue {
   const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = card
-  return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs]
+  const { hub, protocolVersion, secretGeneration = 0 } = card
+  const later = protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
+  return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
 }
 
 /** @throws FrameError */
@@ -54,6 +63,11 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
     memoryOnly: expectBoolean(value[6], 'member.memory_only'),
     departed: expectBoolean(value[7], 'member.departed'),
     startedMs: expectUint(value[8], 'member.started_ms'),
+    ...(value.length > 11 && {
+      protocolVersion: expectUint(value[9], 'member.protocol_version'),
+      hub: HUB_WISHES.find((wish) => wish === value[10]),
+      secretGeneration: expectUint(value[11], 'member.secret_generation'),
+    }),
   }
 }
 

@@ -19,7 +19,7 @@ import type { ServerView } from '../../structure/group/membership-manager.js'
 import type { RaftLinks } from '../../structure/group/raft-transport.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
-import type { Replicator } from '../gossip/core/replicator.js'
+import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { backendAddress } from '../link/backend-address.js'
 import { type Binding, KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
@@ -105,8 +105,7 @@ export class MeshView {
 
   /** Whether the failure detector considers the server alive or merely suspect. */
   isHeard(server: string): boolean {
-    const status = this.membership.status(server)
-    return status === 'alive' || status === 'suspect'
+    return this.membership.isHeard(server)
   }
 
   /** Called when the set of retired servers has changed. */
@@ -165,16 +164,26 @@ export class MeshView {
     return Math.min(Number.POSITIVE_INFINITY, ...starts.filter((startedMs) => startedMs >= LEAST_TIME_MS))
   }
 
-  /** `group`: the members of the strong group. */
-  serverViews(group: readonly ReplicaId[]): ServerView[] {
-    const views = [...this.directory.all()].map(
-      ([serverId, { replica, departed, memoryOnly }]): ServerView => {
-        const neverVotes = this.roleOf(serverId) !== 'voter'
-        const alive = this.isAliveAs(serverId, replica)
-        const isLeaving = departed && alive && !memoryOnly && !this.gone.has(replica)
-        return { serverId, replica, departed, isLeaving, memoryOnly, neverVotes, alive }
-      },
-    )
+  /**
+   * `group`: the members of the strong group. With `seats`, only those servers belong in the group, and the result is
+   * limited to them and the members.
+   */
+  serverViews(group: readonly ReplicaId[], seats?: ReadonlySet<string>): ServerView[] {
+    const cardsOf = (servers: readonly string[]) =>
+      [...new Set(servers)].flatMap((server) => {
+        const card = this.directory.get(server)
+        return card ? [[server, card] as const] : []
+      })
+    const cards = seats
+      ? cardsOf([...seats, ...group.map(serverOfReplica), this.self])
+      : [...this.directory.all()]
+    const views = cards.map(([serverId, { replica, departed, memoryOnly }]): ServerView => {
+      const neverVotes = this.roleOf(serverId) !== 'voter'
+      const alive = this.isAliveAs(serverId, replica)
+      const hasNoSeat = seats?.has(serverId) === false
+      const isLeaving = departed && alive && !memoryOnly && !this.gone.has(replica)
+      return { serverId, replica, departed, isLeaving, memoryOnly, neverVotes, alive, hasNoSeat }
+    })
     // A retired server's member cell is gone, but the server may still be in the Raft configuration.
     for (const serverId of group.map(serverOfReplica)) {
       const replica = this.gone.fenced.get(serverId) ?? this.gone.retired.get(serverId)
@@ -227,14 +236,10 @@ export class MeshView {
     return [...addresses]
   }
 
-  /** The replicas that the given servers write as. */
-  replicasOf(servers: Iterable<string>): Set<ReplicaId> {
-    const replicas = new Set<ReplicaId>()
-    for (const server of servers) {
-      const card = this.directory.get(server)
-      if (card && !this.isObserver(server)) replicas.add(card.replica)
-    }
-    return replicas
+  /** Whether the replica is the one that its server writes as, and that server may hold rights. */
+  isCurrent(replica: ReplicaId): boolean {
+    const server = serverOfReplica(replica)
+    return this.directory.get(server)?.replica === replica && !this.isObserver(server)
   }
 
   /** Those of the given servers that may take over rights in a partition, as the replicas that they write as; disks first. */
@@ -321,18 +326,23 @@ export class MeshView {
 }
 
 /** The gossip links as the Raft group uses them. */
-export function raftLinks(replicator: () => Replicator, isQuiet: (server: string) => boolean): RaftLinks {
+export function raftLinks(gossip: GossipDriver, isQuiet: (server: string) => boolean): RaftLinks {
+  const { peers } = gossip.replicator
   return {
     isQuiet,
     sendTo: (server, message) => {
-      const peer = replicator().peers.get(server)
+      const peer = peers.get(server)
       peer?.link.sendControl(message)
       return peer !== undefined
     },
     relayTo: (server) => {
-      for (const peer of replicator().peers.values())
-        if (peer.linked.has(server) && !peer.isObserver) return peer.server
+      for (const peer of peers.values()) if (peer.linked.has(server) && !peer.isObserver) return peer.server
       return undefined
+    },
+    route: (server, message) => {
+      const link = gossip.linkTo(server)
+      link?.sendControl(message)
+      return link !== undefined
     },
   }
 }

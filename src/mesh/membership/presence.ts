@@ -3,6 +3,7 @@ import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
+import type { HubWish } from '../overlay/core/ranking.js'
 import { type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
 
 export interface PresenceOptions {
@@ -13,6 +14,10 @@ export interface PresenceOptions {
   readonly directory: MemberDirectory
   readonly publicKey: Uint8Array
   readonly address: () => string
+  readonly protocolVersion: number
+  /** Undefined if this server cannot take part in tiers. */
+  readonly hub: HubWish | undefined
+  readonly secretGeneration: () => number
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
 }
@@ -50,6 +55,9 @@ export class Presence {
       memoryOnly: dataDir === undefined,
       departed,
       startedMs: this.startedMs,
+      protocolVersion: this.options.protocolVersion,
+      hub: this.options.hub,
+      secretGeneration: this.options.secretGeneration(),
     }
     const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
     shared.own.setObject(entry, memberToValue(card))
@@ -68,6 +76,11 @@ export class Presence {
       this.traceTimer = undefined
       if (this.options.durableState.journalStatus === 'ok' && this.options.decidesAlone()) this.announce()
     })
+  }
+
+  /** Servers that are not linked with this one learn from its member cell that it has a new mesh secret. */
+  secretChanged(): void {
+    if (!this.departed && this.options.durableState.journalStatus === 'ok') this.announce()
   }
 
   stop(): void {

@@ -21,6 +21,8 @@ export interface StartupCheckOptions {
   readonly hasDisk: boolean
   /** The other known members of the mesh and the configured peers. */
   readonly others: () => readonly string[]
+  /** False while the peers that this server has met may not be its mesh. */
+  readonly mayBeReady?: () => boolean
   /** Called once the peers have had time to report which of this server's writes they hold. */
   readonly onVerified: () => void
   /** Caught up with the first peer. */
@@ -77,8 +79,8 @@ export class StartupCheck {
     }
     if (this.isTrusted) this.verify()
     this.graceTimer ??= this.timers.after(this.options.graceMs, () => this.graceIsOver())
-    if (this.ready || this.missing) return
-    this.missing = digest.partitions.flatMap(({ partition: name, rows }) => {
+    if (this.ready) return
+    this.missing ??= digest.partitions.flatMap(({ partition: name, rows }) => {
       const partition = this.options.partitions.get(name)
       if (!partition) return []
       const lacking = rows.filter(
@@ -99,7 +101,7 @@ export class StartupCheck {
       if (isAwaited && isMissing(last.partition, last.replica, last.number)) return
       this.missing.pop()
     }
-    this.becomeReady()
+    if (this.options.mayBeReady?.() !== false) this.becomeReady()
   }
 
   /**

@@ -18,6 +18,7 @@ export interface SecretExchangeOptions {
   readonly ring: KeyRing
   readonly logger: Logger
   readonly links: () => ReadonlyMap<string, Link>
+  readonly onNewSecret?: () => void
 }
 
 /**
@@ -105,6 +106,7 @@ export class SecretExchange {
       ring.add(found)
       this.proposed = this.proposed.filter(({ generation }) => generation > rotation.generation)
       logger.info({ generation: rotation.generation }, 'this server has the new mesh secret')
+      this.options.onNewSecret?.()
     }
     this.hasApplied = true
     for (const link of links().values()) this.send(link)

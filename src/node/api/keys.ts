@@ -12,7 +12,7 @@ export interface KeyView {
   readonly generation: number
   /** Servers that are known to have it. */
   readonly have: readonly string[]
-  /** Servers that lack the secret or are not linked with this one. Each receives it when it next connects. */
+  /** Servers that are not known to have the secret. Each receives it when it next connects. */
   readonly awaited: readonly string[]
 }
 
@@ -27,11 +27,14 @@ export class Keys {
 
   /** Reports which servers hold the current secret, as far as this server knows. */
   view(): KeyView {
-    const { entries, exchange, serverId, view } = this.#core.trust.parts
+    const { directory, entries, exchange, serverId, view } = this.#core.trust.parts
     const rotation = entries.rotation()
+    const saysItHas = (server: string) => directory.get(server)?.secretGeneration === rotation?.generation
     const has = (server: string) =>
       !rotation ||
-      (server === serverId ? exchange.hasSecret : isSecretOf(rotation, exchange.offeredBy(server)))
+      (server === serverId
+        ? exchange.hasSecret
+        : isSecretOf(rotation, exchange.offeredBy(server)) || saysItHas(server))
     const servers = view
       .knownServers()
       .filter((server) => !view.isObserver(server))

@@ -61,7 +61,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepareItem(item, config.itemNamespace, definitions.textOf).text : item }
     },
-    linkTo: (server) => gossip.replicator.peers.get(server)?.link,
+    linkTo: (server) => gossip.linkTo(server),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'

@@ -21,6 +21,10 @@ type Callbacks = Pick<
     | 'isReady'
     | 'isFormer'
     | 'isObserver'
+    | 'holders'
+    | 'awaitedReports'
+    | 'takesRouted'
+    | 'onStance'
   >
 
 export interface NodeGossipOptions extends Callbacks {
@@ -32,11 +36,22 @@ export interface NodeGossipOptions extends Callbacks {
   /** Returns the public key bound to a server name. */
   readonly keyOf: (server: string) => Uint8Array | undefined
   readonly groups: () => GroupGuard
+  readonly onStatusChange: () => void
 }
 
 /** Creates the gossip driver and connects it to the node's durable state and events. */
 export function createGossip(options: NodeGossipOptions): GossipDriver {
-  const { config, durableState, environment, groups, keyOf, keyPair, serverEvents, ...callbacks } = options
+  const {
+    config,
+    durableState,
+    environment,
+    groups,
+    keyOf,
+    keyPair,
+    onStatusChange,
+    serverEvents,
+    ...callbacks
+  } = options
   const { isMember, ownWritesLost, digestHeard, merged, acknowledged, ...handlers } = callbacks
   const { probe, signer } = environment
   const gossip = new GossipDriver({
@@ -92,11 +107,14 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     onStatusChange: (change) => {
       config.logger.info({ ...change }, 'server status')
       serverEvents.statusChanged(change)
+      onStatusChange()
     },
     onSilence: (serverId, isSilent) => {
       if (isSilent) config.logger.warn({ serverId }, 'link silent')
       else config.logger.info({ serverId }, 'link heard again')
     },
+    onBadRouted: (serverId, problem) =>
+      config.logger.warn({ serverId, problem }, 'a routed message was dropped'),
     onRaftMessage: (server, tuple) => groups().receive(server, tuple),
     groupSign: () => groups().sign(),
     onGroupAdvertisement: (server, sign) => groups().heard(server, sign),

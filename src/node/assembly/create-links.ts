@@ -22,6 +22,8 @@ export interface NodeLinksOptions {
   readonly gossip: GossipDriver
   /** Transports to other servers besides the environment's network, in order of preference. */
   readonly relays: readonly Relay[]
+  /** See `LinkManagerOptions`. */
+  readonly crowdedOut: () => string | undefined
   /** A link has come or gone. */
   readonly onLinksChanged: () => void
   /** The link to that server is gone; either side may have closed it. */
@@ -35,6 +37,7 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
   const { exchange } = options.trust.parts
   return new LinkManager({
     trust: options.trust,
+    crowdedOut: options.crowdedOut,
     relays: options.relays,
     environment,
     logger: config.logger,

@@ -15,6 +15,7 @@ import { DepartedNames } from '../../mesh/membership/departed-names.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { raftLinks } from '../../mesh/membership/mesh-view.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
+import type { Overlay } from '../../mesh/overlay/overlay.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { committedState } from '../../structure/group/committed-state.js'
@@ -37,6 +38,7 @@ export interface StructureOptions extends NodeParts {
   /** The strong group has written to the journal. */
   readonly onWritten: () => void
   readonly links: LinkManager
+  readonly overlay: Overlay
   readonly directory: MemberDirectory
   /** Servers besides the configured peers that may exist but have not answered yet. */
   readonly awaitedPeers: () => readonly string[]
@@ -71,7 +73,7 @@ const QUIET_HEARTBEATS = 2.5
 
 /** Creates a node's strong group and everything built on it: anchors, locks, transfers and retirements. */
 export function createStructure(options: StructureOptions): Structure {
-  const { backends, config, durableState, emitter, environment, gossip, links, view } = options
+  const { backends, config, durableState, emitter, environment, gossip, links, overlay, view } = options
   const { logger, serverId } = config
   const strong: StrongGroup = new StrongGroup({
     environment,
@@ -80,20 +82,18 @@ export function createStructure(options: StructureOptions): Structure {
     disk: durableState.raftDisk,
     ...config.raft,
     keepsNothing: config.dataDir === undefined,
-    links: raftLinks(
-      () => gossip.replicator,
-      (server) => {
-        const quietMs = environment.clock.monotonicMs() - (links.links.get(server)?.lastHeardMs ?? 0)
-        return quietMs > QUIET_HEARTBEATS * config.heartbeatIntervalMs
-      },
-    ),
+    links: raftLinks(gossip, (server) => {
+      const quietMs = environment.clock.monotonicMs() - (links.links.get(server)?.lastHeardMs ?? 0)
+      return quietMs > QUIET_HEARTBEATS * config.heartbeatIntervalMs
+    }),
     append: (records) => {
       options.onWritten()
       return durableState.append(records)
     },
     whenDurable: (position) => durableState.whenDurable(position),
     hasRunBefore: () => durableState.incarnation.starts > 1,
-    servers: () => view.serverViews(strong.members),
+    servers: () => view.serverViews(strong.members, overlay.seats()),
+    feeders: () => overlay.feeders(),
     onLeaderChange: (leader) =>
       emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
   })
@@ -139,8 +139,9 @@ export function createStructure(options: StructureOptions): Structure {
     observes: config.observer,
     graceMs: config.rejoinGraceMs,
     linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
-    unlinkedPeers: () => links.unlinked([...config.peers, ...options.awaitedPeers()]),
-    servers: () => view.serverViews(strong.members),
+    unlinkedPeers: () => links.unlinked([...overlay.awaitedPeers(), ...options.awaitedPeers()]),
+    servers: () => view.serverViews(strong.members, overlay.seats()),
+    isMemoryOnly: (server) => options.directory.get(server)?.memoryOnly === true,
     signChanged: options.signChanged,
     exports,
     electionMs: config.raft.electionMs,

@@ -29,7 +29,7 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
     names: parts.names,
     checkpoints: durableState.checkpoints,
     groupOf: (partition) => durableState.groupOf(partition),
-    send: (server, message) => parts.gossip.replicator.peers.get(server)?.link.sendControl(message),
+    send: (server, message) => parts.gossip.linkTo(server)?.sendControl(message),
     canWrite: parts.canWrite,
     canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),

@@ -31,7 +31,14 @@ export class NodeTrust implements LinkTrust {
     const entries = new TrustStore(() => core.home.store)
     let ofLog: TrustStore | undefined
     const logged = () => (ofLog ??= entriesOfLog(durableState.raftDisk))
-    const exchange = new SecretExchange({ entries, logged, ring, logger, links: () => core.links.links })
+    const exchange = new SecretExchange({
+      entries,
+      logged,
+      ring,
+      logger,
+      links: () => core.links.links,
+      onNewSecret: () => core.presence.secretChanged(),
+    })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
       configuration: () => core.strong.status()?.raft.configuration ?? { learners: [], voters: [] },

@@ -8,6 +8,7 @@ import { guardLogger } from '../../base/util/host-callback.js'
 import { itemSettings } from '../../items/storage/amounts.js'
 import type { ConflictResolver } from '../../items/withdrawals/core/resolver.js'
 import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
+import type { HubWish } from '../../mesh/overlay/core/ranking.js'
 import { acceptDeprecatedOptions } from '../deprecated.js'
 import { type BackendSettings, checkBackend, isBackend } from './backend-settings.js'
 import { NODE_OPTIONS } from './node-options.js'
@@ -33,8 +34,12 @@ export interface MeshNodeOptions {
   readonly keyFile?: string
   /** True on a server that has joined with an observer's token: it refuses writes, as its peers would. Default false. */
   readonly observer?: boolean
-  /** The highest protocol version that this server offers. Default 5; use 4 to keep a downgrade possible. */
+  /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
   readonly protocolVersion?: number
+  /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */
+  readonly tiersAbove?: number
+  /** Whether this server becomes a hub in a mesh with tiers: by seniority ('auto', the default), first, or never. */
+  readonly hub?: HubWish
   /** Directory of the journal, the snapshots and the server's key. Default: none, everything is in memory. */
   readonly dataDir?: string
   /**

@@ -6,6 +6,8 @@ import type { Backend } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { type ConflictResolver, lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
 import { MAX_PROTOCOL_VERSION, MIN_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
+import { MAX_LINKS } from '../../mesh/link/link-manager-options.js'
+import { DEFAULT_TIERS_ABOVE, HUB_WISHES } from '../../mesh/overlay/core/ranking.js'
 import { BACKEND_OPTIONS, isBackend } from './backend-settings.js'
 import type {
   LedgerConfigOptions,
@@ -197,7 +199,20 @@ export const NODE_OPTIONS = {
     default: MAX_PROTOCOL_VERSION,
     inFile: true,
     meaning:
-      'the highest protocol version that this server offers; the one before keeps a downgrade possible',
+      'the highest protocol version that this server offers; below 6 it neither routes nor forms tiers',
+  },
+  tiersAbove: {
+    schema: v.pipe(v.number(), v.integer(), v.minValue(2), v.maxValue(MAX_LINKS)),
+    default: DEFAULT_TIERS_ABOVE,
+    inFile: true,
+    meaning: 'a mesh with more members than this forms two tiers, hubs and edges; the same on all servers',
+  },
+  hub: {
+    schema: v.picklist(HUB_WISHES),
+    default: 'auto',
+    inFile: true,
+    meaning:
+      "whether this server becomes a hub in a mesh with tiers: 'auto' (by seniority), 'prefer' or 'never'",
   },
   dataDir: {
     schema: text,

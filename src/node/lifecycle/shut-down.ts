@@ -10,6 +10,7 @@ import type { DepartedNames } from '../../mesh/membership/departed-names.js'
 import type { Presence } from '../../mesh/membership/presence.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
 import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
+import type { Overlay } from '../../mesh/overlay/overlay.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { GroupGuard } from '../../structure/group/group-guard.js'
 import type { StoreMigrator } from '../../structure/home/store-migrator.js'
@@ -42,7 +43,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly returned: ReturnedServer
   readonly settlements: WithdrawalDrivers
   readonly startupCheck: StartupCheck
-  readonly targets: Coalesced
+  readonly overlay: Overlay
   readonly transfers: TransferRunner
   readonly trust: NodeTrust
   readonly writerIdentity: WriterIdentity
@@ -51,14 +52,14 @@ export interface ShutDownParts extends LeavingParts {
 /** Stops the parts of a node in order, each before the parts that it depends on. */
 export async function shutDown(core: ShutDownParts, depart: boolean): Promise<void> {
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
-  const { settlements, startupCheck, targets, transfers, garbageCollector } = core
+  const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   if (awaitsNumbering(core)) await untilNumbering(core)
   for (const part of [
     startupCheck,
     garbageCollector,
     groups,
     presence,
-    targets,
+    overlay,
     reachable,
     transfers,
     retirements,

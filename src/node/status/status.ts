@@ -60,6 +60,10 @@ export interface NodeStatus {
   readonly strongProblem: string | undefined
   /** Which peer refuses the name of this server, and why; undefined since a link was opened. */
   readonly nameRefused: string | undefined
+  /** Why this server is not ready although it reaches its peers: they have no link left for it. */
+  readonly crowdedOut: string | undefined
+  /** 'flat' in a small mesh. In one with tiers, a 'core' server relays for others and an 'edge' does not. */
+  readonly tier: 'flat' | 'core' | 'edge'
   /**
    * The servers that must report before this server's former replicas can be folded or dropped. A server that will
    * never return has to be retired.
@@ -179,6 +183,8 @@ interface NodeFacts {
   readonly strongProblem: string | undefined
   readonly secondBackend: RelayStatus | undefined
   readonly nameRefused: string | undefined
+  readonly crowdedOut: string | undefined
+  readonly tier: NodeStatus['tier']
   readonly address: string
   readonly links: number
   readonly backend: RelayStatus | undefined
@@ -237,6 +243,8 @@ export function statusOf(core: NodeCore): NodeStatus {
     groups,
     strongProblem: core.home.problem ?? groups.problem,
     nameRefused: core.readiness.nameRefused,
+    crowdedOut: core.readiness.crowdedOut,
+    tier: core.gossip.place.tier,
     address: links.listenAddress,
     links: links.links.size,
     ...links.relayStatus,

@@ -26,10 +26,12 @@ export function countEvents({ coverage, probes }: Run): void {
   const branch = (name: Branch | undefined) => name && coverage.count('branch', name)
   for (const name of Object.keys(EXPECTED.event) as NameIn<'event'>[])
     probes.on(name, () => coverage.count('event', name))
-  probes.on('messageReceived', ({ type }) => {
+  const countMessage = ({ type }: { readonly type: number }) => {
     const name = LINK_MESSAGES.get(type)
     if (name) coverage.count('link', name)
-  })
+  }
+  probes.on('messageReceived', countMessage)
+  probes.on('routedReceived', countMessage)
   probes.on('raftMessageSent', ({ refuses, type }) => {
     coverage.count('raft', type as NameIn<'raft'>)
     if (refuses) branch(REFUSALS[type])

@@ -28,7 +28,7 @@ type LinkMessage = Exclude<
 >
 
 /** Events that are messages are counted by their type. */
-type CountedEvent = Exclude<ProbeEventName, 'messageReceived' | 'raftMessageSent'>
+type CountedEvent = Exclude<ProbeEventName, 'messageReceived' | 'routedReceived' | 'raftMessageSent'>
 
 /** The messages, faults, branches and checks that simulated runs are expected to reach. */
 export const EXPECTED = {
@@ -56,6 +56,15 @@ export const EXPECTED = {
     signedSum: 'must occur',
     saveRequest: 'must occur',
     saveAnswer: 'must occur',
+    routed: 'must occur',
+    holdings: 'must occur',
+    vectorSums: 'must occur',
+    verdicts: 'must occur',
+    reportRequest: 'must occur',
+    report: 'must occur',
+    acknowledgeRequest: 'must occur',
+    follow: 'must occur',
+    feed: 'must occur',
   } satisfies Record<LinkMessage, Expectation>,
 
   /** Sent by members of the Raft group. */
@@ -218,6 +227,7 @@ export const EXPECTED = {
     F5: 'not yet: not counted in CI so far',
     F6: 'must occur',
     F7: 'must occur',
+    F8: 'must occur',
     H1: 'must occur',
     H2: 'not yet: its workload does not run in CI so far',
     H3: 'must occur',

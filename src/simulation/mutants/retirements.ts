@@ -1,9 +1,17 @@
 import type { Share } from '../../mesh/membership/core/retirement.js'
 import type { Retiring } from '../../mesh/membership/core/retiring.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
+import { ReturnedServer } from '../../node/lifecycle/returned-server.js'
 import type { Mutant } from './mutant.js'
 
 export const retirementMutants: readonly Mutant[] = [
+  {
+    name: 'a-retired-server-drops-its-writes-unlisted',
+    invariant: 'F8',
+    withinSeeds: 8,
+    workload: 'membership',
+    apply: (run) => run.override(ReturnedServer.prototype, 'taken', () => () => undefined),
+  },
   {
     name: 'two-servers-take-one-over',
     invariant: 'F6',

@@ -37,6 +37,7 @@ export interface NodeTimings {
   readonly rejoinGraceMs: number
   readonly formerGraceMs: number
   readonly compression: boolean
+  readonly tiersAbove?: number
   /** Default: that of the nodes, with which nothing expires in a run. */
   readonly retentionMs?: number
   readonly operationRetentionMs?: number
@@ -408,5 +409,7 @@ function drawTimings(random: SeededRandom): NodeTimings {
     rejoinGraceMs: random.pick([500, 2_000]),
     formerGraceMs: random.fork('former').pick([0, 2_000, 10_000]),
     compression: random.chance(0.5),
+    // Tiers begin in meshes of three, so that ordinary runs have hubs and edges, and their faults strike both.
+    ...(random.fork('tiers').chance(0.4) && { tiersAbove: 2 }),
   }
 }

@@ -5,6 +5,7 @@ import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { counters, hasCode } from './counters.js'
 import { Hunt } from './hunt.js'
+import { requireLateWritesListed, writeLate } from './late-writes.js'
 import { awaitSecret, OperatorOfKeys, REFUSALS } from './operator-of-keys.js'
 import type { Workload } from './workload.js'
 
@@ -25,7 +26,10 @@ export const membership: Workload = {
     run.onRunning((server, node) => restartWhenRetired(run, server, node))
     new Retirements(run, 'membership').begin()
   },
-  finish: awaitSecret,
+  finish(run) {
+    awaitSecret(run)
+    requireLateWritesListed(run)
+  },
 }
 
 /** As its supervisor does: the next start begins as a new server. What nobody else knew is gone. */
@@ -120,6 +124,18 @@ class Retirements extends Hunt {
     })
   }
 
+  /** The retired server takes a write while it is cut off, numbered if it ran all along and unnumbered after a start. */
+  private goOnRetired(server: Server<MeshNode>, draw: SeededRandom): void {
+    const forMs = draw.integer(0, 8_000)
+    // A removed server loses its directory when it is invited again.
+    if (!this.keys) {
+      this.cutOff(server)
+      if (server.state === 'down' && !server.heldDown) server.start()
+      this.after(forMs / 2, () => writeLate(this.run, server))
+    }
+    this.after(forMs, () => this.endRound())
+  }
+
   /** Until it is accepted: a server counts as dead only after a while. */
   private retire(
     gone: readonly Server<MeshNode>[],
@@ -139,7 +155,7 @@ class Retirements extends Hunt {
             ? this.keys.remove(node, gone)
             : node.members.retire(names, { timeoutMs: TIMEOUT_MS })
         run.ask(at, 'retire', asked, (error) => {
-          if (error === undefined) this.after(draw.integer(0, 8_000), () => this.endRound())
+          if (error === undefined) this.goOnRetired(gone[0]!, draw)
           else if (hasCode(error, REFUSALS)) again()
           else run.fail('O2', `retire: ${textOf(error)}`, at.number)
         })

@@ -49,12 +49,13 @@ export class GcWatermark {
   /** Scans up to `limit` cells, or makes the writes that advance the watermark. */
   step(limit: number): void {
     const { ownReplica, states } = this.partition
+    if (!this.isWalking && this.target <= ownReplica.sweptTo) return
     // Folded cells would count again if their successor's cells were removed, so they must be dropped first.
     const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
     const hasFormers = states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
     if (this.replica !== ownReplica || hasFormers) return
     if (this.isWalking) this.walk(limit)
-    else if (this.target > ownReplica.sweptTo) this.sweep()
+    else this.sweep()
   }
 
   private walk(limit: number): void {

@@ -23,8 +23,8 @@ const MAX_CLAIM = Number.MAX_SAFE_INTEGER
  */
 export function formerReplicas(partition: Partition): ReplicaState[] {
   const { folds, ownReplica, writtenElsewhere } = partition
-  return partition
-    .replicas()
+  return partition.states
+    .ofServer(serverOfReplica(ownReplica.replica))
     .filter((state) => state !== ownReplica && isUpTo(state.replica, ownReplica.replica))
     .filter(({ replica }) => !writtenElsewhere.has(replica) && !folds.isTakenElsewhere(replica))
 }

@@ -1,4 +1,4 @@
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { CellRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { ReplicaLog } from '../table/replica-log.js'
@@ -14,6 +14,8 @@ export class Replicas {
   /** Dropped replicas whose cells are being removed. */
   private readonly leaving: ReplicaState[] = []
   private present: ReplicaState[] = []
+  /** The result of the last `ofServer`, which garbage collection asks ten times a second for its own server. */
+  private asked: { readonly server: string; readonly states: readonly ReplicaState[] } | undefined
   readonly folds: FoldIndex
 
   constructor(private readonly table: CellTable) {
@@ -30,6 +32,16 @@ export class Replicas {
 
   get(replica: ReplicaId): ReplicaState | undefined {
     return this.byReplica.get(replica)
+  }
+
+  /** The replicas of one server, in the order of `all`. */
+  ofServer(server: string): readonly ReplicaState[] {
+    if (this.asked?.server !== server)
+      this.asked = {
+        server,
+        states: this.present.filter(({ replica }) => serverOfReplica(replica) === server),
+      }
+    return this.asked.states
   }
 
   at(index: ReplicaIndex): ReplicaState {
@@ -63,6 +75,7 @@ export class Replicas {
     }
     this.places[index] = state
     this.present.push(state)
+    if (serverOfReplica(replica) === this.asked?.server) this.asked = undefined
     this.byReplica.set(replica, state)
     this.folds.created(state)
     return state
@@ -74,6 +87,7 @@ export class Replicas {
       this.folds.dropping(state)
       this.byReplica.delete(state.replica)
       this.present = this.present.filter((other) => other !== state)
+      this.asked = undefined
       this.leaving.push(state)
     }
   }

@@ -43,9 +43,11 @@ const GONE_CELLS = new GoneRows(24, [16])
  * `elsewhere`.
  */
 export class CellTable implements EntryRows {
-  readonly namespaces = new Map<string, Namespace>()
+  /** In the order of their indexes. */
+  readonly namespaces: Namespace[] = []
+  /** By kind and name. Joining the two into one key would build and hash a string for every cell. */
+  private readonly byKind: (Map<string, Namespace> | undefined)[] = []
   private lastNamespace: Namespace | undefined
-  private readonly namespaceList: Namespace[] = []
   private readonly recentKeys = new RecentBudget()
   readonly followers = new Map<number, KeyFollower>() // By kind. Set before the first entry.
   /** The entry fields that a write touches, packed two entries to a cache line. */
@@ -86,20 +88,24 @@ export class CellTable implements EntryRows {
   namespace(kind: number, name: string): Namespace {
     const last = this.lastNamespace
     if (last && last.kind === kind && last.name === name) return last
-    const identifier = `${kind}:${name}`
-    let namespace = this.namespaces.get(identifier)
-    if (!namespace) {
-      const entries = new EntryIndex(this, hashString(kind, name), this.recentKeys, this.followers.get(kind))
-      namespace = { kind, name, index: this.namespaceList.length, entries, totalItems: 0, totalKinds: 0 }
-      this.namespaceList.push(namespace)
-      this.namespaces.set(identifier, namespace)
-    }
+    const namespace = this.findNamespace(kind, name) ?? this.addNamespace(kind, name)
     this.lastNamespace = namespace
     return namespace
   }
 
   findNamespace(kind: number, name: string): Namespace | undefined {
-    return this.namespaces.get(`${kind}:${name}`)
+    return this.byKind[kind]?.get(name)
+  }
+
+  private addNamespace(kind: number, given: string): Namespace {
+    // A decoded name may be a slice of its whole message, which it would keep alive.
+    const name = Buffer.from(given).toString()
+    const entries = new EntryIndex(this, hashString(kind, name), this.recentKeys, this.followers.get(kind))
+    const namespace = { kind, name, index: this.namespaces.length, entries, totalItems: 0, totalKinds: 0 }
+    this.namespaces.push(namespace)
+    this.byKind[kind] ??= new Map()
+    this.byKind[kind].set(name, namespace)
+    return namespace
   }
 
   /** The entry for a key, made when absent. */
@@ -130,7 +136,7 @@ export class CellTable implements EntryRows {
   }
 
   namespaceOf(entry: EntryRow): Namespace {
-    return this.namespaceList[this.entryNamespace.get(entry)]!
+    return this.namespaces[this.entryNamespace.get(entry)]!
   }
 
   keyOf(entry: EntryRow): string {

@@ -40,6 +40,7 @@ export interface GroupGuardOptions {
   readonly unlinkedPeers: () => readonly string[]
   /** All servers of the mesh, this one included, as seen here. */
   readonly servers: () => readonly ServerView[]
+  readonly isMemoryOnly: (server: string) => boolean
   /** Sends a heartbeat at once, because the advertisement has changed. */
   readonly signChanged: () => void
   /** Saves the entries of a group that has ended. */
@@ -226,10 +227,9 @@ export class GroupGuard {
     if (disk.belongsTo === '') return
     if (this.leaveIfEnded()) return
     const { voters } = strong.status()?.raft.configuration ?? { voters: [] }
-    const views = servers()
-    this.lost.observe(voters, views)
+    this.lost.observe(voters, (server) => this.options.isMemoryOnly(server))
     if (!this.isLed) {
-      this.leaveIfLost(voters, views)
+      this.leaveIfLost(voters, servers())
       return
     }
     this.lost.isLed()

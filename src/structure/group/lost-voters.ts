@@ -19,12 +19,9 @@ export class LostVoters {
    * Call at every check, even while there is a leader, because a former replica no longer shows whether it had a
    * disk.
    */
-  observe(voters: readonly NodeId[], servers: readonly ServerView[]): void {
+  observe(voters: readonly NodeId[], isMemoryOnly: (server: string) => boolean): void {
     for (const voter of this.forgetful) if (!voters.includes(voter)) this.forgetful.delete(voter)
-    const views = new Map(servers.map((server) => [server.serverId, server]))
-    for (const voter of voters) {
-      if (views.get(serverOfReplica(voter))?.memoryOnly === true) this.forgetful.add(voter)
-    }
+    for (const voter of voters) if (isMemoryOnly(serverOfReplica(voter))) this.forgetful.add(voter)
   }
 
   /**

@@ -18,6 +18,8 @@ export interface ServerView {
   readonly memoryOnly: boolean
   /** Its role keeps it a learner. */
   readonly neverVotes?: boolean
+  /** In a mesh with tiers, it is to follow the log at a hub instead of being a learner. */
+  readonly hasNoSeat?: boolean
 }
 
 export interface MembershipPolicy {
@@ -27,7 +29,7 @@ export interface MembershipPolicy {
 }
 
 /**
- * Decides, on the leader, the next single change to the Raft membership. Every server becomes a learner, and an odd
+ * Decides, on the leader, the next single change to the Raft membership. Every server with a seat becomes a learner, and an odd
  * number of them, up to `maxVoters`, become voters. A voter that stays away is replaced by a learner while there is
  * still a quorum, and replicas that no longer exist are removed. Pure.
  */
@@ -43,15 +45,21 @@ export class MembershipManager {
     this.watch([...voters, ...learners], current, nowMs)
     // A full group first removes replicas that no longer exist.
     const isFull = voters.length + learners.length >= MAX_MEMBERS
+    const admission = () => (isFull ? this.removal(status, servers, current) : this.addition(status, servers))
+    // When many servers start at once, the group gets its voters before it admits all the others.
+    const lacking = this.policy.maxVoters - voters.length
+    const hasCandidates = lacking > 0 && this.candidates(status, current).length >= lacking
     const steps = [
-      () => (isFull ? this.removal(status, servers, current) : this.addition(status, servers)),
+      () => (hasCandidates ? undefined : admission()),
       () => this.retreat(status, current),
       () => this.formerVoter(status, servers),
       () => this.promotion(status, current),
+      admission,
       () => this.resignation(status, current),
       () => this.replacement(status, current, nowMs),
       () => this.surplus(status),
       () => this.removal(status, servers, current),
+      () => this.dismissal(status, current),
     ]
     // A change that must wait does not hold up the others.
     for (const step of steps) {
@@ -107,8 +115,8 @@ export class MembershipManager {
 
   private addition({ configuration: { voters, learners } }: RaftStatus, servers: readonly ServerView[]) {
     const newcomer = servers.find(
-      ({ replica, alive, departed }) =>
-        alive && !departed && !voters.includes(replica) && !learners.includes(replica),
+      ({ replica, alive, departed, hasNoSeat }) =>
+        alive && !departed && !hasNoSeat && !voters.includes(replica) && !learners.includes(replica),
     )
     return newcomer && change('add-learner', newcomer.replica)
   }
@@ -176,6 +184,16 @@ export class MembershipManager {
     }
     const obsolete = [...learners, ...voters].find(isObsolete)
     return obsolete === undefined ? undefined : change('remove', obsolete)
+  }
+
+  private dismissal(
+    { configuration: { learners } }: RaftStatus,
+    current: ReadonlyMap<ReplicaId, ServerView>,
+  ) {
+    const outsider = learners.find(
+      (learner) => current.get(learner)?.hasNoSeat && !current.get(learner)?.isLeaving,
+    )
+    return outsider === undefined ? undefined : change('remove', outsider)
   }
 
   /**

@@ -10,6 +10,7 @@ import { STATE_MACHINE_LIMITS } from '../kv/limits.js'
 import { StateMachine } from '../kv/state-machine.js'
 import type { RejectionReason } from '../raft/admission.js'
 import type { MembershipChange } from '../raft/configuration.js'
+import type { FollowerPosition } from '../raft/following.js'
 import type { Message } from '../raft/messages.js'
 import type { ProposeResult } from '../raft/proposals.js'
 import { RaftNode } from '../raft/raft-node.js'
@@ -127,6 +128,18 @@ export class RaftDriver {
 
   status(): RaftStatus {
     return this.raft.status()
+  }
+
+  position(): FollowerPosition {
+    return this.raft.position()
+  }
+
+  messageFor(follower: FollowerPosition): Message | undefined {
+    return this.stopped ? undefined : this.raft.messageFor(follower, this.options.disk.image)
+  }
+
+  dropIncomingSnapshot(): void {
+    this.raft.dropIncomingSnapshot()
   }
 
   start(): void {

@@ -14,6 +14,8 @@ export interface RaftLinks {
   sendTo(server: string, message: Uint8Array): boolean
   /** A linked server that says it is linked with `server`; undefined when none is. */
   relayTo(server: string): string | undefined
+  /** Sends over any route; false when there is none. */
+  route(server: string, message: Uint8Array): boolean
   /** There is a link, but nothing has come over it for longer than a live peer is silent. */
   isQuiet(server: string): boolean
 }
@@ -24,8 +26,8 @@ export interface GroupMessage extends RaftGroup {
 }
 
 /**
- * A message may be relayed by one server, which is enough for a full mesh in which one pair is cut off from each
- * other.
+ * A message may be relayed by one server, which every protocol version does. Longer ways use routed
+ * messages.
  */
 const MAX_RELAYS = 1
 
@@ -45,7 +47,8 @@ export class RaftTransport {
     const sent = this.links.sendTo(server, encode(0))
     if (sent && !this.links.isQuiet(server)) return true
     const relay = this.links.relayTo(server)
-    return (relay !== undefined && this.links.sendTo(relay, encode(MAX_RELAYS))) || sent
+    if (relay !== undefined) return this.links.sendTo(relay, encode(MAX_RELAYS))
+    return sent || this.links.route(server, encode(0))
   }
 
   /**

@@ -1,3 +1,4 @@
+import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { JournalPosition } from '../../base/model/brand.js'
 import { ConflictError, NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
@@ -12,6 +13,7 @@ import { founding, joining } from '../raft/raft-node.js'
 import type { NodeId } from '../raft/types.js'
 import { committedState, recoveredLog } from './committed-state.js'
 import { handOver } from './hand-over.js'
+import { LogFeed } from './log-feed.js'
 import { LoggedStore } from './logged-store.js'
 import { MembershipManager, type ServerView } from './membership-manager.js'
 import type { RaftDisk } from './raft-disk.js'
@@ -19,7 +21,7 @@ import { RaftDriver, type RaftTimings } from './raft-driver.js'
 import type { RaftOwner } from './raft-owner.js'
 import { FIRST_EPOCH, type GroupRecord } from './raft-records.js'
 import type { RaftSizes } from './raft-sizes.js'
-import { type RaftLinks, RaftTransport } from './raft-transport.js'
+import { type GroupMessage, type RaftLinks, RaftTransport } from './raft-transport.js'
 import { RejectedMessages } from './rejected-messages.js'
 import { isRefusal } from './report-raft.js'
 import { isNewest } from './rollback-guard.js'
@@ -43,6 +45,8 @@ export interface StrongGroupOptions extends RaftTimings {
   readonly hasRunBefore: () => boolean
   /** All servers of the mesh, this one included, as seen here. */
   readonly servers: () => readonly ServerView[]
+  /** The servers at which this one may follow the log while it is no member, best first. */
+  readonly feeders?: () => readonly string[]
   readonly onLeaderChange: (leader: NodeId | undefined) => void
   /** Overrides the driver's default message, window and log sizes. */
   readonly sizes?: Partial<RaftSizes>
@@ -79,6 +83,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   private readonly transport: RaftTransport
   private readonly manager: MembershipManager
   private readonly rejected: RejectedMessages
+  private readonly feed: LogFeed
   private membershipTimer: Timer | undefined
   private stopped = false
   /** Why this member has stopped though the server runs on. */
@@ -91,6 +96,14 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.transport = new RaftTransport(serverId, links)
     this.manager = new MembershipManager({ maxVoters, voterGraceMs })
     this.rejected = new RejectedMessages(options.logger, options.environment.clock)
+    this.feed = new LogFeed({
+      clock: options.environment.clock,
+      electionMs: options.electionMs,
+      group: () => options.disk.group,
+      driver: () => this.driver,
+      feeders: () => options.feeders?.() ?? [],
+      send: (server, message) => void links.route(server, message),
+    })
   }
 
   /**
@@ -192,6 +205,10 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     return [...voters, ...learners]
   }
 
+  get voters(): readonly NodeId[] {
+    return this.driver?.status().configuration.voters ?? []
+  }
+
   /** The caller vouches that this server's disk is no older copy. */
   confirm(): void {
     this.driver?.confirm()
@@ -218,7 +235,13 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
    * @throws FrameError if the message is malformed or no member could have sent it, which closes the link
    */
   receive(server: string, tuple: WireTuple): void {
-    const received = this.transport.receive(tuple)
+    if (tuple[0] === MessageType.follow) this.feed.onFollow(server, tuple)
+    else if (tuple[0] === MessageType.feed)
+      this.feed.onFeed(server, tuple, (fed) => this.take(server, fed, true))
+    else this.take(server, this.transport.receive(tuple), false)
+  }
+
+  private take(server: string, received: GroupMessage | undefined, isFed: boolean): void {
     if (!received || !this.driver || this.stopped) return
     const { disk } = this.options
     const { groupId, epoch, message } = received
@@ -231,8 +254,10 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
         this.run()
       })
     }
+    if (!isFed && FROM_LEADER.has(message.type) && message.to === this.node) this.feed.heardFromLeader()
     const reason = this.driver.receive(message)
-    if (reason !== undefined) this.rejected.take(message, reason, server)
+    // A feeder speaks in the leader's name, so its messages never close a link.
+    if (reason !== undefined) this.rejected.take(message, reason, isFed ? '' : server)
   }
 
   /** The link to that server broke, on either side. */
@@ -250,6 +275,11 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   }
 
   // RaftOwner
+
+  override progressed(appliedIndex: number): void {
+    super.progressed(appliedIndex)
+    this.feed.progressed()
+  }
 
   readOutcome(outcome: Parameters<RaftOwner['readOutcome']>[0]): void {
     this.client.readOutcome(outcome)
@@ -282,6 +312,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   private run(): RaftDriver {
     this.driver?.stop()
     this.idle = undefined
+    this.feed.reset()
     const { append, disk, electionMs, environment, heartbeatMs, logger, whenDurable } = this.options
     const { keepsNothing, maxVoters, sizes } = this.options
     this.stoppedBy = undefined
@@ -309,6 +340,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
 
   private send(message: Message): void {
     const { to, type } = message
+    if (this.feed.isFed && (type === 'append-response' || type === 'snapshot-response')) return
     this.options.environment.probe?.raftMessageSent?.({ type, to, refuses: isRefusal(message) })
     if (!this.transport.send(this.options.disk.group, message)) this.driver?.unreachable(message.to)
   }
@@ -345,8 +377,9 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.membershipTimer = this.options.environment.scheduler.after(MEMBERSHIP_INTERVAL_MS, () =>
       this.manage(),
     )
-    const status = this.driver?.status()
-    if (status?.role !== 'leader' || !status.committedInTerm || !status.configurationApplied) return
+    this.feed.tick()
+    const status = this.driver?.isLeader ? this.driver.status() : undefined
+    if (!status?.committedInTerm || !status.configurationApplied) return
     const nowMs = this.options.environment.clock.monotonicMs()
     const servers = this.options.servers()
     const change = this.manager.next(status, servers, nowMs)

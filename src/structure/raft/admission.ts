@@ -82,7 +82,7 @@ function reasonInSender(core: RaftCore, message: Message, isMember: boolean): Re
   // Responses are matched against this member's own requests, and a member without a group must accept the leader
   // that adds it.
   const isAnswer = type === 'propose-response' || type === 'read-response'
-  if (!isMember && core.membership.current.voters.length > 0 && !isAnswer) {
+  if (!isMember && core.membership.current.voters.length > 0 && !isAnswer && !isOfClient(message)) {
     // Accept a leader or candidate whose promotion has not arrived here yet, but only once the current leader is
     // silent.
     if (loyalToLeader(core) || !(FROM_LEADER.has(type) || isElection(type))) return 'not-a-member'
@@ -92,6 +92,12 @@ function reasonInSender(core: RaftCore, message: Message, isMember: boolean): Re
   if (type === 'timeout-now' && term === core.term && core.leader !== undefined && core.leader !== from)
     return 'not-the-leader'
   return undefined
+}
+
+/** A server that follows the log without being a member reads and proposes commands too, but changes no membership. */
+function isOfClient(message: Message): boolean {
+  if (message.type === 'propose') return message.proposals.every(({ kind }) => kind === 'command')
+  return message.type === 'read'
 }
 
 function isElection(type: MessageType): boolean {

@@ -14,6 +14,7 @@ import { type Configuration, EMPTY_CONFIGURATION, type MembershipChange } from '
 import { noteCommitted } from './confirmation.js'
 import { Outbox, RaftCore, type RestoredState } from './core.js'
 import { forgetLeader, startPreVote } from './election.js'
+import { type FollowerPosition, messageFor, positionOf, type StoredSnapshot } from './following.js'
 import { RAFT_INVARIANTS } from './invariants.js'
 import type { Message } from './messages.js'
 import { type RaftOptions, validateRaftOptions } from './options.js'
@@ -239,6 +240,21 @@ export class RaftNode {
   /** The caller vouches that this member's disk is the newest that it ever had. */
   confirm(): void {
     this.#core.mark = undefined
+  }
+
+  /** Where this node asks a member to continue, while it follows the log without being a member itself. */
+  position(): FollowerPosition {
+    return positionOf(this.#core)
+  }
+
+  /** The next piece of the committed log for such a node; undefined without a leader, or if it is a member. */
+  messageFor(follower: FollowerPosition, stored: StoredSnapshot | undefined): Message | undefined {
+    return messageFor(this.#core, follower, stored)
+  }
+
+  /** The snapshot that is arriving must start again from its first byte. */
+  dropIncomingSnapshot(): void {
+    this.#core.incoming = undefined
   }
 
   /** A cheap alternative to `status`, for checks that run on every turn. */

@@ -279,7 +279,8 @@ export class TransferOwnership {
     if (!this.running) return
     const { hosts, leases, liveServers, serverId } = this.options
     leases.check()
-    const live = [...new Set([...liveServers(), serverId])].sort()
+    // Listing a thousand servers on every tick is wasted where there is nothing to share.
+    const live = [...new Set([...(this.ids.size > 0 ? liveServers() : []), serverId])].sort()
     const share = Math.ceil(this.ids.size / live.length)
     for (const [id, revision] of this.releasing) this.change(id, () => this.release(id, revision))
     const free = this.giveUp(share)

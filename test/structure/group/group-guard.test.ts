@@ -37,6 +37,7 @@ function guarding() {
     environment: { clock: { monotonicMs: () => nowMs, wallMs: () => nowMs }, scheduler },
     logger: silentLogger,
     serverId: 'a',
+    isMemoryOnly: () => false,
     disk,
     strong,
     store: strong,

@@ -13,7 +13,9 @@ t.test('voters with disks are never given up, and voters without are', async (t)
   for (const memoryOnly of [false, true]) {
     const lost = new LostVoters()
     const servers = [{ serverId: 'a', replica: 'a@2', alive: true, departed: false, memoryOnly }]
-    lost.observe(['a@1'], servers)
+    lost.observe(['a@1'], (name) =>
+      servers.some(({ memoryOnly, serverId }) => serverId === name && memoryOnly),
+    )
     t.notOk(lost.isLost(['a@1'], servers, true, 0))
     t.equal(lost.isLost(['a@1'], servers, true, 60_000), memoryOnly)
   }

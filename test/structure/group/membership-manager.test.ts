@@ -132,3 +132,18 @@ t.test('a voter that returned as another replica holds up nothing, and counts fo
   const two = statusOf(['a@1', 'c@1'], ['b@2'], all)
   t.same(manager.next(two, mixed, 0), { kind: 'demote', node: 'c@1' })
 })
+
+t.test('in a mass start the group gets its voters before it admits the other servers', async (t) => {
+  const manager = new MembershipManager({ maxVoters: 3, voterGraceMs: GRACE_MS })
+  const all = ['a@1', 'b@1', 'c@1', 'd@1', 'e@1']
+  const next = (voters: string[], learners: string[]) =>
+    manager.next(
+      statusOf(voters, learners, all),
+      all.map((replica) => server(replica)),
+      0,
+    )
+  t.same(next(['a@1'], ['b@1']), { kind: 'add-learner', node: 'c@1' })
+  t.same(next(['a@1'], ['b@1', 'c@1']), { kind: 'promote', node: 'b@1' })
+  t.same(next(['a@1', 'b@1'], ['c@1']), { kind: 'promote', node: 'c@1' })
+  t.same(next(['a@1', 'b@1', 'c@1'], []), { kind: 'add-learner', node: 'd@1' })
+})

@@ -49,6 +49,13 @@ export class ActiveItems {
     return state
   }
 
+  /** Returns the item's state for tracking its demand, unless too many items are tracked already. */
+  follow(entry: EntryRow, nowMs: number): ItemState | undefined {
+    const isFollowed = this.states.has(entry) || this.states.size < MAX_FOLLOWED
+    // A garbage-collected entry must not be tracked, because its row may be reused for another item.
+    return isFollowed && !this.isFreed(entry) ? this.of(entry, nowMs) : undefined
+  }
+
   /** Records a withdrawal, which counts as demand from the next tick on. */
   took(entry: EntryRow, amount: Quantity): void {
     const { taken } = this
@@ -71,9 +78,7 @@ export class ActiveItems {
       const entry = this.due.pop()!
       const amount = this.taken.get(entry)
       this.taken.set(entry, 0)
-      const isFollowed = this.states.has(entry) || this.states.size < MAX_FOLLOWED
-      // A garbage-collected entry must not be tracked, because its row may be reused for another item.
-      if (isFollowed && !this.isFreed(entry)) this.of(entry, nowMs).demand.add(amount, nowMs)
+      this.follow(entry, nowMs)?.demand.add(amount, nowMs)
     }
   }
 

@@ -5,6 +5,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
+import type { Reachable } from './settlement-conditions.js'
 
 /** An unanswered request is considered lost after this time. */
 export const BORROW_TIMEOUT_MS = 2_000
@@ -41,7 +42,7 @@ export class Borrowing {
   }
 
   /** Asks the richest reachable holders for `need`, minus what outstanding requests may still deliver. */
-  ask(need: Quantity, reachable: ReadonlySet<ReplicaId>, nowMs: number, effects: EffectQueue): void {
+  ask(need: Quantity, reachable: Reachable, nowMs: number, effects: EffectQueue): void {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
     for (const [donor, held] of this.donors(reachable, nowMs)) {
@@ -87,7 +88,7 @@ export class Borrowing {
     return sum
   }
 
-  private donors(reachable: ReadonlySet<ReplicaId>, nowMs: number): [ReplicaId, Quantity][] {
+  private donors(reachable: Reachable, nowMs: number): [ReplicaId, Quantity][] {
     const self = this.partition.ownReplica.replica
     const donors = [...this.partition.rightsOf(this.entry)].filter(
       ([replica, held]) =>

@@ -2,6 +2,7 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import { addQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
+import type { Reachable } from './settlement-conditions.js'
 
 /** How long a refused synchronous call keeps attracting rights, so that its caller's next poll finds them here. */
 export const POLL_CLAIM_MS = 1_000
@@ -94,7 +95,7 @@ export class Claims {
 export function rightsWithinReach(
   rights: ReadonlyMap<ReplicaId, Quantity>,
   self: ReplicaId,
-  reachable: ReadonlySet<ReplicaId>,
+  reachable: Reachable,
 ): Quantity {
   let sum: Quantity = 0
   for (const [replica, held] of rights) {

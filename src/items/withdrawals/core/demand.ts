@@ -1,3 +1,4 @@
+import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Quantity } from '../../../state/model/rights.js'
 
 /** The reserve covers this much time at the current withdrawal rate, so that upcoming withdrawals are backed. */
@@ -18,6 +19,11 @@ const MEMORY_MS = 10_000
 export class Demand {
   private perMs = 0
   private atMs: number
+  /** The largest amount that was taken at once since the demand was last zero. */
+  peak = 0
+  /** The other replicas that have run short of the item since then. */
+  private others: Set<ReplicaId> | undefined
+  private othersPeak = 0
   /** The time of the most recent demand. */
   private lastMs = Number.NEGATIVE_INFINITY
 
@@ -29,6 +35,7 @@ export class Demand {
   add(amount: Quantity, nowMs: number): void {
     this.decay(nowMs)
     this.perMs += Number(amount) / MEMORY_MS
+    this.peak = Math.max(this.peak, this.othersPeak, Number(amount))
     this.lastMs = this.atMs
   }
 
@@ -37,6 +44,19 @@ export class Demand {
     this.decay(nowMs)
     this.perMs = Math.max(this.perMs, (factor * Number(amount)) / RESERVE_MS)
     this.lastMs = this.atMs
+  }
+
+  /**
+   * Notes that another replica had to withdraw provisionally. Once `enough` different ones have, players take the item
+   * everywhere, and this server expects to be next.
+   */
+  seenElsewhere(replica: ReplicaId, amount: Quantity, enough: number, nowMs: number): void {
+    this.decay(nowMs)
+    this.others ??= new Set()
+    if (this.others.size < enough) this.others.add(replica)
+    this.othersPeak = Math.max(this.othersPeak, Number(amount))
+    this.lastMs = this.atMs
+    if (this.others.size >= enough) this.peak = Math.max(this.peak, this.othersPeak)
   }
 
   /** Returns the rights that this server should hold in reserve. */
@@ -49,13 +69,17 @@ export class Demand {
   /** Whether the demand has dropped to zero. */
   isIdle(nowMs: number): boolean {
     this.decay(nowMs)
-    return this.perMs === 0
+    return this.perMs === 0 && this.others === undefined
   }
 
   private decay(nowMs: number): void {
     const elapsedMs = Math.max(0, nowMs - this.atMs)
     this.atMs = Math.max(nowMs, this.atMs)
-    if (this.atMs - this.lastMs >= FORGOTTEN_AFTER_MS) this.perMs = 0
-    else this.perMs *= Math.exp(-elapsedMs / MEMORY_MS)
+    this.perMs *= Math.exp(-elapsedMs / MEMORY_MS)
+    if (this.atMs - this.lastMs < FORGOTTEN_AFTER_MS) return
+    this.perMs = 0
+    this.peak = 0
+    this.othersPeak = 0
+    this.others = undefined
   }
 }

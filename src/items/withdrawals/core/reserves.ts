@@ -1,8 +1,9 @@
-import type { ReplicaId } from '../../../base/model/identity.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../../state/model/rights.js'
+import type { Demand } from './demand.js'
 import type { BorrowAsk, EffectQueue } from './effects.js'
 import type { ItemState } from './item-state.js'
+import type { Reachable } from './settlement-conditions.js'
 
 /**
  * Returns how much this server can grant. A debt may take all of its rights. A claim gets what local waiters and the
@@ -21,15 +22,30 @@ export function spareRights(
   return spare <= 0 ? 0 : half(spare)
 }
 
+/** A cushion covers this many withdrawals of the largest recent size. */
+const CUSHION_WITHDRAWALS = 8
+/** All cushions together hold at most this share of an item, so that scarce items stay where they are. */
+const CUSHION_SHARE = 0.25
+
+/**
+ * The rights to keep at hand for an item that is plentiful. A server that takes it only now and then has a rate too low
+ * to predict the next amount. Unlike the reserve, a cushion is not defended against other servers.
+ */
+export function cushionOf({ peak }: Demand, quantity: Quantity, replicas: number): number {
+  const cushion = CUSHION_WITHDRAWALS * peak
+  return Number.isSafeInteger(cushion) && cushion * replicas <= CUSHION_SHARE * Number(quantity) ? cushion : 0
+}
+
 /** Asks for rights ahead of the demand. */
 export function fillReserve(
-  rights: Quantity,
+  { rights, cushion }: { readonly rights: Quantity; readonly cushion: number },
   state: ItemState,
-  reachable: ReadonlySet<ReplicaId>,
+  reachable: Reachable,
   nowMs: number,
   effects: EffectQueue,
 ): void {
-  const reserve = state.demand.reserve(nowMs)
+  const forRate = state.demand.reserve(nowMs)
+  const reserve = cushion > forRate ? cushion : forRate
   // A debt has its own request, and must not keep the reserve from being refilled.
   const atHand = notNegative(rights)
   // Refill only below half of the reserve. Donors also keep their own reserve, so rights do not bounce between two

@@ -34,6 +34,9 @@ export interface SettlementConditions {
   isHeldByAll(number: number): boolean
 }
 
+/** The replicas that can be asked for rights now. It may be a live view. */
+export type Reachable = Pick<ReadonlySet<ReplicaId>, 'has'>
+
 /** The conditions of a mesh in which no server has lost state or changed incarnation. */
 export const ALL_CERTAIN: SettlementConditions = {
   isCertain: () => true,

@@ -38,11 +38,13 @@ import {
 } from './effects.js'
 import { grantedInAll } from './granted-in-all.js'
 import { ItemEntries } from './item-entries.js'
+import type { ItemState } from './item-state.js'
 import { chooseLosers } from './overdraw.js'
 import { ProvisionalIndex } from './provisional-index.js'
-import { fillReserve, spareRights } from './reserves.js'
+import { cushionOf, fillReserve, spareRights } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
 import { RightsWaitQueue } from './rights-wait-queue.js'
+import type { Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
@@ -54,6 +56,11 @@ export const RESOLVER_PATIENCE_MS = 10_000
 const RIVAL_PATIENCE_MS = 3_000
 /** Entries scanned per tick for rights that remain under an item's former names. */
 const NAMES_PER_TICK = 1_024
+/** An item counts as wanted everywhere once this many replicas, and this share of all, have run short of it. */
+const MIN_SHORT_REPLICAS = 3
+const SHORT_SHARE = 0.1
+/** The shortages of others that one tick learns from. They are only hints, so further ones are ignored. */
+const MAX_SHORTAGES_PER_TICK = 1_024
 const NO_LOSERS: ReadonlySet<string> = new Set()
 
 /**
@@ -80,8 +87,10 @@ export class Settlement {
   private readonly debts: Debts
   private readonly items: ActiveItems
   private readonly dirty = new Set<EntryRow>()
+  /** The provisional withdrawals of other servers that have arrived since the last tick, with their items. */
+  private readonly shortages: [EntryRow, ProvisionalWithdrawal][] = []
   private readonly effects: EffectQueue
-  reachable: ReadonlySet<ReplicaId> = new Set()
+  reachable: Reachable = new Set()
   readonly waiting: RightsWaitQueue
   readonly claims = new Claims()
 
@@ -168,6 +177,9 @@ export class Settlement {
       const found = this.index.read(entry)
       if (!found) return
       this.dirty.add(found.item)
+      const isShortage = found.withdrawal.state === 'open' && !this.index.isOwn(found.withdrawal)
+      if (isShortage && this.shortages.length < MAX_SHORTAGES_PER_TICK)
+        this.shortages.push([found.item, found.withdrawal])
       this.reportIfSettledBefore(found.withdrawal, before)
     } else if (kind === CellKind.counter && this.concernsAny(entry)) this.dirty.add(entry)
   }
@@ -199,6 +211,7 @@ export class Settlement {
     for (const entry of this.waiting.refuseLate(nowMs, (item) => this.shortage(item))) this.dirty.add(entry)
     for (const entry of this.claims.expire(nowMs)) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
+    this.learnFromShortages(nowMs)
     this.items.tick(nowMs)
     this.sweepItems(nowMs)
   }
@@ -247,7 +260,7 @@ export class Settlement {
   }
 
   /** Sets the replicas that can currently be asked for rights. */
-  setReachable(replicas: ReadonlySet<ReplicaId>): void {
+  setReachable(replicas: Reachable): void {
     this.reachable = replicas
     for (const entry of this.index.items()) this.dirty.add(entry)
   }
@@ -489,9 +502,22 @@ export class Settlement {
     const target = this.claims.target(entries, this.withinReach(entry))
     const lacking = subtractQuantities(target, notNegative(this.available(entry)))
     if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects)
-    fillReserve(this.partition.own.rights(entry), state, this.reachable, nowMs, this.effects)
+    this.refill(entry, state, nowMs)
     for (const [owner] of this.claims.of(entries))
       if (owner !== POLLERS) this.effects.add({ type: 'claimed', owner })
+  }
+
+  private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
+    const { entries, partition } = this
+    const cushion = cushionOf(state.demand, entries.total(entry), partition.replicas().length)
+    fillReserve({ rights: partition.own.rights(entry), cushion }, state, this.reachable, nowMs, this.effects)
+  }
+
+  /** Lets the shortages of other servers count as demand here, which spares this server its own first one. */
+  private learnFromShortages(nowMs: number): void {
+    const enough = Math.max(MIN_SHORT_REPLICAS, Math.ceil(SHORT_SHARE * this.partition.replicas().length))
+    for (const [entry, { amount, replica }] of this.shortages.splice(0))
+      this.items.follow(entry, nowMs)?.demand.seenElsewhere(replica, amount, enough, nowMs)
   }
 
   private entriesOf(entry: EntryRow): EntryRow[] {
@@ -508,8 +534,7 @@ export class Settlement {
     this.items.visitSome((entry, state) => {
       state.expire(nowMs)
       if (state.isIdle(nowMs) && !this.index.hasUndecided(entry)) return false
-      if (this.conditions.isCertain())
-        fillReserve(this.partition.own.rights(entry), state, this.reachable, nowMs, this.effects)
+      if (this.conditions.isCertain()) this.refill(entry, state, nowMs)
       return true
     })
   }

@@ -1,9 +1,11 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { AcknowledgementRelay, type Holding } from './acknowledgement-relay.js'
 import { Acknowledgements, topicKey } from './acknowledgements.js'
 import { type AcknowledgeMessage, acknowledgeToTuple, type PartitionRows, rowsInParts } from './messages.js'
 import type { Peer } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
+import { MAX_HOPS } from './router.js'
 
 /** A delta that has been merged and is on its way to the journal. */
 export interface Stored {
@@ -23,12 +25,14 @@ export class Acknowledger {
   private readonly undurable: Stored[] = []
   /** The replicas that are being loaded, each with the acknowledgement that is held back until the load ends. */
   private readonly deferred = new Map<string, PartitionRows | undefined>()
+  private readonly routed: AcknowledgementRelay | undefined
 
   constructor(
     private readonly ports: ReplicatorPorts,
     private readonly peers: ReadonlyMap<string, Peer>,
   ) {
     const { serverId } = ports
+    this.routed = ports.tiers && new AcknowledgementRelay(ports.tiers)
     this.table = new Acknowledgements((server) => server === serverId || ports.isMember(server))
     for (const partition of ports.partitions.values()) {
       for (const { replica, known } of partition.replicas()) {
@@ -51,7 +55,7 @@ export class Acknowledger {
     return () => {
       const rows = this.deferred.get(topic)
       this.deferred.delete(topic)
-      if (rows) this.acknowledge(rows)
+      if (rows) this.acknowledge([rows])
     }
   }
 
@@ -74,9 +78,11 @@ export class Acknowledger {
 
   /**
    * Repeats this server's acknowledgements for all writers that are reached through the peer. Called periodically.
+   * With tiers, a writer asks for them instead.
    */
   remind(peer: Peer): void {
     const { serverId } = this.ports
+    if (this.hasTiers && peer.stance.tier !== 'flat') return
     this.sendRows(
       peer,
       serverId,
@@ -97,28 +103,47 @@ export class Acknowledger {
       waiting.set(topic, { partition, rows: [{ replica, first: to, second: 0 }] })
     }
     if (done > 0) this.undurable.splice(0, done)
-    for (const rows of news.values()) this.acknowledge(rows)
+    if (news.size > 0) this.acknowledge(news.values())
   }
 
-  receive(peer: Peer, message: AcknowledgeMessage): void {
-    if (message.server === this.ports.serverId) return
-    let own = false
-    for (const { partition, rows } of message.partitions) {
-      for (const row of rows) {
-        const hosted = this.ports.partitions.get(partition)
-        // Drop rows of unknown replicas, which keeps the table bounded. Their holders will send them again.
-        if (!hosted?.replica(row.replica)) continue
-        if (row.replica === hosted.ownReplica.replica && row.first > hosted.ownReplica.known) {
-          if (!peer.isObserver) this.ports.ownWritesLost(row.replica, row.first, partition)
-          continue
-        }
-        if (!this.raise(message.server, partition, row.replica, row.first)) continue
-        const origin = serverOfReplica(row.replica)
-        if (origin === this.ports.serverId) own = true
-        else this.relay(peer, origin, message.server, { partition, rows: [row] })
+  /** `source` is undefined for a message that was routed here. */
+  receive(source: Peer | undefined, message: AcknowledgeMessage): void {
+    const { server: holder } = message
+    const holdings = message.partitions.flatMap(({ partition, rows }) =>
+      rows.map(({ first: number, replica }) => ({ holder, partition, replica, number, hopsLeft: MAX_HOPS })),
+    )
+    this.take(source, holdings, this.hasTiers)
+  }
+
+  /** Records the acknowledgements of this server's writes. It routes the others to their writers, or floods them. */
+  take(source: Peer | undefined, holdings: readonly Holding[], routes: boolean): void {
+    const { partitions, serverId } = this.ports
+    let hasRisen = false
+    for (const holding of holdings) {
+      const { holder, number, partition, replica } = holding
+      if (holder === serverId || (source?.isObserver && holder !== source.server)) continue
+      const origin = serverOfReplica(replica)
+      if (routes && origin !== serverId) {
+        this.routed?.add(holding)
+        continue
       }
+      const hosted = partitions.get(partition)
+      // Drop rows of unknown replicas, which keeps the table bounded. Their holders will send them again.
+      if (!hosted?.replica(replica)) continue
+      if (replica === hosted.ownReplica.replica && number > hosted.ownReplica.known) {
+        if (source?.isObserver === false) this.ports.ownWritesLost(replica, number, partition)
+        continue
+      }
+      if (!this.raise(holder, partition, replica, number)) continue
+      if (origin === serverId) hasRisen = true
+      else this.relay(source, origin, holder, { partition, rows: [{ replica, first: number, second: 0 }] })
     }
-    if (own) this.ports.acknowledged()
+    this.routed?.flushSoon()
+    if (hasRisen) this.ports.acknowledged()
+  }
+
+  private get hasTiers(): boolean {
+    return (this.ports.tiers?.place().tier ?? 'flat') !== 'flat'
   }
 
   /** Returns whether the number rose. */
@@ -133,17 +158,24 @@ export class Acknowledger {
       peer.link.sendControl(encodeMessage(acknowledgeToTuple({ server, partitions: part })))
   }
 
-  /** Sends the rows to their writer when it is linked, and to all linked servers otherwise. */
-  private acknowledge(rows: PartitionRows): void {
-    const origin = serverOfReplica(rows.rows[0]!.replica)
-    // Nobody is waiting for the writes of this server's earlier incarnations.
-    if (origin === this.ports.serverId) return
-    this.passOn(undefined, origin, { server: this.ports.serverId, partitions: [rows] })
+  /** Sends each row to its writer when that is linked. Otherwise the row is routed, or sent to all linked servers. */
+  private acknowledge(news: Iterable<PartitionRows>): void {
+    const { serverId: holder } = this.ports
+    for (const rows of news) {
+      const { first: number, replica } = rows.rows[0]!
+      const origin = serverOfReplica(replica)
+      // Nobody is waiting for the writes of this server's earlier incarnations.
+      if (origin === holder) continue
+      if (this.hasTiers)
+        this.routed?.add({ holder, partition: rows.partition, replica, number, hopsLeft: MAX_HOPS })
+      else this.passOn(undefined, origin, { server: holder, partitions: [rows] })
+    }
+    this.routed?.flush()
   }
 
   /** Forwards rows that raised a number here. A row can do so only once, so forwarding terminates. */
-  private relay(source: Peer, origin: string, server: string, rows: PartitionRows): void {
-    if (origin !== source.server && origin !== server) {
+  private relay(source: Peer | undefined, origin: string, server: string, rows: PartitionRows): void {
+    if (origin !== source?.server && origin !== server) {
       this.passOn(source, origin, { server, partitions: [rows] })
     }
   }

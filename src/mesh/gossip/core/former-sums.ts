@@ -7,7 +7,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { isComplete, isExact, type ReplicaState } from '../../../state/partition/replica-state.js'
 import { topicKey } from './acknowledgements.js'
 import { type PartitionRows, type ReplicaRow, rowsFromTuple, rowsInParts, rowsToTuple } from './messages.js'
-import type { Peer } from './peer.js'
+import type { Contact, Peer, PeerLink } from './peer.js'
 
 /** `first` = known, `second` = what `sumOf` gives; both are 0 where the sender has nothing of the replica. */
 export interface FormerSumsMessage {
@@ -35,6 +35,8 @@ export interface FormerSumsPorts {
   readonly peers: ReadonlyMap<string, Peer>
   /** All servers that host the partition, this one included, whether alive or not. */
   knownServers(partition: string): readonly string[]
+  /** Undefined for a server that is linked, or that cannot be reached. */
+  routedLinkTo?(server: string): PeerLink | undefined
   /** Whether the replica is known to write no more. */
   isFormer(replica: ReplicaId): boolean
   /** Requests all cells of a replica from a linked server. */
@@ -72,7 +74,7 @@ export class FormerSums {
   constructor(private readonly ports: FormerSumsPorts) {}
 
   /**
-   * Queries the linked servers whose last report differs. With `all`, replicas that were already agreed on are
+   * Queries the servers whose last report differs. With `all`, replicas that were already agreed on are
    * included, since new servers may have joined.
    */
   ask(all: boolean): void {
@@ -86,18 +88,26 @@ export class FormerSums {
     for (const topic of this.comparisons.keys()) if (!open.has(topic)) this.comparisons.delete(topic)
     if (open.size === 0) return
     for (const { partition, state } of open.values()) this.conclude(partition, state)
-    for (const peer of this.ports.peers.values()) {
-      const rows = new Map<string, ReplicaRow[]>()
-      for (const [topic, { partition, state }] of open) {
-        const report = this.comparisons.get(topic)?.reports.get(peer.server)
-        if (!peer.hosts(partition.name) || (report && isEqual(report, state))) continue
-        rows.set(partition.name, [...(rows.get(partition.name) ?? []), rowOf(state)])
+    const { knownServers, peers, routedLinkTo } = this.ports
+    const questions = new Map<string, Map<string, ReplicaRow[]>>()
+    for (const [topic, { partition, state }] of open) {
+      const linked = [...peers.values()]
+        .filter((peer) => peer.hosts(partition.name))
+        .map(({ server }) => server)
+      for (const server of [...linked, ...knownServers(partition.name).filter((each) => !peers.has(each))]) {
+        const report = this.comparisons.get(topic)?.reports.get(server)
+        if (report && isEqual(report, state)) continue
+        const rows = questions.get(server) ?? new Map<string, ReplicaRow[]>()
+        questions.set(server, rows.set(partition.name, [...(rows.get(partition.name) ?? []), rowOf(state)]))
       }
-      this.send(peer, rows, true)
+    }
+    for (const [server, rows] of questions) {
+      const link = peers.get(server)?.link ?? routedLinkTo?.(server)
+      if (link) this.send(link, rows, true)
     }
   }
 
-  onMessage(peer: Peer, { partitions, wantsAnswer }: FormerSumsMessage): void {
+  onMessage(sender: Contact, { partitions, wantsAnswer }: FormerSumsMessage): void {
     const answers = new Map<string, ReplicaRow[]>()
     for (const { partition: name, rows } of partitions) {
       const partition = this.ports.partitions.get(name)
@@ -107,9 +117,9 @@ export class FormerSums {
         return state ? rowOf(state) : { replica, first: 0, second: 0 }
       })
       answers.set(name, held)
-      for (const row of rows) this.compare(peer, partition, row)
+      for (const row of rows) this.compare(sender.server, partition, row)
     }
-    if (wantsAnswer) this.send(peer, answers, false)
+    if (wantsAnswer) this.send(sender.link, answers, false)
   }
 
   /**
@@ -126,19 +136,21 @@ export class FormerSums {
     })
   }
 
-  private compare(peer: Peer, partition: Partition, row: ReplicaRow): void {
+  private compare(server: string, partition: Partition, row: ReplicaRow): void {
     const state = partition.replica(row.replica)
     if (!state || isExact(state) || !this.ports.isFormer(row.replica)) return
     const topic = topicKey(partition.name, row.replica)
     const comparison = this.comparisons.get(topic) ?? { reports: new Map(), source: undefined }
     this.comparisons.set(topic, comparison)
-    comparison.reports.set(peer.server, row)
+    comparison.reports.set(server, row)
     // A server that knows more, or less, is brought to the same number by deltas first.
     const differs = row.first === state.known && !isEqual(row, state)
+    // Cells are copied only over links, along which they also reach the servers beyond.
+    const peer = this.ports.peers.get(server)
     const { source } = comparison
-    if (source === undefined || source === peer.server || !this.ports.peers.has(source))
-      comparison.source = differs ? peer.server : undefined
-    if (differs && comparison.source === peer.server)
+    if (peer && (source === undefined || source === server || !this.ports.peers.has(source)))
+      comparison.source = differs ? server : undefined
+    if (peer && differs && comparison.source === server)
       this.ports.requestCopy(peer, partition.name, row.replica)
     this.conclude(partition, state)
   }
@@ -150,11 +162,11 @@ export class FormerSums {
     this.ports.agreed(partition.name, state.replica)
   }
 
-  private send(peer: Peer, rows: ReadonlyMap<string, readonly ReplicaRow[]>, wantsAnswer: boolean): void {
+  private send(link: PeerLink, rows: ReadonlyMap<string, readonly ReplicaRow[]>, wantsAnswer: boolean): void {
     if (rows.size === 0) return
     const partitions = [...rows].map(([partition, some]) => ({ partition, rows: some }))
     for (const part of rowsInParts(partitions))
-      peer.link.sendControl(encodeMessage(formerSumsToTuple({ wantsAnswer, partitions: part })))
+      link.sendControl(encodeMessage(formerSumsToTuple({ wantsAnswer, partitions: part })))
   }
 }
 

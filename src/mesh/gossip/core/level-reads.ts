@@ -5,7 +5,7 @@ import { isComplete } from '../../../state/partition/replica-state.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import { type KnownRows, knownRows, RowParts } from './digest-parts.js'
 import { type PartitionRows, rowsInParts } from './messages.js'
-import type { Peer, PeerLink } from './peer.js'
+import type { Contact, PeerLink } from './peer.js'
 import {
   type PositionsMessage,
   type PositionsRequest,
@@ -36,6 +36,10 @@ export interface LevelReadPorts {
   knownServers(partition: string): readonly string[]
   /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
+  /** Undefined for a server that is linked, or that cannot be reached. */
+  routedLinkTo?(server: string): PeerLink | undefined
+  /** Where this process begins to number its requests, so that it ignores a late answer to an earlier process. */
+  readonly firstNumber?: number
   /** Continues on a later turn of the event loop. */
   soon(task: () => void): void
 }
@@ -65,9 +69,13 @@ interface Round {
   behind: ReplicaId | undefined
 }
 
-/** What is under way with one linked server: one request at a time. */
+/** What is under way with one server: one request at a time. */
 interface Asking {
-  readonly peer: Peer
+  readonly peer: Contact
+  /** The request travels over other servers, and may get lost. */
+  readonly isRouted: boolean
+  /** The request was unanswered at the last `retry` already. */
+  isLate: boolean
   /** Rounds that it has not answered, in the order of their numbers. */
   readonly rounds: Set<Round>
   requested: number | undefined
@@ -75,13 +83,13 @@ interface Asking {
 }
 
 /**
- * Reads that see more than this server happens to hold. A QUORUM read asks the linked servers what their journals hold.
+ * Reads that see more than this server happens to hold. A QUORUM read asks the other servers what their journals hold.
  * It waits for the answers of a majority of the known servers and takes the greatest number of each replica. The read
  * is ready when this server's state has reached these numbers. A write that was durable on a majority before the read
  * began is on at least one server that has answered since (invariant L1). STRONG asks all of them. Calls and messages
  * in, messages out. There is no time limit here: each caller sets its own.
  *
- * Each linked server has one request under way, however many reads wait: those that begin meanwhile go with the next.
+ * Each server has one request under way, however many reads wait: those that begin meanwhile go with the next.
  */
 export class LevelReads {
   private readonly asking = new Map<string, Asking>()
@@ -90,12 +98,13 @@ export class LevelReads {
   private readonly open = new Map<string, Round>()
   private readonly flying = new Map<string, number>()
   private readonly roundOf = new Map<LevelRead, Round>()
-  private lastNumber = 0
+  private lastNumber: number
   private sendingSoon = false
   private readonly known: KnownRows
 
   constructor(private readonly ports: LevelReadPorts) {
     this.known = knownRows(ports.partitions)
+    this.lastNumber = ports.firstNumber ?? 0
   }
 
   begin(read: LevelRead): void {
@@ -137,11 +146,19 @@ export class LevelReads {
     return { answered: round ? this.answers(round) : 1, needed: this.needed(read) }
   }
 
-  linkUp(peer: Peer): void {
-    const asked = [...this.rounds].filter((round) => round.number > 0 && isFor(round, peer))
-    const rounds = new Set(asked.sort((left, right) => left.number - right.number))
-    const parts = new RowParts(this.known)
-    this.asking.set(peer.server, { peer, rounds, requested: undefined, parts })
+  linkUp(peer: Contact): void {
+    this.startAsking(peer, false)
+    this.sendSoon()
+  }
+
+  /** Call periodically. It repeats the routed requests that may have been lost, and uses routes that are new. */
+  retry(): void {
+    for (const [server, asking] of this.asking) {
+      if (!asking.isRouted) continue
+      if (asking.isLate || asking.rounds.size === 0) this.asking.delete(server)
+      else asking.isLate = asking.requested !== undefined
+    }
+    this.askBeyondLinks(this.rounds)
     this.sendSoon()
   }
 
@@ -150,7 +167,7 @@ export class LevelReads {
     if (this.asking.get(server)?.peer.link === link) this.asking.delete(server)
   }
 
-  onRequest(peer: Peer, { number, partitions: names }: PositionsRequest): void {
+  onRequest(peer: Contact, { number, partitions: names }: PositionsRequest): void {
     const hosted = [...new Set(names)].flatMap((name) => this.ports.partitions.get(name) ?? [])
     const parts = rowsInParts(hosted.map((partition) => this.durable(partition)))
     for (const [position, partitions] of parts.entries()) {
@@ -159,14 +176,15 @@ export class LevelReads {
     }
   }
 
-  onPositions(peer: Peer, { number, partitions, more }: PositionsMessage): void {
+  onPositions(peer: Contact, { number, partitions, more }: PositionsMessage): void {
     const asking = this.asking.get(peer.server)
-    if (asking?.peer !== peer || asking.requested !== number) return
+    if (asking?.requested !== number || (!asking.isRouted && asking.peer !== peer)) return
     asking.parts.add(partitions)
     if (more) return
     const { isCut, partitions: parts } = asking.parts
     asking.parts = new RowParts(this.known)
     asking.requested = undefined
+    asking.isLate = false
     // A truncated answer does not count (invariant L1). Ask again, since the unknown replicas will soon be known
     // here.
     if (isCut) {
@@ -187,11 +205,29 @@ export class LevelReads {
     for (const round of this.rounds) this.checkRound(round)
   }
 
+  private startAsking(peer: Contact, isRouted: boolean): void {
+    const asked = [...this.rounds].filter((round) => round.number > 0 && isFor(round, peer))
+    const rounds = new Set(asked.sort((left, right) => left.number - right.number))
+    const parts = new RowParts(this.known)
+    this.asking.set(peer.server, { peer, isRouted, isLate: false, rounds, requested: undefined, parts })
+  }
+
+  private askBeyondLinks(rounds: Iterable<Round>): void {
+    for (const { answered, from, partition } of rounds) {
+      for (const server of from === undefined ? this.ports.knownServers(partition.name) : [from]) {
+        const link =
+          this.asking.has(server) || answered.has(server) ? undefined : this.ports.routedLinkTo?.(server)
+        if (link) this.startAsking({ server, link }, true)
+      }
+    }
+  }
+
   private sendSoon(): void {
     if (this.sendingSoon || this.rounds.size === 0) return
     this.sendingSoon = true
     this.ports.soon(() => {
       this.sendingSoon = false
+      this.askBeyondLinks(this.open.values())
       this.closeOpen()
       for (const asking of this.asking.values()) this.send(asking)
     })
@@ -274,7 +310,7 @@ function keyOf({ from = '', level, partition }: Question): string {
   return `${level}\n${partition.name}\n${from}`
 }
 
-function isFor({ from }: Round, { server }: Peer): boolean {
+function isFor({ from }: Round, { server }: Contact): boolean {
   return from === undefined || from === server
 }
 

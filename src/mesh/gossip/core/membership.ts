@@ -28,10 +28,22 @@ export interface StatusDetail {
   readonly flaps: number
 }
 
+/** What a hub tells its edges of one process of a server. */
+export interface Verdict {
+  readonly replica: ReplicaId
+  readonly starts: number
+  readonly status: Exclude<ServerStatus, 'unknown'>
+}
+
 interface ServerRecord {
   sign: Heartbeat
   status: ServerStatus
-  history: ArrivalHistory
+  /** Undefined while this server knows of the other only by a verdict. */
+  history: ArrivalHistory | undefined
+  /** The linked server that delivered the newest heartbeat first. */
+  via: string | undefined
+  /** The verdict of the hub that feeds this server. */
+  hearsay: Verdict['status'] | undefined
   /** When the sign or the status last changed. The record of a dead server is dropped some time after. */
   changedMs: number
   /** The server was dead or had left, and a new link to it has opened since. */
@@ -61,10 +73,13 @@ const BROKEN_LINK_HEAD_START = 0.5
 /**
  * Tracks which servers are alive, from monotonic heartbeats of the form (incarnation, starts, beat). Only a strictly
  * greater heartbeat counts, so a dead server's last heartbeat never revives it when another server forwards it
- * (memberlist 311, 312). Pure: the caller supplies monotonic time.
+ * (memberlist 311, 312). An edge gets few heartbeats, and relies on the verdicts of its hub for the other servers.
+ * Pure: the caller supplies monotonic time.
  */
 export class Membership {
   private readonly records = new Map<string, ServerRecord>()
+  /** The records whose verdict has changed since `takeChangedVerdicts`. */
+  private readonly changed = new Set<ServerRecord>()
   private own: Heartbeat
   /** The newest heartbeat of a later incarnation of this server. */
   rival: Heartbeat | undefined
@@ -86,14 +101,64 @@ export class Membership {
     this.own = { ...this.own, replica, starts, beat: this.own.beat + 1 }
   }
 
-  /** Advances this server's heartbeat, and returns it with the latest heartbeats of all alive or suspect servers. */
-  beat(): Heartbeat[] {
+  /** Advances this server's heartbeat. */
+  beat(): Heartbeat {
     this.own = { ...this.own, beat: this.own.beat + 1 }
-    const signs = [this.own]
+    return this.own
+  }
+
+  /** The latest heartbeats of all alive or suspect servers, each with the linked server that delivered it. */
+  heard(): { readonly sign: Heartbeat; readonly via: string }[] {
+    const heard = []
+    for (const { history, sign, status, via } of this.records.values())
+      if (history && isHeard(status)) heard.push({ sign, via: via ?? sign.server })
+    return heard
+  }
+
+  /** The latest heartbeat of another server, while that server is heard. */
+  signOf(server: string): Heartbeat | undefined {
+    const record = this.records.get(server)
+    return record?.history && isHeard(record.status) ? record.sign : undefined
+  }
+
+  viaOf(server: string): string | undefined {
+    return this.records.get(server)?.via
+  }
+
+  /** Whether the server is alive or merely suspect. */
+  isHeard(server: string): boolean {
+    return isHeard(this.status(server))
+  }
+
+  verdicts(): Verdict[] {
+    return [...this.records.values()].map(verdictOf)
+  }
+
+  takeChangedVerdicts(): Verdict[] {
+    const verdicts = [...this.changed].map(verdictOf)
+    this.changed.clear()
+    return verdicts
+  }
+
+  /** Takes over the feeder's verdicts. With `isAll`, they replace every earlier one. */
+  adopt(verdicts: readonly Verdict[], isAll: boolean, nowMs: number): void {
+    const told = new Set(verdicts.map((verdict) => this.adoptOne(verdict, nowMs)))
+    if (isAll) this.forgetVerdicts(nowMs, told)
+  }
+
+  /** Servers that were known only by a verdict count as dead from now on. */
+  forgetVerdicts(nowMs: number, except?: ReadonlySet<unknown>): void {
     for (const record of this.records.values()) {
-      if (record.status === 'alive' || record.status === 'suspect') signs.push(record.sign)
+      if (record.hearsay === undefined || except?.has(record)) continue
+      record.hearsay = undefined
+      this.judge(record, nowMs)
     }
-    return signs
+  }
+
+  /** A server that is not linked with this one has told its hub that it shuts down. */
+  leftElsewhere({ replica, starts }: Verdict, nowMs: number): void {
+    const record = this.records.get(serverOfReplica(replica))
+    if (record?.sign.replica === replica && record.sign.starts === starts) this.move(record, 'left', nowMs)
   }
 
   status(server: string): ServerStatus {
@@ -104,7 +169,9 @@ export class Membership {
   detail(server: string, nowMs: number): StatusDetail | undefined {
     const record = this.records.get(server)
     if (!record) return undefined
-    const { flaps, heardMs, linkEnd, sinceMs, status } = record
+    const { flaps, hearsay, linkEnd, sinceMs, status } = record
+    // The feeder would have reported a silence.
+    const heardMs = hearsay === 'alive' && !record.history ? nowMs : record.heardMs
     const link = linkEnd === undefined || status === 'left' ? '' : `; its link closed: ${linkEnd}`
     return { reason: REASONS[status] + link, forMs: nowMs - sinceMs, silentMs: nowMs - heardMs, flaps }
   }
@@ -112,9 +179,8 @@ export class Membership {
   /** Whether some server has missed a heartbeat but is not yet declared dead. */
   isAnyLate(nowMs: number): boolean {
     for (const { history, status } of this.records.values()) {
-      const isJudged = status === 'alive' || status === 'suspect'
-      if (isJudged && history.silenceMs(nowMs) > this.options.intervalMs + this.options.acceptablePauseMs)
-        return true
+      if (history === undefined || !isHeard(status)) continue
+      if (history.silenceMs(nowMs) > this.options.intervalMs + this.options.acceptablePauseMs) return true
     }
     return false
   }
@@ -129,7 +195,7 @@ export class Membership {
   }
 
   phi(server: string, nowMs: number): number {
-    return this.records.get(server)?.history.phi(nowMs) ?? 0
+    return this.records.get(server)?.history?.phi(nowMs) ?? 0
   }
 
   /**
@@ -141,8 +207,8 @@ export class Membership {
     if (record?.status === 'left' || record?.status === 'dead') record.isLinkedAgain = true
   }
 
-  /** `isDirect` means that the heartbeat came from its own server and was not forwarded. */
-  hear(sign: Heartbeat, nowMs: number, isDirect = false): void {
+  /** `via` is the linked server that delivered the heartbeat. */
+  hear(sign: Heartbeat, nowMs: number, via?: string): void {
     if (serverOfReplica(sign.replica) !== sign.server) return
     if (sign.server === this.own.server) {
       const isLater = incarnationOfReplica(sign.replica) > incarnationOfReplica(this.own.replica)
@@ -151,25 +217,14 @@ export class Membership {
     }
     const record = this.records.get(sign.server)
     if (!record) {
-      // Reserve one slot for this server's own heartbeat, because peers refuse a message with more than
-      // `MAX_SERVERS`.
-      if (this.records.size >= MAX_SERVERS - 1 && !this.forgetOldest()) return
-      const history = new ArrivalHistory(nowMs, this.options)
-      const added: ServerRecord = {
-        sign,
-        status: 'unknown',
-        history,
-        changedMs: nowMs,
-        isLinkedAgain: false,
-        sinceMs: nowMs,
-        heardMs: nowMs,
-        flaps: 0,
-        linkEnd: undefined,
-      }
-      this.records.set(sign.server, added)
+      const added = this.add(sign, nowMs)
+      if (added === undefined) return
+      added.history = new ArrivalHistory(nowMs, this.options)
+      added.via = via
       this.move(added, 'alive', nowMs)
       return
     }
+    const isDirect = via === sign.server
     const isNews = isNewer(sign, record.sign)
     const isSameStart = sign.replica === record.sign.replica && sign.starts === record.sign.starts
     const isBack = isDirect && record.isLinkedAgain && isSameStart && (!isNews || record.status === 'left')
@@ -182,9 +237,14 @@ export class Membership {
     record.heardMs = nowMs
     record.linkEnd = undefined
     record.sign = sign
+    record.via = via
     const silentMs = nowMs - record.changedMs
     record.changedMs = nowMs
-    if (restarted) record.history = new ArrivalHistory(nowMs, this.options)
+    if (restarted) {
+      record.hearsay = undefined
+      this.changed.add(record)
+    }
+    if (restarted || !record.history) record.history = new ArrivalHistory(nowMs, this.options)
     else record.history.heard(nowMs)
     this.move(record, 'alive', nowMs, silentMs)
   }
@@ -195,7 +255,7 @@ export class Membership {
     if (!record) return
     record.linkEnd = reason
     const lessPatienceMs = this.options.acceptablePauseMs * BROKEN_LINK_HEAD_START
-    record.history.hasten(lessPatienceMs)
+    record.history?.hasten(lessPatienceMs)
   }
 
   left(server: string, nowMs: number): void {
@@ -208,15 +268,64 @@ export class Membership {
     const lagMs = this.plannedTickMs === undefined ? 0 : nowMs - this.plannedTickMs
     this.plannedTickMs = nextTickMs
     for (const [server, record] of this.records) {
-      if (lagMs > LAG_TOLERANCE_MS) record.history.forgive(lagMs, nowMs)
-      if (record.status === 'left' || record.status === 'dead') {
-        if (nowMs - record.changedMs > FORGET_AFTER_MS) this.records.delete(server)
-        continue
-      }
-      const phi = record.history.phi(nowMs)
-      if (phi >= this.options.deadPhi) this.move(record, 'dead', nowMs)
-      else if (phi >= this.options.suspectPhi) this.move(record, 'suspect', nowMs)
+      if (lagMs > LAG_TOLERANCE_MS) record.history?.forgive(lagMs, nowMs)
+      if (isHeard(record.status)) {
+        if (record.history) this.judge(record, nowMs)
+      } else if (nowMs - record.changedMs > FORGET_AFTER_MS) this.records.delete(server)
     }
+  }
+
+  /** A server has the better of two statuses: that by its heartbeats, and that by the feeder's verdict. */
+  private judge(record: ServerRecord, nowMs: number): void {
+    if (record.status === 'left') return
+    const { deadPhi, suspectPhi } = this.options
+    const { hearsay, history, status } = record
+    const phi = history?.phi(nowMs) ?? Number.POSITIVE_INFINITY
+    // Only a heartbeat improves the detector's own verdict.
+    const own = phi >= deadPhi ? 'dead' : phi >= suspectPhi ? 'suspect' : status
+    if (own === 'dead' && hearsay !== undefined) {
+      record.history = undefined
+      record.via = undefined
+    }
+    const isBetter = hearsay === 'alive' || (hearsay === 'suspect' && own === 'dead')
+    this.move(record, isBetter ? hearsay : own, nowMs)
+  }
+
+  private adoptOne({ replica, starts, status }: Verdict, nowMs: number): ServerRecord | undefined {
+    const sign = { server: serverOfReplica(replica), replica, starts, beat: 0 }
+    if (sign.server === this.own.server) return undefined
+    const record = this.records.get(sign.server) ?? this.add(sign, nowMs)
+    if (record === undefined) return undefined
+    const isSameStart = replica === record.sign.replica && starts === record.sign.starts
+    if (!isSameStart && !isNewer(sign, record.sign)) return undefined
+    if (!isSameStart) Object.assign(record, { sign, history: undefined, via: undefined, linkEnd: undefined })
+    // The feeder may not know yet that the server has left, but it does know when that server has come back.
+    const isBack = !isSameStart || record.hearsay === 'left'
+    record.hearsay = status
+    if (status === 'alive') record.heardMs = nowMs
+    if (status === 'left' || (record.status === 'left' && isBack)) this.move(record, status, nowMs)
+    else this.judge(record, nowMs)
+    return record
+  }
+
+  private add(sign: Heartbeat, nowMs: number): ServerRecord | undefined {
+    // Reserve one slot for this server's own heartbeat, because peers refuse a message with more than `MAX_SERVERS`.
+    if (this.records.size >= MAX_SERVERS - 1 && !this.forgetOldest()) return undefined
+    const record: ServerRecord = {
+      sign,
+      status: 'unknown',
+      history: undefined,
+      via: undefined,
+      hearsay: undefined,
+      changedMs: nowMs,
+      isLinkedAgain: false,
+      sinceMs: nowMs,
+      heardMs: nowMs,
+      flaps: 0,
+      linkEnd: undefined,
+    }
+    this.records.set(sign.server, record)
+    return record
   }
 
   /** Makes space for a server that is there by forgetting the one that has been gone for the longest time. */
@@ -237,11 +346,20 @@ export class Membership {
   ): void {
     const before = record.status
     if (before === after) return
+    this.changed.add(record)
     record.status = after
     record.sinceMs = nowMs
     record.changedMs = nowMs
     this.onChange({ server: record.sign.server, before, after, lastedMs })
   }
+}
+
+function isHeard(status: ServerStatus): boolean {
+  return status === 'alive' || status === 'suspect'
+}
+
+function verdictOf({ sign: { replica, starts }, status }: ServerRecord): Verdict {
+  return { replica, starts, status: status === 'unknown' ? 'dead' : status }
 }
 
 /** Whether `sign` is strictly later than `than`, for two heartbeats of the same server. */

@@ -58,7 +58,9 @@ export class MeshTime {
     const samples = this.others.get(server) ?? []
     this.others.set(server, samples)
     if (samples.push(timeMs - this.readMonotonicMs()) > SAMPLES) samples.shift()
-    if (Math.abs(this.error()) > LONGEST_WAIT_MS) this.follow()
+    // A hub hears a hundred servers a second, so the median is taken only when a sample gives cause.
+    const isFar = Math.abs(timeMs - this.nowMs()) > LONGEST_WAIT_MS
+    if (isFar && Math.abs(this.error()) > LONGEST_WAIT_MS) this.follow()
   }
 
   linkLost(server: string): void {

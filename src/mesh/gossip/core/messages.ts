@@ -22,6 +22,7 @@ import {
   groupSignFromValue,
   groupSignToValue,
 } from '../../../structure/group/core/group-advertisement.js'
+import { type Stance, stanceFromValue, stanceToValue } from './tier.js'
 
 /** Most partitions that a digest may name. */
 export const MAX_PARTITIONS = 1024
@@ -84,6 +85,8 @@ export interface HeartbeatMessage {
   readonly timeMs: number
   /** The strong group of the sender. */
   readonly group?: GroupAdvertisement | undefined
+  /** Absent in a flat mesh. It is sent only together with `group`. */
+  readonly stance?: Stance
 }
 
 /** `first` = known (the vector the checksum was taken at), `second` = checksum as a signed 32-bit integer. */
@@ -128,7 +131,8 @@ export function acknowledgeFromTuple(tuple: WireTuple): AcknowledgeMessage {
 export function heartbeatToTuple(message: HeartbeatMessage): WireTuple {
   const signs = message.signs.map(({ server, replica, starts, beat }) => [server, replica, starts, beat])
   const tuple = [MessageType.heartbeat, signs, [...message.linked], message.timeMs]
-  return message.group ? [...tuple, groupSignToValue(message.group)] : tuple
+  const { group, stance } = message
+  return group ? [...tuple, groupSignToValue(group), ...(stance ? [stanceToValue(stance)] : [])] : tuple
 }
 
 export function heartbeatFromTuple(tuple: WireTuple): HeartbeatMessage {
@@ -147,6 +151,7 @@ export function heartbeatFromTuple(tuple: WireTuple): HeartbeatMessage {
     linked: linked.map((value) => expectString(value, MAX_SERVER_ID_LENGTH, 'heartbeat.linked')),
     timeMs: expectUint(fields[3], 'heartbeat.time'),
     group: fields.length > 4 ? groupSignFromValue(fields[4]) : undefined,
+    ...(fields.length > 5 && { stance: stanceFromValue(fields[5]) }),
   }
 }
 

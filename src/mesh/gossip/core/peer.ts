@@ -3,6 +3,7 @@ import { DELTA_BYTES } from '../../../state/model/limits.js'
 import type { WaitingDelta } from './definition-exchange.js'
 import type { RowParts } from './digest-parts.js'
 import type { ReplicaRow } from './messages.js'
+import { FLAT, type Stance } from './tier.js'
 
 /** The part of a link that gossip needs. */
 export interface PeerLink {
@@ -12,6 +13,12 @@ export interface PeerLink {
    * for a backend that indexes deltas by range.
    */
   sendBulk(message: Uint8Array, span?: DeltaSpan): boolean
+}
+
+/** A server that sent a message, and the way back to it, which may be routed. */
+export interface Contact {
+  readonly server: string
+  readonly link: PeerLink
 }
 
 /** The writes in (from, to] of one replica. */
@@ -43,13 +50,21 @@ export interface Repair extends Topic {
  * The replication state of a linked server. There is no per-peer queue of operations, only the peer's version
  * vector. Missing writes are read from the state when the link has room, so a slow peer costs no memory.
  */
-export class Peer {
+export class Peer implements Contact {
   /** The peer's first digest has arrived. Nothing is sent before that, since its position is unknown. */
   ready = false
   /** The peer is read-only, and its reports about other servers are ignored. */
   isObserver = false
   /** The peer's protocol version supports signed checksums. A backend does not. */
   signs = false
+  /** The peer's protocol version has routed messages and tiers. */
+  routes = false
+  /** Whether a heartbeat has come over the link, and the replica and stance that the last one named. */
+  hasGreeted = false
+  replica: ReplicaId | undefined
+  stance: Stance = FLAT
+  /** The rounds in a row in which the sums of its version vectors differed from this server's. */
+  differingRounds = 0
   /** The link is full; `drained` clears it. */
   blocked = false
   /** The peer has used up this turn's share, and sending resumes in a later turn. */

@@ -2,7 +2,9 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Delta } from '../../../state/model/cell.js'
 import type { Definitions } from '../../../state/partition/definitions.js'
 import type { Partition } from '../../../state/partition/partition.js'
+import type { AcknowledgementRelayPorts } from './acknowledgement-relay.js'
 import type { DigestMessage } from './messages.js'
+import type { Place } from './tier.js'
 
 /** What replication asks of the node around it. */
 export interface ReplicatorPorts {
@@ -41,10 +43,16 @@ export interface ReplicatorPorts {
   undecidedMismatch(server: string, partition: string, replica: ReplicaId): void
   /** Continues on a later turn of the event loop. */
   soon(task: () => void): void
+  /** How this server takes part in a mesh with tiers. Undefined means that the mesh is flat. */
+  readonly tiers?: TierPorts | undefined
   /** Uniform in [0, 1). */
   uniform(): number
   /** Undefined when nobody observes replication. */
   readonly reports?: ReplicationReports | undefined
+}
+
+export interface TierPorts extends AcknowledgementRelayPorts {
+  place(): Place
 }
 
 /** What replication does, for observers. Nothing depends on it. */

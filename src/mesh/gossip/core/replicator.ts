@@ -7,6 +7,7 @@ import type { Delta } from '../../../state/model/cell.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import { isExact } from '../../../state/partition/replica-state.js'
 import { isOwnMemberCell } from '../../trust/core/observer-rule.js'
+import type { Holding } from './acknowledgement-relay.js'
 import { type Acknowledgements, topicKey } from './acknowledgements.js'
 import { Acknowledger } from './acknowledger.js'
 import { CatchUps } from './catch-ups.js'
@@ -18,6 +19,8 @@ import { type AcknowledgeMessage, type DigestMessage, digestToTuple, rowsInParts
 import { MAX_GAPS, Peer, type PeerLink } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 import { RecentDeltas } from './recent-deltas.js'
+import { NO_TIERS, type Place } from './tier.js'
+import { VectorSums } from './vector-sums.js'
 
 export type { ReplicatorPorts } from './ports.js'
 
@@ -37,6 +40,7 @@ export class Replicator {
   private readonly known: KnownRows
   private readonly catchUps: CatchUps
   private readonly sender: DeltaSender
+  private readonly sums: VectorSums
 
   /** The partitions must contain only durable state, as they do after replay. */
   constructor(
@@ -45,6 +49,7 @@ export class Replicator {
   ) {
     this.acknowledger = new Acknowledger(ports, this.peers)
     this.known = knownRows(ports.partitions)
+    this.sums = new VectorSums(ports.partitions)
     this.checksums = new ChecksumExchange(ports, this.peers, (peer) => this.sender.pump(peer))
     this.catchUps = new CatchUps(ports, {
       merge: (peer, delta, bytes) => {
@@ -134,6 +139,8 @@ export class Replicator {
   onLinked(peer: Peer, servers: readonly string[]): void {
     const before = peer.linked
     peer.linked = new Set(servers)
+    // With tiers, links come and go too often for a digest each. The sums of the vectors show what was lost.
+    if (this.place.tier !== 'flat') return
     // The peer may have lost in-flight deltas when its link to that server closed, so ask what it lacks.
     for (const server of before) {
       if (peer.linked.has(server) || server === this.ports.serverId) continue
@@ -142,8 +149,23 @@ export class Replicator {
     }
   }
 
-  onAcknowledge(peer: Peer, message: AcknowledgeMessage): void {
-    if (!peer.isObserver || message.server === peer.server) this.acknowledger.receive(peer, message)
+  /** `peer` is undefined for a message that was routed here. */
+  onAcknowledge(peer: Peer | undefined, message: AcknowledgeMessage): void {
+    this.acknowledger.receive(peer, message)
+  }
+
+  onHoldings(peer: Peer, holdings: readonly Holding[]): void {
+    this.acknowledger.take(peer, holdings, true)
+  }
+
+  /** @throws FrameError */
+  onVectorSums(peer: Peer, tuple: WireTuple): void {
+    if (this.sums.needsDigests(peer, tuple)) this.synchronise(peer)
+  }
+
+  /** Exchanges digests with the peer now, because it is to send deltas that it has not sent so far. */
+  synchronise(peer: Peer): void {
+    this.sendDigest(peer, { afterGap: false, wantsReply: true })
   }
 
   /** @throws FrameError */
@@ -166,9 +188,10 @@ export class Replicator {
       peer.needsReset = false
       this.sendDigest(peer, { afterGap: true, wantsReply: false })
     }
-    const peer = this.randomPeer()
+    const peer = this.partner()
     if (!peer) return
-    this.sendDigest(peer, { afterGap: false, wantsReply: true })
+    if (this.place.tier === 'flat' || peer.stance.tier === 'flat') this.synchronise(peer)
+    else this.send(peer, this.sums.round())
     this.acknowledger.remind(peer)
   }
 
@@ -304,10 +327,35 @@ export class Replicator {
       // A peer that is linked to the writer gets the delta directly, and anti-entropy repairs any loss.
       if (peer === source || !peer.ready || !peer.hosts(partition.name) || peer.server === origin) continue
       if (origin !== this.ports.serverId && peer.linked.has(origin)) continue
+      if (source && !this.relaysTo(peer, source, partition)) continue
       if (peer.position(partition.name, state.replica) >= state.known) continue
       peer.markBehind(partition.name, state.replica)
       this.sender.pump(peer)
     }
+  }
+
+  /**
+   * With tiers, a delta goes from its writer to a hub, from there to the core, and from each hub to the edges that it
+   * feeds. A world's deltas also use the other links between its hosts, since a feeder may not host it.
+   */
+  private relaysTo(peer: Peer, source: Peer, partition: Partition): boolean {
+    const { tier } = this.place
+    if (tier === 'flat' || peer.stance.tier === 'flat' || this.isBackend(peer)) return true
+    const isOfWorld = partition.name !== ''
+    if (peer.stance.tier === 'edge') return peer.stance.ask === 'feed' || isOfWorld
+    if (source.stance.tier !== 'core') return true
+    return tier === 'core' && !peer.linked.has(source.server)
+  }
+
+  private get place(): Place {
+    return this.ports.tiers?.place() ?? NO_TIERS
+  }
+
+  /** The peer for a round of anti-entropy. Edges start rounds with their hubs, so a hub prefers its other peers. */
+  private partner(): Peer | undefined {
+    if (this.place.tier !== 'core') return this.randomPeer()
+    const others = [...this.peers.values()].filter(({ stance }) => stance.tier !== 'edge')
+    return others[Math.floor(this.ports.uniform() * others.length)] ?? this.randomPeer()
   }
 
   /**

@@ -11,6 +11,7 @@ import {
   type SignedSum,
   signedBytes,
 } from './signed-sum.js'
+import type { Tier } from './tier.js'
 
 /** The keys of servers, and the log of findings. */
 export interface Signatures {
@@ -24,6 +25,8 @@ export interface SignedSumsPorts extends Signatures {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly peers: ReadonlyMap<string, Peer>
   readonly checksums: ChecksumExchange
+  /** Undefined means that the mesh is flat. */
+  tier?(): Tier
   /** The replica as which a server sends heartbeats; undefined unless it is alive. */
   aliveAs(server: string): ReplicaId | undefined
 }
@@ -37,6 +40,8 @@ interface Watched extends Topic {
   /** Ticks until the next refetch; undefined while nothing differs. */
   refetchIn?: number | undefined
   refetches: number
+  /** With tiers, whether `latest` is still to be repeated. */
+  isToRepeat: boolean
 }
 
 export const SIGN_EVERY_MS = 1_000
@@ -51,7 +56,8 @@ export const MAX_CARRIERS = 8
 
 /**
  * Detects cells that a server or a backend altered in transit (invariant Y4). Each replica signs its sequence number
- * and checksum, and every server that reaches that number compares its own checksum. Pure: no time and no IO.
+ * and checksum, and every server that reaches that number compares its own checksum. With tiers only the core
+ * compares, since an edge would have to verify a thousand signatures a second. Pure: no time and no IO.
  */
 export class SignedSums {
   /** A row is removed with its replica or its partition. */
@@ -76,7 +82,8 @@ export class SignedSums {
         continue
       }
       const writer = aliveAs(serverOfReplica(row.replica))
-      if (repeats && row.latest && writer === row.replica) this.send(row.latest)
+      if (repeats && row.latest && writer === row.replica) this.repeat(row, row.latest)
+      if (this.tier === 'edge') row.unsigned = undefined
       if (row.unsigned && writer !== undefined && ++row.unsigned.ticks === UNSIGNED_TICKS)
         this.report(row, 'unsigned', row.unsigned.number)
       if (row.refetchIn !== undefined && --row.refetchIn <= 0) this.refetch(row)
@@ -84,8 +91,14 @@ export class SignedSums {
     for (const partition of partitions.values()) this.sign(partition)
   }
 
+  /** A linked server has joined the core, and lacks the signatures so far. */
+  coreGrew(): void {
+    for (const row of this.watched.values()) row.isToRepeat = true
+  }
+
   /** A delta has been merged. `peer` is a linked server or a backend. */
   merged(peer: Peer, delta: Delta): void {
+    if (this.tier === 'edge') return
     const { aliveAs, peers } = this.ports
     const writer = serverOfReplica(delta.replica)
     const row = this.rowOf(delta)
@@ -111,6 +124,7 @@ export class SignedSums {
     // A sum that comes directly from its writer is already authenticated by the link.
     if (peer.server !== writer && !this.ports.verify(signedBytes(sum), writer, sum.signature)) return
     row.latest = sum
+    row.isToRepeat = true
     if (row.unsigned && sum.number >= row.unsigned.number) this.signed(row)
     this.compare(row)
     this.send(sum, peer)
@@ -122,6 +136,7 @@ export class SignedSums {
     if (number === (row.latest?.number ?? 0) || checksum === undefined || this.ports.peers.size === 0) return
     const sum = { partition, replica, number, checksum }
     row.latest = { ...sum, signature: this.ports.sign(signedBytes(sum)) }
+    row.isToRepeat = true
     this.send(row.latest)
   }
 
@@ -136,9 +151,28 @@ export class SignedSums {
     for (const peer of this.ports.peers.values()) {
       if (peer === source || peer.server === writer || !peer.hosts(sum.partition)) continue
       if (!peer.signs || (!isOwn && peer.linked.has(writer))) continue
+      if (this.tier !== 'flat' && !isOwn && !this.relaysTo(peer, source, writer)) continue
       bytes ??= encodeSignedSum(sum)
       peer.link.sendControl(bytes)
     }
+  }
+
+  private get tier(): Tier {
+    return this.ports.tier?.() ?? 'flat'
+  }
+
+  /** With tiers, a signature is repeated only by its writer and the writer's hubs, and only while it may be news. */
+  private repeat(row: Watched, latest: SignedSum): void {
+    const { partitions, peers } = this.ports
+    const isOwn = partitions.get(row.partition)?.ownReplica.replica === row.replica
+    const isDue = row.isToRepeat && (isOwn || peers.has(serverOfReplica(row.replica)))
+    row.isToRepeat = false
+    if (isDue || this.tier === 'flat') this.send(latest)
+  }
+
+  private relaysTo(peer: Peer, source: Peer | undefined, writer: string): boolean {
+    if (this.tier === 'edge' || peer.stance.tier === 'edge') return false
+    return source === undefined || source.server === writer || !peer.linked.has(source.server)
   }
 
   private compare(row: Watched): void {
@@ -187,7 +221,7 @@ export class SignedSums {
     const key = topicKey(partition, replica)
     let row = this.watched.get(key)
     if (!row) {
-      row = { partition, replica, carriers: new Set(), refetches: 0 }
+      row = { partition, replica, carriers: new Set(), refetches: 0, isToRepeat: false }
       this.watched.set(key, row)
     }
     return row

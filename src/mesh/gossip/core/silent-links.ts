@@ -1,3 +1,6 @@
+/** One interval can pass without a heartbeat through jitter alone. */
+const LATE_BEATS = 2
+
 /**
  * Detects links on which nothing arrives, as when the other machine has vanished, much sooner than TCP does. It
  * counts this server's own heartbeats instead of time, so a local stall is not blamed on a peer. A silent link stays
@@ -22,6 +25,11 @@ export class SilentLinks {
 
   isSilent(server: string): boolean {
     return (this.links.get(server)?.quietBeats ?? 0) >= this.beatsUntilSilent
+  }
+
+  /** Whether the link has missed a heartbeat. */
+  isLate(server: string): boolean {
+    return (this.links.get(server)?.quietBeats ?? 0) >= LATE_BEATS
   }
 
   /** Call at each local heartbeat. Returns the servers whose link has become silent or has recovered. */

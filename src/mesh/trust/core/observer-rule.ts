@@ -21,6 +21,12 @@ const HARMLESS: ReadonlySet<number> = new Set([
   MessageType.positionsRequest,
   MessageType.positions,
   MessageType.definitionRequest,
+  MessageType.routed,
+  MessageType.holdings,
+  MessageType.vectorSums,
+  MessageType.reportRequest,
+  MessageType.acknowledgeRequest,
+  MessageType.follow,
 ])
 
 /** The Raft messages of a learner that proposes nothing. */

@@ -204,7 +204,7 @@ t.test('a second-hand heartbeat of a dead server never revives it', async (t) =>
   }
   t.same(changes, [])
   t.notOk(
-    membership.beat().some(({ server }) => server === 'x'),
+    membership.heard().some(({ sign: { server } }) => server === 'x'),
     'nor is it passed on',
   )
 })
@@ -238,11 +238,11 @@ t.test(
   async (t) => {
     // Started for the 7th time, then a new incarnation (its first start), then a restart (its second).
     const before = new Membership('me@1', 7, OPTIONS, () => undefined)
-    const signs = [before.beat()[0]!, before.beat()[0]!]
+    const signs = [before.beat(), before.beat()]
     before.changeIncarnation('me@2', 1)
-    for (let beat = 0; beat < 50; beat++) signs.push(before.beat()[0]!)
+    for (let beat = 0; beat < 50; beat++) signs.push(before.beat())
     const after = new Membership('me@2', 2, OPTIONS, () => undefined)
-    signs.push(after.beat()[0]!)
+    signs.push(after.beat())
     for (let position = 1; position < signs.length; position++) {
       t.ok(isNewer(signs[position]!, signs[position - 1]!))
     }
@@ -265,14 +265,14 @@ t.test('order of signs is total: incarnation, then starts, then beat', async (t)
 
 t.test('a server is back when it is linked again, although a full disk did not count its start', (t) => {
   const { changes, membership } = watched()
-  membership.hear(sign('x', 50), 1000, true)
+  membership.hear(sign('x', 50), 1000, 'x')
   membership.left('x', 1500)
-  membership.hear(sign('x', 1), 1600, true)
+  membership.hear(sign('x', 1), 1600, 'x')
   membership.linked('x')
   membership.hear(sign('x', 49), 1700)
   t.same(changes.splice(0), ['x: unknown>alive', 'x: alive>left'], 'what others pass on is old')
-  membership.hear(sign('x', 1), 1800, true)
-  membership.hear(sign('x', 2), 2800, true)
+  membership.hear(sign('x', 1), 1800, 'x')
+  membership.hear(sign('x', 2), 2800, 'x')
   t.same(changes, ['x: left>alive'])
   t.equal(membership.status('x'), 'alive')
   t.end()
@@ -286,7 +286,7 @@ t.test('who said goodbye is gone at once and for good, until it starts again', a
   membership.hear(sign('x', 9), 9000)
   for (let second = 2; second < 30; second++) membership.tick(second * 1000, (second + 1) * 1000)
   t.same(changes.splice(0), ['x: unknown>alive', 'x: alive>left'])
-  t.notOk(membership.beat().some(({ server }) => server === 'x'))
+  t.notOk(membership.heard().some(({ sign: { server } }) => server === 'x'))
   membership.hear(sign('x', 1, 2), 31_000)
   t.same(changes, ['x: left>alive'])
   membership.left('nobody', 1)
@@ -310,7 +310,7 @@ t.test('lies: about oneself, about others, about a thousand servers', async (t) 
   t.same(changes, [])
   t.equal(membership.status('me'), 'alive')
   for (let number = 0; number < 5000; number++) membership.hear(sign(`s${number}`, 1), 1)
-  const signs = membership.beat()
+  const signs = [membership.beat(), ...membership.heard().map(({ sign }) => sign)]
   t.equal(signs.length, MAX_SERVERS, 'no more than a peer accepts')
   t.same(heartbeatFromTuple(heartbeatToTuple({ signs, linked: ['a'], timeMs: 1 })).signs, signs)
   for (const bad of [

@@ -1,0 +1,88 @@
+import { encodeMessage } from '../../../base/codec/encode.js'
+import { expectArray, expectString, expectTuple, expectUint } from '../../../base/codec/expect.js'
+import { MessageType } from '../../../base/codec/message-type.js'
+import type { WireTuple } from '../../../base/codec/wire-value.js'
+import { MAX_SERVER_ID_LENGTH, type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
+import { acknowledgeToTuple, expectReplica } from './messages.js'
+import type { Peer } from './peer.js'
+import { MAX_HOPS } from './router.js'
+
+/** One server's acknowledgement on its way to the writer. */
+export interface Holding {
+  readonly holder: string
+  readonly partition: string
+  readonly replica: ReplicaId
+  readonly number: number
+  readonly hopsLeft: number
+}
+
+/** The acknowledgements in one message, and the most that wait for one. */
+export const MAX_HOLDINGS = 512
+/** How long a relay collects acknowledgements. The edges of a hub answer one delta within about this time. */
+export const COLLECT_MS = 10
+
+export interface AcknowledgementRelayPorts {
+  nextHop(server: string): Peer | undefined
+  after(delayMs: number, task: () => void): void
+}
+
+/**
+ * Routes acknowledgements to their writers in batches, in a mesh with tiers. Flooding them would cost the square of the
+ * mesh's size for each write. A relay keeps none of them, so a writer asks again for those that get lost.
+ */
+export class AcknowledgementRelay {
+  private readonly batches = new Map<Peer, Holding[]>()
+  private isCollecting = false
+
+  constructor(private readonly ports: AcknowledgementRelayPorts) {}
+
+  /** The acknowledgement leaves with the next `flush`, or after `COLLECT_MS`. */
+  add(holding: Holding): void {
+    const hop = holding.hopsLeft > 0 ? this.ports.nextHop(serverOfReplica(holding.replica)) : undefined
+    if (hop === undefined) return
+    const batch = this.batches.get(hop) ?? []
+    this.batches.set(hop, batch)
+    if (batch.push(holding) >= MAX_HOLDINGS) this.send(hop, batch)
+  }
+
+  flushSoon(): void {
+    if (this.isCollecting || this.batches.size === 0) return
+    this.isCollecting = true
+    this.ports.after(COLLECT_MS, () => {
+      this.isCollecting = false
+      this.flush()
+    })
+  }
+
+  flush(): void {
+    for (const [hop, batch] of this.batches) this.send(hop, batch)
+  }
+
+  private send(hop: Peer, batch: readonly Holding[]): void {
+    this.batches.delete(hop)
+    if (hop.routes) {
+      const rows = batch.map((row) => [row.holder, row.partition, row.replica, row.number, row.hopsLeft - 1])
+      hop.link.sendControl(encodeMessage([MessageType.holdings, rows]))
+      return
+    }
+    for (const { holder: server, number: first, partition, replica } of batch) {
+      const partitions = [{ partition, rows: [{ replica, first, second: 0 }] }]
+      hop.link.sendControl(encodeMessage(acknowledgeToTuple({ server, partitions })))
+    }
+  }
+}
+
+/** @throws FrameError */
+export function holdingsFromTuple(tuple: WireTuple): Holding[] {
+  return expectArray(expectTuple(tuple, 2, 'holdings')[1], MAX_HOLDINGS, 'holdings').map((value) => {
+    const fields = expectTuple(value, 5, 'holding')
+    return {
+      holder: expectString(fields[0], MAX_SERVER_ID_LENGTH, 'holding.holder'),
+      partition: expectString(fields[1], MAX_PARTITION_LENGTH, 'holding.partition'),
+      replica: expectReplica(fields[2], 'holding.replica'),
+      number: expectUint(fields[3], 'holding.number'),
+      hopsLeft: expectUint(fields[4], 'holding.hops_left', MAX_HOPS),
+    }
+  })
+}

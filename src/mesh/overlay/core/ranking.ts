@@ -1,0 +1,74 @@
+import { incarnationOfReplica, type ReplicaId } from '../../../base/model/identity.js'
+
+/** A mesh with more members than this forms tiers, unless the option `tiersAbove` says otherwise. */
+export const DEFAULT_TIERS_ABOVE = 16
+/** The largest flat mesh of version 0.1.0. Beyond it, a member that cannot take part in tiers no longer prevents them. */
+const LARGEST_FORMER_MESH = 65
+/** With this many hubs, each has about 94 links in a mesh of a thousand. */
+export const MAX_HUBS = 32
+const MIN_HUBS = 2
+
+/** Whether a server becomes a hub in a mesh with tiers: by seniority, before all those, or not at all. */
+export type HubWish = 'auto' | 'prefer' | 'never'
+export const HUB_WISHES: readonly HubWish[] = ['auto', 'prefer', 'never']
+
+/** What the ranking reads from a member cell. */
+interface Card {
+  readonly replica: ReplicaId
+  readonly address: string
+  readonly worlds: readonly string[]
+  readonly memoryOnly: boolean
+  readonly hub?: HubWish | undefined
+}
+
+interface RankedServer {
+  readonly server: string
+  readonly card: Card
+}
+
+/** The order in which servers become hubs and voters. Every server derives it from the member cells. */
+export interface Ranking {
+  readonly hubCount: number
+  /** The servers that may be hubs, best first. */
+  readonly hubs: readonly RankedServer[]
+  /** All servers that are not observers, in the order in which they get a seat in the Raft group. */
+  readonly seats: readonly RankedServer[]
+  /** The servers that cannot follow the Raft log at a hub, and so must be learners. */
+  readonly flatServers: readonly string[]
+}
+
+/**
+ * Returns undefined for a mesh that stays flat. Servers rank by seniority, so that a newcomer never displaces a hub
+ * and sends its edges looking for another.
+ */
+export function rank(
+  members: ReadonlyMap<string, Card>,
+  tiersAbove: number,
+  isObserver: (server: string) => boolean,
+): Ranking | undefined {
+  if (members.size <= tiersAbove) return undefined
+  const all = [...members].map(([server, card]) => ({
+    server,
+    card,
+    since: incarnationOfReplica(card.replica),
+  }))
+  const flatServers = all.filter(({ card }) => card.hub === undefined).map(({ server }) => server)
+  if (flatServers.length > 0 && members.size <= LARGEST_FORMER_MESH) return undefined
+  const seats = all
+    .filter(({ server }) => !isObserver(server))
+    .sort(
+      (left, right) =>
+        Number(left.card.memoryOnly) - Number(right.card.memoryOnly) ||
+        compare(left.since, right.since) ||
+        compare(left.server, right.server),
+    )
+  const wishing = (wish: HubWish) => seats.filter(({ card }) => card.hub === wish && card.address !== '')
+  const hubs = [...wishing('prefer'), ...wishing('auto')]
+  if (hubs.length === 0) return undefined
+  const hubCount = Math.min(MAX_HUBS, Math.max(MIN_HUBS, Math.ceil(Math.sqrt(members.size))))
+  return { hubCount, hubs, seats, flatServers }
+}
+
+function compare(left: string, right: string): number {
+  return left < right ? -1 : left > right ? 1 : 0
+}

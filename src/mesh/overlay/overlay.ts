@@ -1,0 +1,206 @@
+/**
+ * The overlay decides which servers link with each other. A small mesh is flat: every server links with all others. A
+ * larger one forms two tiers, like NATS with its leaf nodes. About √N hubs and the Raft voters form a fully linked
+ * *core*, and every other server is an *edge* with links to two hubs. Any two servers are then at most three hops apart.
+ *
+ * Nobody appoints the hubs. Each server derives them from the member cells (core/ranking.ts) and from its own view of
+ * who is alive (core/link-plan.ts). See docs/internals/overlay.md.
+ */
+
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import { Coalesced } from '../../base/util/coalesced.js'
+import { NO_TIERS } from '../gossip/core/tier.js'
+import type { GossipDriver } from '../gossip/gossip-driver.js'
+import { NOT_NEEDED } from '../link/link.js'
+import type { LinkManager } from '../link/link-manager.js'
+import type { MemberDirectory } from '../membership/members.js'
+import { type LinkPlan, LinkPlanner } from './core/link-plan.js'
+import { type Ranking, rank } from './core/ranking.js'
+
+const ROUND_MS = 500
+/** A link stays for so many rounds after it was last wanted, so that its replacement can take over first. */
+const LINGER_ROUNDS = 4
+/** For so long after tiers begin, a server of which nothing is known counts as alive. */
+const TRUSTING_MS = 8_000
+
+export interface OverlayOptions {
+  readonly serverId: string
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly directory: MemberDirectory
+  readonly gossip: GossipDriver
+  readonly links: LinkManager
+  readonly tiersAbove: number
+  readonly maxVoters: number
+  /** The addresses in the configuration. */
+  readonly peers: readonly string[]
+  /** All addresses that a flat mesh dials. */
+  readonly allAddresses: () => readonly string[]
+  readonly isObserver: (server: string) => boolean
+  readonly mayVote: (server: string) => boolean
+  readonly voters: () => readonly string[]
+}
+
+/** Opens and closes links as the plan says, and tells gossip this server's place. */
+export class Overlay {
+  private readonly planner: LinkPlanner
+  private readonly replan: Coalesced
+  private ranking: Ranking | undefined
+  private isRankingStale = true
+  private plan: LinkPlan | undefined
+  /** The configured addresses that no member advertises. They may lead to servers that the mesh does not know yet. */
+  private strangers: readonly string[] = []
+  /** The member that has answered at each of those. */
+  private readonly aliases = new Map<string, string>()
+  /** By linked server, the rounds for which its link has not been wanted. */
+  private unwanted = new Map<string, number>()
+  private tieredSinceMs = 0
+  private timer: Timer | undefined
+
+  constructor(private readonly options: OverlayOptions) {
+    this.planner = new LinkPlanner(options.serverId)
+    this.replan = new Coalesced(options.environment.scheduler, () => this.update())
+  }
+
+  get hasTiers(): boolean {
+    return this.plan !== undefined
+  }
+
+  /** The live hubs as this server sees them; none in a flat mesh. */
+  get hubs(): readonly string[] {
+    return this.plan?.hubs ?? []
+  }
+
+  start(): void {
+    this.replan.now()
+  }
+
+  stop(): void {
+    this.replan.stop()
+    this.timer?.cancel()
+  }
+
+  /** Called when the members or their addresses have changed. With tiers, the next round is soon enough. */
+  membersChanged(): void {
+    this.isRankingStale = true
+    if (!this.hasTiers) this.replan.ask()
+  }
+
+  /** Called when a link has opened or closed, or its peer asks for something else. */
+  linksChanged(): void {
+    if (this.hasTiers) this.replan.ask()
+  }
+
+  /**
+   * The servers that belong in the Raft configuration, or undefined if all do. The others follow its log at a hub,
+   * since each change of the configuration lists all members.
+   */
+  seats(): ReadonlySet<string> | undefined {
+    const { plan, ranking } = this
+    if (!plan || !ranking) return undefined
+    const { maxVoters, mayVote, serverId } = this.options
+    const voters: string[] = []
+    for (const { server } of ranking.seats) {
+      if (voters.length === maxVoters) break
+      if ((server === serverId || this.isLive(server)) && mayVote(server)) voters.push(server)
+    }
+    return new Set([...plan.hubs, ...voters, ...ranking.flatServers])
+  }
+
+  /** The servers at which this one may follow the Raft log, best first. */
+  feeders(): string[] {
+    if (!this.plan) return []
+    const { serverId, voters } = this.options
+    return [...new Set([...this.plan.relays, ...this.plan.hubs, ...voters()])].filter(
+      (each) => each !== serverId,
+    )
+  }
+
+  /** The configured addresses that a server with tiers still dials. */
+  awaitedPeers(): readonly string[] {
+    if (!this.hasTiers) return this.options.peers
+    return this.strangers.filter(
+      (address) => !this.options.directory.isMember(this.aliases.get(address) ?? ''),
+    )
+  }
+
+  private update(): void {
+    const { allAddresses, directory, environment, gossip, links, peers, serverId, voters } = this.options
+    const ranking = this.currentRanking()
+    if (ranking === undefined) {
+      this.plan = undefined
+      gossip.setPlace(NO_TIERS)
+      links.setTargets(allAddresses())
+      return
+    }
+    if (!this.hasTiers) this.tieredSinceMs = environment.clock.monotonicMs()
+    this.timer ??= environment.scheduler.after(ROUND_MS, () => this.nextRound())
+    const linked = [...gossip.replicator.peers.values()].filter(
+      ({ server }) => !gossip.silence.isSilent(server),
+    )
+    const plan = this.planner.plan({
+      ranking,
+      worlds: directory.get(serverId)?.worlds ?? [],
+      voters: voters(),
+      linked: new Set(linked.filter((peer) => peer.routes && !peer.isObserver).map(({ server }) => server)),
+      isAsked: !this.options.isObserver(serverId) && linked.some(({ stance }) => stance.ask !== 'nothing'),
+      isLive: (server) => this.isLive(server),
+      viaOf: (server) => gossip.membership.viaOf(server),
+    })
+    this.plan = plan
+    gossip.setPlace(plan)
+    for (const address of this.strangers) {
+      const server = links.serverAt(address)
+      if (server !== undefined) this.aliases.set(address, server)
+    }
+    const addresses = [...plan.wanted].flatMap((server) => directory.get(server)?.address || [])
+    // A server that reaches none of the members that it knows needs the configured ones to meet others.
+    links.setTargets([...new Set([...addresses, ...(this.isStranded() ? peers : this.awaitedPeers())])])
+  }
+
+  private isStranded(): boolean {
+    const { environment, links } = this.options
+    return links.links.size === 0 && environment.clock.monotonicMs() - this.tieredSinceMs > TRUSTING_MS
+  }
+
+  private currentRanking(): Ranking | undefined {
+    const { directory, isObserver, peers, serverId, tiersAbove } = this.options
+    if (!this.isRankingStale) return this.ranking
+    this.isRankingStale = false
+    const takesPart = directory.get(serverId)?.hub !== undefined
+    this.ranking = takesPart ? rank(directory.members(), tiersAbove, isObserver) : undefined
+    if (this.ranking) {
+      const advertised = new Set([...directory.all().values()].map(({ address }) => address))
+      this.strangers = peers.filter((address) => !advertised.has(address))
+    }
+    return this.ranking
+  }
+
+  private nextRound(): void {
+    this.timer = undefined
+    this.planner.nextRound()
+    this.replan.now()
+    this.closeUnwanted()
+  }
+
+  /** Each link is closed by the server that dialled it, and only while that server has another way into the mesh. */
+  private closeUnwanted(): void {
+    const { directory, gossip, links } = this.options
+    const { plan, unwanted: before } = this
+    this.unwanted = new Map()
+    if (plan === undefined || (plan.relays.size === 0 && !plan.hubs.includes(this.options.serverId))) return
+    for (const [server, link] of [...links.links]) {
+      const isAsking = gossip.replicator.peers.get(server)?.stance.ask !== 'nothing'
+      if (!link.initiator || isAsking || plan.wanted.has(server) || !directory.isMember(server)) continue
+      const rounds = (before.get(server) ?? 0) + 1
+      if (rounds > LINGER_ROUNDS) link.close(NOT_NEEDED)
+      else this.unwanted.set(server, rounds)
+    }
+  }
+
+  private isLive(server: string): boolean {
+    const { environment, gossip } = this.options
+    if (gossip.membership.isHeard(server)) return true
+    const isTrusting = environment.clock.monotonicMs() - this.tieredSinceMs < TRUSTING_MS
+    return isTrusting && gossip.membership.status(server) === 'unknown'
+  }
+}

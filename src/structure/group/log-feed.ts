@@ -1,0 +1,173 @@
+/**
+ * In a mesh with tiers most servers are not members of the Raft group, because the leader cannot serve a thousand
+ * learners and each change of the configuration lists them all. Such a server follows the log at a member instead,
+ * usually its hub.
+ *
+ * The member sends only committed entries, in the very messages that its leader could have sent. The follower
+ * therefore runs the ordinary Raft core, forwards its proposals and reads to the leader, and can become a learner at
+ * any time. Its responses are not needed, since it asks for each next piece by its position.
+ */
+
+import { encodeMessage } from '../../base/codec/encode.js'
+import { expectBoolean, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import { serverOfReplica } from '../../base/model/identity.js'
+import type { Clock } from '../../base/ports/environment.js'
+import type { FollowerPosition } from '../raft/following.js'
+import { messageFromTuple, messageToTuple } from '../raft/message-codec.js'
+import type { Message } from '../raft/messages.js'
+import { MAX_NODE_ID_LENGTH } from '../raft/types.js'
+import { MAX_GROUP_ID_LENGTH } from './core/group-advertisement.js'
+import type { RaftDriver } from './raft-driver.js'
+import type { RaftGroup } from './raft-records.js'
+import type { GroupMessage } from './raft-transport.js'
+
+/** The followers that wait at one member for its next commit. Further ones get it when they next ask. */
+export const MAX_WAITING_FOLLOWERS = 1_024
+/** After so many questions to a stand-in, a follower tries its best feeder again. */
+const STAND_IN_ASKS = 32
+
+export interface LogFeedPorts {
+  readonly clock: Clock
+  readonly electionMs: number
+  group(): RaftGroup
+  driver(): RaftDriver | undefined
+  /** The servers at which this one may follow the log, best first. A flat mesh has none. */
+  feeders(): readonly string[]
+  send(server: string, message: Uint8Array): void
+}
+
+/** Both sides of following: it serves the followers of a member, and asks a member while this server is none. */
+export class LogFeed {
+  /** By server, the followers that have everything. */
+  private readonly waiting = new Map<string, FollowerPosition>()
+  private leaderHeardMs = Number.NEGATIVE_INFINITY
+  private askedMs = Number.NEGATIVE_INFINITY
+  private unanswered = 0
+  private standInAsks = 0
+  /** The server that this one asks, and the one whose messages it took last. The latter is '' for the leader itself. */
+  private feeder: string | undefined
+  private source = ''
+
+  constructor(private readonly ports: LogFeedPorts) {}
+
+  /** Whether the log last came from a feeder. The leader then expects no responses. */
+  get isFed(): boolean {
+    return this.source !== ''
+  }
+
+  /** Call before a message that the leader itself has sent is handed to the core. */
+  heardFromLeader(): void {
+    this.leaderHeardMs = this.ports.clock.monotonicMs()
+    this.takeFrom('')
+  }
+
+  /** Call several times in each election timeout. The feeder's answers keep the leader known here. */
+  tick(): void {
+    const { clock, electionMs, feeders } = this.ports
+    const candidates = this.hasLeader ? [] : feeders()
+    if (candidates.length === 0 || clock.monotonicMs() - this.askedMs < electionMs / 2) return
+    // A hub may be no member yet, or have lost the leader, so one that does not answer twice gives way to the next.
+    const place = candidates.indexOf(this.feeder ?? '')
+    this.standInAsks = place > 0 ? this.standInAsks + 1 : 0
+    if (place < 0 || this.standInAsks > STAND_IN_ASKS) this.turnTo(candidates[0])
+    else if (this.unanswered >= 2) this.turnTo(candidates[(place + 1) % candidates.length])
+    this.unanswered += 1
+    this.ask(true)
+  }
+
+  /** @throws FrameError */
+  onFollow(server: string, tuple: WireTuple): void {
+    const fields = expectTuple(tuple, 9, 'follow')
+    const { epoch, groupId } = this.ports.group()
+    const node = expectString(fields[3], MAX_NODE_ID_LENGTH, 'follow.node')
+    if (serverOfReplica(node) !== server) return
+    // The position of a follower in another group or epoch means nothing here.
+    const isOfGroup = fields[1] === groupId && fields[2] === epoch
+    const [term, commit, snapshotIndex, offset] = fields
+      .slice(4, 8)
+      .map((value) => (isOfGroup ? expectUint(value, 'follow.position') : 0)) as [
+      number,
+      number,
+      number,
+      number,
+    ]
+    this.serve({ node, term, commit, snapshotIndex, offset }, expectBoolean(fields[8], 'follow.wants_answer'))
+  }
+
+  /** Hands a feeder's message to `take`, and asks for the next one if it brought news. @throws FrameError */
+  onFeed(server: string, tuple: WireTuple, take: (received: GroupMessage) => void): void {
+    const fields = expectTuple(tuple, 4, 'feed')
+    const groupId = expectString(fields[1], MAX_GROUP_ID_LENGTH, 'feed.group')
+    const epoch = expectUint(fields[2], 'feed.epoch')
+    const message = messageFromTuple(fields[3])
+    if (
+      server !== this.feeder ||
+      this.hasLeader ||
+      (message.type !== 'append' && message.type !== 'snapshot')
+    )
+      return
+    this.takeFrom(server)
+    const before = this.ports.driver()?.position()
+    take({ groupId, epoch, message })
+    const after = this.ports.driver()?.position()
+    if (this.ports.group().groupId === groupId) this.unanswered = 0
+    if (after?.commit !== before?.commit || after?.offset !== before?.offset) this.ask(false)
+  }
+
+  /** Call when this member has applied further entries. */
+  progressed(): void {
+    const commit = this.waiting.size > 0 ? (this.ports.driver()?.position().commit ?? 0) : 0
+    for (const follower of [...this.waiting.values()])
+      if (follower.commit < commit) this.serve(follower, false)
+  }
+
+  /** The positions of the waiting followers belong to the group that this member has left. */
+  reset(): void {
+    this.waiting.clear()
+  }
+
+  /** Only a member that hears the leader itself feeds others, or followers could keep a dead leader alive. */
+  private get hasLeader(): boolean {
+    const { clock, driver, electionMs } = this.ports
+    return driver()?.isLeader === true || clock.monotonicMs() - this.leaderHeardMs < electionMs
+  }
+
+  private turnTo(feeder: string | undefined): void {
+    this.feeder = feeder
+    this.unanswered = 0
+  }
+
+  private serve(follower: FollowerPosition, wantsAnswer: boolean): void {
+    const server = serverOfReplica(follower.node)
+    this.waiting.delete(server)
+    const message = this.hasLeader ? this.ports.driver()?.messageFor(follower) : undefined
+    if (message === undefined) return
+    const isEmpty = message.type === 'append' && message.entries.length === 0
+    if (isEmpty && this.waiting.size < MAX_WAITING_FOLLOWERS) this.waiting.set(server, follower)
+    if (wantsAnswer || !isEmpty) this.feed(server, message)
+  }
+
+  private feed(server: string, message: Message): void {
+    const { epoch, groupId } = this.ports.group()
+    this.ports.send(server, encodeMessage([MessageType.feed, groupId, epoch, messageToTuple(message)]))
+  }
+
+  private ask(wantsAnswer: boolean): void {
+    const position = this.ports.driver()?.position()
+    if (position === undefined || this.feeder === undefined) return
+    const { epoch, groupId } = this.ports.group()
+    const { commit, node, term } = position
+    const transfer = this.source === this.feeder ? [position.snapshotIndex, position.offset] : [0, 0]
+    this.askedMs = this.ports.clock.monotonicMs()
+    const request = [MessageType.follow, groupId, epoch, node, term, commit, ...transfer, wantsAnswer]
+    this.ports.send(this.feeder, encodeMessage(request))
+  }
+
+  /** Two members may encode one snapshot differently, so its pieces must all come from the same one. */
+  private takeFrom(source: string): void {
+    if (source !== this.source) this.ports.driver()?.dropIncomingSnapshot()
+    this.source = source
+  }
+}

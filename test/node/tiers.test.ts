@@ -1,0 +1,147 @@
+import t, { type Test } from 'tap'
+import type { MeshNode } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
+import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+
+const SIZE = 10
+const inTier = (nodes: readonly MeshNode[], tier: string) =>
+  nodes.filter((node) => node.status().tier === tier)
+const namesOf = (nodes: readonly MeshNode[]) => nodes.map((node) => node.status().serverId)
+
+async function meshOf(t: Test, options: (number: number) => TestNodeOptions = () => ({}), size = SIZE) {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const nodes: MeshNode[] = []
+  const start = (number: number) =>
+    mesh.start(`s${number}`, { tiersAbove: 5, raft: { maxVoters: 3 }, ...options(number) })
+  for (let number = 0; number < size; number++) nodes.push(await start(number))
+  await mesh.pass(12_000)
+  return { mesh, nodes, start }
+}
+
+/** A deposit of the last server reaches the others, and the one before it takes from it for good. */
+async function requireWorking(t: Test, mesh: TestMesh, nodes: readonly MeshNode[], item: string) {
+  nodes.at(-1)!.storage('vault').deposit(item, 10)
+  await mesh.pass(500)
+  t.same(
+    nodes.map((node) => node.storage('vault').quantity(item)),
+    nodes.map(() => 10n),
+    `all see ${item} at once`,
+  )
+  const taken = await mesh.passUntil(nodes.at(-2)!.storage('vault').withdraw(item, 4, { mode: 'backed' }))
+  t.equal(taken.kind, 'backed')
+}
+
+t.test('the oldest servers become hubs, and edges use everything with two links', async (t) => {
+  const { mesh, nodes } = await meshOf(t)
+  const edges = inTier(nodes, 'edge')
+  const [one, other] = edges as [MeshNode, MeshNode]
+  t.same(namesOf(inTier(nodes, 'core')), ['s0', 's1', 's2', 's3'])
+  t.same(
+    edges.map((node) => node.status().links),
+    [2, 2, 2, 2, 2, 2],
+  )
+  t.same(new Set(one.members.list().map(({ status }) => status)), new Set(['alive']))
+  t.same(
+    one.raft
+      .view()!
+      .peers.map(({ serverId }) => serverId)
+      .sort(),
+    ['s0', 's1', 's2', 's3'],
+  )
+  await requireWorking(t, mesh, nodes, 'diamond')
+  await mesh.passUntil(one.storage('vault').deposit('stone', 1).reached('STRONG'))
+  t.equal(await mesh.passUntil(other.storage('vault').read('stone', { level: 'QUORUM' })), 1n)
+  t.match(await mesh.passUntil(one.audit.mesh()), { outcome: 'balanced' })
+  await mesh.passUntil(one.locks.executeAtomic('lot', () => void one.state.set('sold', new Uint8Array(1))))
+  t.ok(await mesh.passUntil(other.locks.executeAtomic('lot', () => other.state.get('sold'))))
+})
+
+t.test('an edge hears of a crash, a clean stop and a return of other edges', async (t) => {
+  const { mesh, nodes, start } = await meshOf(t)
+  const statusOf = (name: string) =>
+    nodes[5]!.members.list().find(({ serverId }) => serverId === name)?.status
+  mesh.crash('s8')
+  await mesh.passUntil(nodes[9]!.stop())
+  await mesh.pass(10_000)
+  t.same([statusOf('s8'), statusOf('s9')], ['dead', 'left'])
+  for (const number of [8, 9]) await start(number)
+  await mesh.pass(5_000)
+  t.same([statusOf('s8'), statusOf('s9')], ['alive', 'alive'])
+})
+
+t.test('the next servers replace dead hubs, and give way when those return', async (t) => {
+  const { mesh, nodes, start } = await meshOf(t)
+  for (const name of ['s0', 's3']) mesh.crash(name)
+  const left = nodes.filter((_, number) => number !== 0 && number !== 3)
+  await mesh.pass(15_000)
+  t.same(namesOf(inTier(left, 'core')), ['s1', 's2', 's4', 's5'])
+  await requireWorking(t, mesh, left, 'diamond')
+  t.equal(await mesh.passUntil(left.at(-1)!.locks.executeAtomic('lot', () => 1)), 1)
+  const all = [await start(0), await start(3), ...left]
+  await mesh.pass(20_000)
+  t.same(namesOf(inTier(all, 'core')).sort(), ['s0', 's1', 's2', 's3'])
+  await requireWorking(t, mesh, all, 'stone')
+})
+
+t.test('a side without any hub gets its own, and the sides find each other again', async (t) => {
+  const { mesh, nodes } = await meshOf(t)
+  const [old, young] = [nodes.slice(0, 5), nodes.slice(5)]
+  for (const one of namesOf(old)) for (const other of namesOf(young)) mesh.cut(one, other)
+  await mesh.pass(40_000)
+  await requireWorking(t, mesh, old, 'diamond')
+  await requireWorking(t, mesh, young, 'stone')
+  mesh.heal()
+  await mesh.pass(30_000)
+  await requireWorking(t, mesh, nodes, 'coal')
+  t.same(
+    inTier(nodes, 'edge').map((node) => node.status().links),
+    [2, 2, 2, 2, 2, 2],
+  )
+})
+
+t.test('a world reaches its hosts although no hub hosts it', async (t) => {
+  const { mesh, nodes } = await meshOf(t, (number) => ({ worlds: number >= 7 ? ['nether'] : [] }))
+  const chestOf = (number: number) => nodes[number]!.storage('chest', { world: 'nether' })
+  await mesh.passUntil(chestOf(9).deposit('quartz', 5).reached('STRONG'))
+  t.equal(chestOf(8).quantity('quartz'), 5n)
+})
+
+t.test('the option hub chooses and excludes hubs', async (t) => {
+  const wishes: Record<number, TestNodeOptions> = { 3: { hub: 'never' }, 9: { hub: 'prefer' } }
+  const { nodes } = await meshOf(t, (number) => wishes[number] ?? {})
+  t.same(namesOf(inTier(nodes, 'core')), ['s0', 's1', 's2', 's9'])
+})
+
+t.test('tiers begin only when every member can take part', async (t) => {
+  let protocolVersion = 5
+  const { mesh, nodes, start } = await meshOf(t, (number) => (number === 2 ? { protocolVersion } : {}), 7)
+  t.equal(inTier(nodes, 'flat').length, 7)
+  await mesh.passUntil(nodes[2]!.stop())
+  protocolVersion = 6
+  nodes[2] = await start(2)
+  await mesh.pass(12_000)
+  t.equal(inTier(nodes, 'flat').length, 0)
+  await requireWorking(t, mesh, nodes, 'diamond')
+})
+
+t.test('servers for which the mesh has no link left are not ready, and say why', async (t) => {
+  const { mesh, nodes } = await meshOf(t, () => ({ tiersAbove: 16 }), 3)
+  const limitLinks = (maxLinks: number) => {
+    for (const node of nodes)
+      Object.assign(Reflect.get(Reflect.get(coreOf(node).links, 'admission'), 'options'), { maxLinks })
+  }
+  limitLinks(2)
+  const late: MeshNode[] = []
+  for (const name of ['x', 'y']) {
+    late.push(await mesh.start(name))
+    await mesh.pass(100)
+  }
+  const outcomes = await mesh.passUntil(Promise.allSettled(late.map(({ ready }) => ready)))
+  for (const outcome of outcomes)
+    t.match(outcome, { reason: { code: 'LINK_REFUSED', message: /no link left/ } })
+  t.match(late[1]!.status().crowdedOut, /had no link left for this server/)
+  limitLinks(256)
+  await mesh.pass(15_000)
+  await t.resolves(mesh.passUntil(Promise.all(late.map(({ ready }) => ready))))
+})
