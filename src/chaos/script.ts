@@ -16,6 +16,8 @@ export interface Chaos {
   play(share: number): Promise<void>
   /** Returns the Raft leader, waiting for an election if there is none. */
   leader(): Promise<string>
+  /** Returns the servers that relay for others in a mesh with tiers, waiting until there are any. */
+  hubs(): Promise<string[]>
   /**
    * Divides the servers into two groups, chosen by the seed. If their number is odd, the first group is the larger.
    */
@@ -77,7 +79,7 @@ export interface Chaos {
   clone(server: string, others: readonly string[]): Fault
   /** Stops the server, and restarts it with the current protocol version when the fault ends. */
   upgrade(server: string): Fault
-  /** Stops the server, and restarts it with the previous protocol version (see `--previous`) when the fault ends. */
+  /** Stops the server, and restarts it with the previous protocol version when the fault ends. It stays this build, since an older one cannot open its directory. */
   downgrade(server: string): Fault
   /** Kills the server of `--backend` with SIGKILL. It restarts when the fault ends. */
   killBackend(): Fault
@@ -100,6 +102,8 @@ export interface Scenario {
   readonly needs?: 'links' | 'backend' | 'namespace'
   /** Whether all servers start with the previous protocol version. */
   readonly startsPrevious?: boolean
+  /** Whether the mesh forms tiers however small it is. It has edges from four servers on. */
+  readonly hasTiers?: boolean
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

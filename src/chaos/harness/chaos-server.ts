@@ -32,6 +32,7 @@ export class ChaosServer {
   isStalled = false
   /** See `StartParams`. A change takes effect at the next start. */
   previous: string | undefined
+  hasTiers = false
   /** When the server last reported progress, by the monotonic clock. */
   lastNewsMs = 0
   private operationsBefore = 0
@@ -77,6 +78,7 @@ export class ChaosServer {
       ...params,
       ...ways(),
       previous: this.previous,
+      hasTiers: this.hasTiers,
       found,
       isToRepeat,
     })

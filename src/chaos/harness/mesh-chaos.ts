@@ -39,6 +39,17 @@ export class MeshChaos implements Chaos {
     return leader!
   }
 
+  async hubs(): Promise<string[]> {
+    let hubs: string[] = []
+    await this.stage.until('a hub', async () => {
+      const { awake } = this.stage
+      const states = await Promise.all(awake.map((server) => server.call('state', undefined)))
+      hubs = awake.filter((_, index) => states[index]!.isHub).map(({ id }) => id)
+      return hubs.length > 0
+    })
+    return hubs
+  }
+
   halves(): readonly [readonly string[], readonly string[]] {
     const drawn = this.random.shuffle(this.servers)
     const middle = Math.ceil(drawn.length / 2)

@@ -31,6 +31,7 @@ export function runScenario(
     const { progress } = stage
     if (scenario.startsPrevious)
       for (const server of stage.servers.values()) server.previous = options.previous ?? ''
+    for (const server of stage.servers.values()) server.hasTiers = scenario.hasTiers === true
     await progress.step(`${options.servers} servers start`, () => stage.open())
     const chaos = new MeshChaos(stage)
     await stage.orEnd(playScript(scenario, chaos))

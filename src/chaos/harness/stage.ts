@@ -154,11 +154,15 @@ export class Stage {
     const [first, ...others] = [...this.servers.values()]
     await this.orEnd(first!.start({ found: true }))
     await this.orEnd(Promise.all(others.map((server) => server.start())))
-    const voters = backend ? 0 : Math.min(names.length, 5) - ((Math.min(names.length, 5) + 1) % 2)
+    const { hasTiers } = first!
+    const most = Math.min(names.length, hasTiers ? 3 : 5)
+    const voters = backend ? 0 : most - ((most + 1) % 2)
     await this.until('all servers linked, with enough voters', async () => {
       const states = await Promise.all(this.awake.map((server) => server.call('state', undefined)))
       return states.every(
-        (state) => state.linked.length === names.length - 1 && state.voters.length >= voters,
+        (state) =>
+          (hasTiers ? state.alive : state.linked).length === names.length - 1 &&
+          state.voters.length >= voters,
       )
     })
     await this.orEnd(first!.call('setUp', undefined))

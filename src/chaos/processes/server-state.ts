@@ -3,6 +3,9 @@ import type { MeshNode } from '../../node/mesh-node.js'
 /** What a game server says of its node. */
 export interface ServerState {
   readonly linked: readonly string[]
+  /** The servers that it takes for alive. */
+  readonly alive: readonly string[]
+  readonly isHub: boolean
   readonly replica: string
   /** The version vector of the shared partition. */
   readonly vector: Readonly<Record<string, number>>
@@ -18,7 +21,7 @@ export interface ServerState {
 }
 
 export function describeState(node: MeshNode): ServerState {
-  const { journal, numberingHeld, partitions, replica } = node.status()
+  const { journal, numberingHeld, partitions, replica, tier } = node.status()
   const raft = node.raft.view()
   const facts = partitions.map(({ partition, versionVector, checksum }) => {
     const rows = Object.entries(versionVector).sort(([left], [right]) => (left < right ? -1 : 1))
@@ -26,6 +29,10 @@ export function describeState(node: MeshNode): ServerState {
   })
   return {
     linked: node.members.list().flatMap(({ linked, serverId }) => (linked ? [serverId] : [])),
+    alive: node.members
+      .list()
+      .flatMap(({ self, serverId, status }) => (status === 'alive' && !self ? [serverId] : [])),
+    isHub: tier === 'core',
     replica,
     vector: partitions[0]!.versionVector,
     takesWrites: journal === 'ok',

@@ -5,6 +5,7 @@ import { damagedJournal } from './damaged-journal.js'
 import { flappingLink } from './flapping-link.js'
 import { frozenLeader } from './frozen-leader.js'
 import { halves } from './halves.js'
+import { hubKills } from './hub-kills.js'
 import { leaderKills } from './leader-kills.js'
 import { lostBackend } from './lost-backend.js'
 import { lostDisk } from './lost-disk.js'
@@ -30,6 +31,7 @@ export const SCENARIOS: readonly Scenario[] = [
   packetLoss,
   leaderKills,
   frozenLeader,
+  hubKills,
   rollingRestart,
   rollingUpgrade,
   powerOff,

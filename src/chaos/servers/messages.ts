@@ -26,6 +26,8 @@ export interface StartParams {
    * package.
    */
   readonly previous?: string | undefined
+  /** Whether tiers begin at three servers, with at most three voters, so that a small mesh has edges. */
+  readonly hasTiers?: boolean
   readonly isClone?: boolean
   readonly seed: number
   /** This start founds the strong group of the mesh. */

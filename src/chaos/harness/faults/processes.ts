@@ -16,7 +16,7 @@ export function stop(stage: Stage, servers: Names): Deed {
 
 export function changeVersion(stage: Stage, name: string, to: 'upgraded' | 'downgraded'): Deed {
   return gone(stage, `${name} is ${to}`, [name], (server) => {
-    server.previous = to === 'upgraded' ? undefined : (stage.options.previous ?? '')
+    server.previous = to === 'upgraded' ? undefined : ''
     return server.stop()
   })
 }
