@@ -4,11 +4,15 @@ import { backendLoads } from './backend-loads.js'
 import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
 import { churn } from './churn.js'
+import { crowd } from './crowd.js'
 import { databases } from './databases.js'
 import { listing } from './listing.js'
 import { local } from './local.js'
+import { network } from './network.js'
 import { previous } from './previous.js'
 import { propagation } from './propagation.js'
+import { rights } from './rights.js'
+import { scale } from './scale.js'
 import { search } from './search.js'
 import { sqliteStalls } from './sqlite-stalls.js'
 import { strong } from './strong.js'
@@ -23,10 +27,14 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['items', allOfItems],
   ['listing', listing],
   ['churn', churn],
+  ['crowd', crowd],
   ['databases', databases],
   ['local', local],
+  ['network', network],
   ['previous', previous],
   ['propagation', propagation],
+  ['rights', rights],
+  ['scale', scale],
   ['search', search],
   ['sqlite', sqliteStalls],
   ['strong', strong],

@@ -1,16 +1,11 @@
 import { backendLoads } from './backend-loads.js'
-import type { Benchmark, BenchmarkContext } from './benchmark.js'
+import type { Benchmark } from './benchmark.js'
 import { databases } from './databases.js'
 import { redisBackend } from './redis-backend.js'
 import { sqliteStalls } from './sqlite-stalls.js'
 
 /** Each backend compared with what its usual client does on the same server. */
-const PARTS: readonly ((context: BenchmarkContext) => Promise<Readonly<Record<string, number | null>>>)[] = [
-  redisBackend,
-  databases.run,
-  backendLoads.run,
-  sqliteStalls.run,
-]
+const PARTS: readonly Benchmark['run'][] = [redisBackend, databases.run, backendLoads.run, sqliteStalls.run]
 
 /** What servers do through a backend, compared with its usual client on the same server. */
 export const backends: Benchmark = {

@@ -12,5 +12,5 @@ export interface Benchmark {
   readonly description: string
   readonly defaultSeconds: number
   /** Resolves to the object that `--json` prints. Rejects when what was measured turned out wrong. */
-  run(context: BenchmarkContext): Promise<Readonly<Record<string, number | null>>>
+  run(context: BenchmarkContext): Promise<Readonly<Record<string, number | boolean | null>>>
 }

@@ -1,0 +1,80 @@
+import { fileURLToPath } from 'node:url'
+import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
+import { serveParent } from './child.js'
+import { IN_STOCK, NetworkLoad, operationId, PLAYERS, TICK, type Variant } from './network-load.js'
+
+const STRONG = { timeoutMs: 300_000 }
+const SCOPES = Array.from({ length: PLAYERS }, (_, number) => ({ player: `player-${number}` }))
+
+let node: MeshNode
+let load: NetworkLoad
+
+async function start(
+  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers'>,
+): Promise<string> {
+  node = await MeshNode.start({ clusterId: 'bench', listen: { host: '127.0.0.1', port: 0 }, ...options })
+  await node.ready
+  return node.address
+}
+
+async function stock(storages: number): Promise<void> {
+  load = new NetworkLoad(storages)
+  for (const [number, storage] of load.storages.entries()) {
+    for (const item of load.items) node.storage(storage).deposit(item, IN_STOCK)
+    if (number % 100 === 99) await node.flush()
+  }
+  await held()
+}
+
+/** Each tick waits for the disk, as a pipeline waits for its answers. The clock stops when the peer's journal has all. */
+async function play({ seconds, variant }: { seconds: number; variant: Variant }): Promise<number> {
+  const endMs = performance.now() + seconds * 1_000
+  let operations = 0
+  do {
+    for (let count = 0; count < TICK; count++) {
+      const { change, item, number, storage } = load.next()
+      const options = optionsOf(variant, number)
+      if (change > 0) node.storage(storage).deposit(item, 1, options)
+      else if (!node.storage(storage).tryWithdraw(item, 1, options))
+        throw new Error('a withdrawal was refused')
+    }
+    operations += TICK
+    await node.flush()
+  } while (performance.now() < endMs)
+  await held()
+  return operations
+}
+
+function optionsOf(variant: Variant, number: number) {
+  if (variant === 'ids') return { operationId: operationId(number) }
+  return variant === 'scopes' ? { scope: SCOPES[number % PLAYERS]! } : undefined
+}
+
+/** Every player is saved, which is what makes the node keep, and later release, the operations of a scope. */
+async function save(): Promise<void> {
+  const checkpoints = SCOPES.map((scope) => node.checkpoints.begin(scope))
+  await node.flush()
+  for (const { mark } of checkpoints) node.checkpoints.commit(mark)
+}
+
+/** Writes of one server arrive in order, so the peer holds all of them once it holds one more. */
+function held(): Promise<void> {
+  return node.state.set('bench', new Uint8Array(1)).reached('STRONG', STRONG)
+}
+
+function total(): number {
+  return node.storageIds().reduce((sum, { id }) => sum + Number(node.storage(id).totals().items), 0)
+}
+
+const handlers = {
+  start,
+  stock,
+  play,
+  save,
+  total,
+  expectedTotal: () => load.expectedTotal,
+  cpuMicroseconds: () => process.cpuUsage().user + process.cpuUsage().system,
+}
+export type NetworkServerChild = typeof handlers
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) serveParent(handlers, async () => await node?.stop())

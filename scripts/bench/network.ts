@@ -1,0 +1,102 @@
+import { randomBytes } from 'node:crypto'
+import type { Benchmark, BenchmarkContext } from './benchmark.js'
+import { Child } from './child.js'
+import { KINDS, TICK, type Variant } from './network-load.js'
+import { NetworkRedis } from './network-redis.js'
+import type { NetworkServerChild } from './network-server.js'
+import { perSecond, rounded } from './report.js'
+import { median } from './statistics.js'
+import { Workplace } from './workplace.js'
+
+const SIZES = (process.env.SILO_BENCH_STORAGES ?? '10000,100000').split(',').map(Number)
+const VARIANTS = (process.env.SILO_BENCH_VARIANTS ?? 'plain,scopes,ids').split(',') as Variant[]
+/** The contenders take turns, so that a busy moment of the machine meets both. */
+const ROUNDS = 3
+const LABELS: Readonly<Record<Variant, string>> = {
+  plain: 'plain',
+  ids: 'with operation ids',
+  scopes: 'with scopes',
+}
+
+/** The work of a network of players, replicated and on two disks, beside Redis with a replica. */
+export const network: Benchmark = {
+  description:
+    'deposits and withdrawals in many storages until a peer has them on disk, beside Redis with a replica',
+  defaultSeconds: 36,
+  async run(context) {
+    const results: Record<string, number | null> = {}
+    for (const [index, storages] of SIZES.entries()) {
+      const figures = await measure(context, storages)
+      for (const [name, value] of figures) results[index === 0 ? name : `large_${name}`] = value
+    }
+    return results
+  },
+}
+
+async function measure({ report, seconds }: BenchmarkContext, storages: number) {
+  const workplace = await Workplace.create()
+  try {
+    const [writer, peer] = await startServers(workplace)
+    await writer.ask('stock', storages)
+    const redis = await NetworkRedis.start(workplace, storages)
+    const turnSeconds = seconds / (SIZES.length * VARIANTS.length * ROUNDS * 2)
+    const cpu = () => Promise.all([writer.ask('cpuMicroseconds'), peer.ask('cpuMicroseconds')])
+    const figures = new Map<string, number | null>()
+    report.line(
+      `${storages.toLocaleString('en')} storages of ${KINDS} kinds, in ticks of ${TICK.toLocaleString('en')}`,
+    )
+    for (const variant of VARIANTS) {
+      const rates = { ours: [] as number[], theirs: [] as number[] }
+      let operations = 0
+      const cpuBefore = await cpu()
+      for (let round = 0; round < ROUNDS; round++) {
+        if (variant === 'scopes') await writer.ask('save')
+        const ours = await timed(() => writer.ask('play', { seconds: turnSeconds, variant }))
+        operations += ours.operations
+        rates.ours.push(ours.rate)
+        if (redis) rates.theirs.push((await timed(() => redis.play(turnSeconds, variant === 'ids'))).rate)
+      }
+      const [writerUs, peerUs] = (await cpu()).map((now, side) =>
+        ((now - cpuBefore[side]!) / operations).toFixed(1),
+      )
+      const [ours, theirs] = [median(rates.ours), redis ? median(rates.theirs) : undefined]
+      const comparison = theirs
+        ? `Redis ${perSecond(theirs)}, ratio ${(ours / theirs).toFixed(2)}`
+        : 'no Redis here'
+      const cost = `CPU of an operation: ${writerUs} µs, on the peer ${peerUs} µs`
+      report.line(`  ${LABELS[variant].padEnd(18)}  ${perSecond(ours)}, ${comparison}; ${cost}`)
+      const prefix = variant === 'plain' ? '' : `${variant}_`
+      figures.set(`${prefix}operations_per_s`, Math.round(ours))
+      figures.set(`${prefix}peer_per_s`, theirs ? Math.round(theirs) : null)
+      figures.set(`${prefix}ratio`, theirs ? rounded(ours / theirs, 2) : null)
+    }
+    const [expected, held] = await Promise.all([writer.ask('expectedTotal'), peer.ask('total')])
+    if (held !== expected) throw new Error(`the peer holds ${held} items instead of ${expected}`)
+    return figures
+  } finally {
+    await workplace.close()
+  }
+}
+
+async function startServers(workplace: Workplace) {
+  const secret = Uint8Array.from(randomBytes(32))
+  const file = new URL(import.meta.resolve('./network-server.js'))
+  const start = async (serverId: string, peers: string[]) => {
+    const server = Child.start<NetworkServerChild>(workplace, file)
+    const address = await server.ask('start', {
+      serverId,
+      secret,
+      peers,
+      dataDir: await workplace.directory(serverId),
+    })
+    return { server, address }
+  }
+  const peer = await start('peer', [])
+  return [(await start('writer', [peer.address])).server, peer.server] as const
+}
+
+async function timed(play: () => Promise<number>): Promise<{ operations: number; rate: number }> {
+  const startMs = performance.now()
+  const operations = await play()
+  return { operations, rate: operations / ((performance.now() - startMs) / 1_000) }
+}
