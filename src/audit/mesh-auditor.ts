@@ -16,6 +16,7 @@ import { answerFromTuple, answerToTuple, askFromTuple, askToTuple } from './core
 import { concludeAudit } from './core/report.js'
 import { AuditSessions } from './core/sessions.js'
 import { Survey } from './core/survey.js'
+import { Inquiries } from './inquiries.js'
 import { type AuditEntry, auditItems } from './item-audit.js'
 import { describeAudit, type MeshAudit, type OtherGroupMember } from './mesh-audit.js'
 
@@ -79,6 +80,7 @@ interface Audit {
 
 /** Drives the audits that this server is asked for, and one of its own at a time. */
 export class MeshAuditor {
+  readonly inquiries: Inquiries
   private readonly sessions: AuditSessions
   private audit: Audit | undefined
   private lastId = 0
@@ -97,6 +99,11 @@ export class MeshAuditor {
       undecided: (partition, entry) => settlements.of(partition).undecided(entry),
     }
     this.sessions = new AuditSessions(this.sources)
+    this.inquiries = new Inquiries({
+      environment: options.environment,
+      ledger: () => durableState.ledger,
+      linkTo: (server) => this.linkTo(server),
+    })
   }
 
   /** Every item of this server, in slices. */
@@ -142,7 +149,7 @@ export class MeshAuditor {
 
   /** @throws FrameError */
   receive(server: string, type: number, tuple: WireTuple): void {
-    if (this.stopped) return
+    if (this.stopped || this.inquiries.receive(server, type, tuple)) return
     if (type === MessageType.auditAnswer) {
       const asked = this.audit?.servers.get(server)
       const answer = answerFromTuple(tuple)
@@ -167,6 +174,7 @@ export class MeshAuditor {
     this.audit?.finish(new NotRunningError('the node stopped'))
     this.expiry?.cancel()
     this.sessions.close()
+    this.inquiries.stop()
   }
 
   private begin(finish: Audit['finish']): Audit {

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { endOfItemId } from '../../base/model/items/item-id.js'
 
 /** Longest text that says who did something. */
 export const MAX_ACTOR_LENGTH = 128
@@ -73,14 +74,38 @@ export interface LedgerFilter {
   readonly by?: string | undefined
   /** Wall time. */
   readonly sinceMs?: number | undefined
+  /** See `LedgerOptions.loose`. */
+  readonly loose?: boolean | undefined
 }
 
-export function passes(entry: LedgerEntry, { item, storage, by, sinceMs }: LedgerFilter): boolean {
+export function passes(entry: LedgerEntry, filter: LedgerFilter): boolean {
+  const { item, storage, by, sinceMs, loose } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
   if (entry.type === 'gap') return true
+  if (loose)
+    return SEARCHED_FIELDS.every((field) => {
+      const wanted = filter[field]
+      return wanted === undefined || searchTerms(entry, field).includes(folded(wanted))
+    })
   if (item !== undefined && entry.item !== item) return false
   if (storage !== undefined && entry.storage !== storage) return false
   return by === undefined || entry.by === by
+}
+
+export const SEARCHED_FIELDS = ['item', 'storage', 'by'] as const
+
+/** Drops case, and the quotes that an item id has if it contains capitals. */
+export function folded(name: string): string {
+  return name.toLowerCase().replaceAll('"', '')
+}
+
+/** The folded texts under which a loose search finds a line: an item also by its id, and an actor without its prefix. */
+export function searchTerms(line: LedgerLine, field: (typeof SEARCHED_FIELDS)[number]): string[] {
+  const whole = line[field]
+  if (whole === undefined) return []
+  if (field === 'storage') return [folded(whole)]
+  const part = field === 'item' ? whole.slice(0, endOfItemId(whole)) : whole.slice(whole.indexOf(':') + 1)
+  return part === whole ? [folded(whole)] : [folded(whole), folded(part)]
 }
 
 /** @throws InvalidArgumentError unless 1 to 128 characters of well-formed text without control characters. */

@@ -3,6 +3,7 @@ import type { Environment, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { type LedgerEntry, type LedgerGap, type LedgerLine, passes } from './entry.js'
 import { FileStore } from './file-store.js'
+import { LineCounts } from './line-counts.js'
 import { entryBytes } from './lines.js'
 import { MemoryStore } from './memory-store.js'
 import type { LedgerQuery } from './query.js'
@@ -40,6 +41,7 @@ type Reason = Extract<LedgerGap['reason'], 'overload' | 'disk' | 'journal'>
  * delays an operation. Lines that cannot be kept are counted, and a gap entry marks their place.
  */
 export class Ledger {
+  readonly counts = new LineCounts()
   private waiting: LedgerEntry[] = []
   private waitingBytes = 0
   private readonly missed = new Map<Reason, number>()
@@ -71,6 +73,7 @@ export class Ledger {
   /** Queues a line for writing and returns at once. */
   record(line: LedgerLine): void {
     if (this.closed) return
+    this.counts.add(line)
     if (this.waitingBytes >= MAX_WAITING_BYTES) this.miss(this.isFailing ? 'disk' : 'overload', 1)
     else this.add(line)
   }

@@ -16,6 +16,11 @@ export interface LedgerOptions {
   readonly storage?: string
   /** Only lines with exactly this `by`. */
   readonly by?: string
+  /**
+   * Searches as a person would: names match in any case, an item without data matches all of its variants, and the
+   * actor `steve` also matches `player:Steve`. Default false.
+   */
+  readonly loose?: boolean
   /** Only entries from this wall time on, in milliseconds since the Unix epoch. */
   readonly sinceMs?: number
   /** Only the newest entries, at most so many: 1 to 100,000. Default: all. */
@@ -35,17 +40,19 @@ export interface LedgerQuery extends LedgerFilter {
 
 /** @throws InvalidArgumentError */
 export function checkQuery(options: LedgerOptions, itemNamespace?: string): LedgerQuery {
-  const { item, storage, by, sinceMs, limit, follow = false, signal } = options
+  const { item, storage, by, sinceMs, limit, follow = false, loose = false, signal } = options
   if (sinceMs !== undefined && !Number.isFinite(sinceMs))
     throw new InvalidArgumentError('ledger: sinceMs is a time in milliseconds')
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1 && limit <= MAX_LIMIT))
     throw new InvalidArgumentError(`ledger: a limit of 1 to ${MAX_LIMIT}`)
   if (typeof follow !== 'boolean') throw new InvalidArgumentError('ledger: follow is true or false')
+  if (typeof loose !== 'boolean') throw new InvalidArgumentError('ledger: loose is true or false')
   return {
     item: item === undefined ? undefined : canonicalItemKey(item, itemNamespace),
     storage: storage === undefined ? undefined : checkStorageId(storage),
     by: by === undefined ? undefined : checkActor(by),
     sinceMs,
+    loose,
     limit,
     follow,
     signal,

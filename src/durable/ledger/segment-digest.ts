@@ -1,5 +1,5 @@
 import { hashString } from '../../base/util/text-hash.js'
-import type { LedgerEntry, LedgerFilter } from './entry.js'
+import { folded, type LedgerEntry, type LedgerFilter, SEARCHED_FIELDS, searchTerms } from './entry.js'
 
 /**
  * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
@@ -24,9 +24,8 @@ export class SegmentDigest {
       this.hasGaps = true
       return
     }
-    this.put('item', entry.item)
-    this.put('storage', entry.storage)
-    if (entry.by !== undefined) this.put('by', entry.by)
+    // The terms of a loose search include the whole folded name, so they serve exact searches too.
+    for (const field of SEARCHED_FIELDS) for (const term of searchTerms(entry, field)) this.put(field, term)
   }
 
   /** Returns false only if no entry in the file can match. */
@@ -43,7 +42,8 @@ export class SegmentDigest {
 
   private has(field: string, name: string | undefined): boolean {
     if (name === undefined) return true
-    for (const bit of bitsOf(field, name)) if ((this.bits[bit >>> 5]! & (1 << (bit & 31))) === 0) return false
+    for (const bit of bitsOf(field, folded(name)))
+      if ((this.bits[bit >>> 5]! & (1 << (bit & 31))) === 0) return false
     return true
   }
 }

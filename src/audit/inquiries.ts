@@ -1,0 +1,117 @@
+import { encodeMessage } from '../base/codec/encode.js'
+import { MessageType } from '../base/codec/message-type.js'
+import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
+import type { Environment, Timer } from '../base/ports/environment.js'
+import { armLimit, type Limit } from '../base/util/deadline.js'
+import type { LedgerEntry } from '../durable/ledger/entry.js'
+import type { Ledger } from '../durable/ledger/ledger.js'
+import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
+import type { PeerLink } from '../mesh/gossip/core/peer.js'
+import {
+  type Inquiry,
+  inquiryFromTuple,
+  inquiryToTuple,
+  type LedgerSearch,
+  MAX_ANSWER_BYTES,
+  type Reply,
+  replyFromTuple,
+  replyToTuple,
+} from './core/inquiry-messages.js'
+
+/** The most ledger searches that run for other servers at once, and one for each. Further askers repeat their question. */
+export const MAX_SEARCHES = 4
+const REASK_MS = 1_000
+
+export interface InquiriesOptions {
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly ledger: () => Ledger | undefined
+  readonly linkTo: (server: string) => PeerLink | undefined
+}
+
+/** Asks linked servers for their clock or their ledger, and answers the same questions. */
+export class Inquiries {
+  /** The open questions of this server by id. Each ends with its answer or its timeout. */
+  private readonly open = new Map<number, { server: string; end: (reply?: Reply) => void }>()
+  private readonly searchingFor = new Set<string>()
+  private lastId = 0
+
+  constructor(private readonly options: InquiriesOptions) {}
+
+  /** Resolves to undefined if no answer arrives in time. Servers of earlier versions never answer. */
+  ask<Asked extends Inquiry>(
+    server: string,
+    inquiry: Asked,
+    limit: Limit,
+  ): Promise<Extract<Reply, Pick<Asked, 'type'>> | undefined> {
+    const { environment, linkTo } = this.options
+    // The time keeps a restarted server from taking a late answer to its previous run for one of its own.
+    const id = Math.max(this.lastId + 1, Math.floor(environment.clock.wallMs()))
+    this.lastId = id
+    const message = encodeMessage(inquiryToTuple(id, inquiry))
+    return new Promise((resolve) => {
+      let timer: Timer | undefined
+      let disarm: (() => void) | undefined
+      const end = (reply?: Reply) => {
+        timer?.cancel()
+        disarm?.()
+        this.open.delete(id)
+        resolve(reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined)
+      }
+      const send = () => {
+        linkTo(server)?.sendControl(message)
+        timer = environment.scheduler.after(REASK_MS, send)
+      }
+      this.open.set(id, { server, end })
+      send()
+      disarm = armLimit(environment.scheduler, limit, () => end())
+    })
+  }
+
+  /** Returns false for a message that belongs to an audit. @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): boolean {
+    if (type === MessageType.auditAnswer) {
+      const answered = replyFromTuple(tuple)
+      const asked = answered && this.open.get(answered.id)
+      if (asked?.server === server) asked.end(answered?.reply)
+      return answered !== undefined
+    }
+    const asked = inquiryFromTuple(tuple)
+    if (!asked) return false
+    const { id, inquiry } = asked
+    if (inquiry.type === 'ledger') void this.search(server, id, inquiry)
+    else {
+      const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
+      this.options.linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, reply)))
+    }
+    return true
+  }
+
+  stop(): void {
+    for (const { end } of [...this.open.values()]) end()
+  }
+
+  private async search(server: string, id: number, search: LedgerSearch): Promise<void> {
+    if (this.searchingFor.has(server) || this.searchingFor.size >= MAX_SEARCHES) return
+    this.searchingFor.add(server)
+    try {
+      const reply = await searchLedger(this.options.ledger(), search)
+      this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
+    } catch {
+      // The files cannot be read. The asker names this server as one that did not answer.
+    } finally {
+      this.searchingFor.delete(server)
+    }
+  }
+}
+
+async function searchLedger(ledger: Ledger | undefined, search: LedgerSearch): Promise<Reply> {
+  if (!ledger) return { type: 'ledger', lines: undefined, isTruncated: false }
+  const found: LedgerEntry[] = []
+  for await (const entry of ledger.entries({ ...search, follow: false, signal: undefined })) found.push(entry)
+  let bytes = 0
+  const lastLeftOut = found.findLastIndex((entry) => {
+    bytes += entryBytes(entry)
+    return bytes > MAX_ANSWER_BYTES
+  })
+  return { type: 'ledger', lines: encodeLines(found.slice(lastLeftOut + 1)), isTruncated: lastLeftOut >= 0 }
+}
