@@ -16,6 +16,7 @@ import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import { Storage } from '../items/storage/storage.js'
+import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition } from '../state/partition/partition.js'
@@ -169,6 +170,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     const environment: Environment = options.environment ?? createRealEnvironment()
     const letProcessEnd = environment.keepProcessAlive()
     try {
+      const doubt = checked.secretFile && (await doubtAboutSecret(environment.disk, checked.secretFile))
+      if (doubt) checked.logger.warn({}, doubt)
       const config = { ...checked, ...(await openBackends(checked, environment.disk)) }
       const core = await NodeCore.open(config, environment)
       const node = new MeshNode(config, core, letProcessEnd)

@@ -1,6 +1,8 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { Disk, Environment, KeyPair } from '../../base/ports/environment.js'
-import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
+import { decodeText } from '../../base/util/decode-text.js'
+import { readFileBytes } from '../../base/util/file-bytes.js'
+import { writeTextFile } from '../../base/util/text-file.js'
 import { MIN_SECRET_BYTES } from '../link/link-manager-options.js'
 import { KEY_BYTES } from './core/entries.js'
 import { type MeshSecrets, mergeRotated } from './core/secrets.js'
@@ -32,17 +34,22 @@ export async function loadServerKey(
 }
 
 /**
- * The first line has the first secret, as hex or base64url. Each further one has a generation and its secret.
+ * The first line has the first secret, as hex, base64 or base64url. Each further one has a generation and its secret.
  * Undefined: there is no such file. @throws ConfigError, DiskError
  */
 export async function findSecrets(disk: Disk, path: string): Promise<MeshSecrets | undefined> {
   const [text, ...lines] = (await readPrivate(disk, path))?.split(/\s*\n/) ?? []
   if (text === undefined) return undefined
-  const encoding = /^([0-9a-f]{2})+$/i.test(text) ? 'hex' : /^[\w-]+$/.test(text) ? 'base64url' : undefined
+  // Node's decoder takes both alphabets of base64.
+  const encoding = /^([0-9a-f]{2})+$/i.test(text)
+    ? 'hex'
+    : /^[\w+/-]+={0,2}$/.test(text)
+      ? 'base64url'
+      : undefined
   const first = encoding ? bytesOf(text, encoding) : new Uint8Array()
   if (first.length < MIN_SECRET_BYTES)
     throw new ConfigError(
-      `secret file ${path} must hold at least ${MIN_SECRET_BYTES} bytes as hex or base64url`,
+      `secret file ${path} must hold at least ${MIN_SECRET_BYTES} bytes as hex or base64url, or as base64`,
     )
   const rotated = lines.map((line, index) => {
     const [, generation, secret] = /^([1-9]\d{0,14}) ([0-9a-f]{64})$/.exec(line) ?? []
@@ -60,6 +67,18 @@ export async function readSecrets(disk: Disk, path: string): Promise<MeshSecrets
   return secrets
 }
 
+/**
+ * Describes a secret that looks like mistyped hex. Such a text is valid base64url and is read as that, since a mesh may
+ * already run on it. @throws ConfigError, DiskError
+ */
+export async function doubtAboutSecret(disk: Disk, path: string): Promise<string | undefined> {
+  const [text = ''] = (await readPrivate(disk, path))?.split(/\s*\n/) ?? []
+  const isOdd = /^[0-9a-f]+$/i.test(text) && text.length % 2 === 1
+  if (!isOdd && !/^0x[0-9a-f]+$/i.test(text)) return undefined
+  const form = isOdd ? `has ${text.length} hex digits, an odd number` : 'begins with 0x'
+  return `secret file ${path} ${form}, so it is read as base64url and is not the secret that those digits spell. Correct it, unless the mesh already runs on this very text`
+}
+
 /** Atomic and durable. @throws DiskError */
 export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshSecrets): Promise<void> {
   const lines = rotated.map(({ bytes, generation }) => `${generation} ${hexOf(bytes)}`)
@@ -67,12 +86,14 @@ export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshS
 }
 
 async function readPrivate(disk: Disk, path: string): Promise<string | undefined> {
-  const text = await readTextFile(disk, path, MAX_KEY_FILE_BYTES)
+  const tooLarge = (size: number) => new ConfigError(`${path} has ${size} bytes, which is too many for a key`)
+  const bytes = await readFileBytes(disk, path, MAX_KEY_FILE_BYTES, tooLarge)
+  const text = bytes && decodeText(bytes).text
   if (text !== undefined && disk.isOpenToOthers?.(path))
     throw new ConfigError(
       `other users of this machine may read the key in ${path}. Change that: chmod 600 ${path}`,
     )
-  return text?.trim()
+  return text?.trim().replace(/^(["'])(.*)\1$/, '$2')
 }
 
 function writePrivate(disk: Disk, path: string, lines: readonly string[]): Promise<void> {

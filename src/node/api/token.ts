@@ -52,7 +52,8 @@ export function encodeToken(content: TokenContent): string {
 
 /** @throws InvalidArgumentError; its message never repeats the token */
 export function decodeToken(text: string): TokenContent {
-  const [prefix, body = '', sum, ...rest] = text.trim().split('.')
+  // A token has none of these characters. Chats and mail programs add them when they quote or wrap it.
+  const [prefix, body = '', sum, ...rest] = text.replace(/[\s\p{Cf}\p{Quotation_Mark}`<>\\]/gu, '').split('.')
   if (text.length > MAX_TOKEN_LENGTH || prefix !== PREFIX) {
     throw new InvalidArgumentError(
       `that is not an invite token: a token begins with ${PREFIX}. and comes from \`silo-mesh invite\``,

@@ -24,7 +24,7 @@ export interface MeshNodeOptions {
   readonly serverId: string
   /** The mesh secret: at least 16 bytes, the same on every server. Give either this or `secretFile`. */
   readonly secret?: Uint8Array
-  /** A file that holds the mesh secret as hex or base64url. A world-readable file is refused. */
+  /** A file that holds the mesh secret as hex, base64 or base64url. A world-readable file is refused. */
   readonly secretFile?: string
   /**
    * The file with the key to which this server's name is bound; the first start creates it. Default: `server.key` in

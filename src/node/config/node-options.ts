@@ -175,7 +175,7 @@ export const NODE_OPTIONS = {
   secretFile: {
     schema: text,
     inFile: 'relative to this directory; keep it at mode 0600',
-    meaning: 'file with the mesh secret (hex or base64url)',
+    meaning: 'file with the mesh secret (hex, base64 or base64url)',
   },
   keyFile: {
     schema: text,
@@ -272,6 +272,7 @@ export const NODE_OPTIONS = {
   itemScales: {
     schema: v.record(v.string(), v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_SCALE))),
     default: {},
+    inFile: true,
     meaning: "decimals of money and the like, by item id, the same on all servers: `{ 'shop:coins': 2 }`",
   },
   durability: {

@@ -1,0 +1,23 @@
+import { FileNotFoundError } from '../model/errors.js'
+import type { Disk } from '../ports/environment.js'
+
+/** Reads a whole file, or returns undefined if there is none. A file above `maxBytes` is not read at all. */
+export async function readFileBytes(
+  disk: Disk,
+  path: string,
+  maxBytes: number,
+  tooLarge: (size: number) => Error,
+): Promise<Uint8Array | undefined> {
+  try {
+    const file = await disk.openRead(path)
+    try {
+      if (file.size > maxBytes) throw tooLarge(file.size)
+      return await file.read(0, file.size)
+    } finally {
+      await file.close()
+    }
+  } catch (error) {
+    if (error instanceof FileNotFoundError) return undefined
+    throw error
+  }
+}
