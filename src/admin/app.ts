@@ -2,6 +2,7 @@ import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { OverloadedError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Scheduler } from '../base/ports/environment.js'
+import { pause } from '../base/util/deadline.js'
 import { VERSION } from '../version.js'
 import { ControlProtocolError, UnknownMethodError } from './errors.js'
 import type { CallHandler, Handlers, StreamHandler } from './handler.js'
@@ -20,11 +21,16 @@ const REQUEST_TIMEOUT_MS = 10_000
 /** Every value in a path fits: the longest is a storage id of 256 bytes, percent-encoded. */
 const MAX_PATH_FIELD_LENGTH = 1024
 
+/** How long requests in progress may take after the server has closed. `leave` and `stop` answer in this time. */
+const LAST_ANSWER_MS = 500
+
 export interface AppOptions<Table extends RouteTable> {
   readonly routes: Table
   readonly handlers: Handlers<Table>
   readonly logger: Logger
   readonly scheduler: Scheduler
+  /** Whether listening keeps the process alive. Default true. */
+  readonly keepsProcessAlive?: boolean
 }
 
 /** Creates the HTTP server for a table of routes, without starting to listen. */
@@ -86,6 +92,15 @@ export function createApp<Table extends RouteTable>(options: AppOptions<Table>):
     })
   }
   return app
+}
+
+/** Stops listening at once, lets requests in progress finish briefly, and then ends all connections and streams. */
+export async function closeApp(app: FastifyInstance, scheduler: Scheduler): Promise<void> {
+  const idle = new AbortController()
+  app.server.close(() => idle.abort())
+  await pause(scheduler, LAST_ANSWER_MS, idle.signal)
+  app.server.closeAllConnections()
+  await app.close()
 }
 
 function sendProblem(reply: FastifyReply, problem: Problem): FastifyReply {

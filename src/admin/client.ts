@@ -26,6 +26,8 @@ export class ControlClient<Table extends RouteTable> {
   constructor(
     private readonly routes: Table,
     private readonly dataDir: string,
+    /** Transforms every answer before the caller sees it. */
+    private readonly present = <Value>(answer: Value): Value => answer,
   ) {}
 
   /**
@@ -71,7 +73,8 @@ export class ControlClient<Table extends RouteTable> {
   ): AsyncGenerator<Output<Table[Name]>> {
     const route: Route = this.routes[name]!
     const request = { method: route.method, ...encodeInput(route, input), ...limits }
-    for await (const line of exchange(this.dataDir, request)) yield read(route, line) as Output<Table[Name]>
+    for await (const line of exchange(this.dataDir, request))
+      yield this.present(read(route, line)) as Output<Table[Name]>
   }
 }
 

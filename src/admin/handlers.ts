@@ -1,16 +1,24 @@
 import type { Environment } from '../base/ports/environment.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { Handlers } from './handler.js'
+import { browseHandlers } from './handlers/browse.js'
+import { healthHandlers } from './handlers/health.js'
 import { homeHandlers } from './handlers/home.js'
+import { inventoryHandlers } from './handlers/inventory.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
 import { structureHandlers } from './handlers/structure.js'
 import { trustHandlers } from './handlers/trust.js'
 import { worldHandlers } from './handlers/worlds.js'
 import type { Routes } from './routes.js'
+import { ServedNode } from './served-node.js'
 
 /** Answers every route for a running node. */
-export function nodeHandlers(node: MeshNode, environment: Environment): Handlers<Routes> {
+export function nodeHandlers(
+  node: MeshNode,
+  environment: Environment,
+  served = new ServedNode(node),
+): Handlers<Routes> {
   const { scheduler } = environment
   return {
     ...reportHandlers(node, scheduler),
@@ -19,5 +27,8 @@ export function nodeHandlers(node: MeshNode, environment: Environment): Handlers
     ...homeHandlers(node),
     ...trustHandlers(node, scheduler),
     ...worldHandlers(node),
+    ...healthHandlers(served),
+    ...browseHandlers(node),
+    ...inventoryHandlers(node),
   }
 }

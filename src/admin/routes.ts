@@ -1,5 +1,8 @@
 import type { Output } from './route.js'
+import { browseRoutes } from './routes/browse.js'
+import { healthRoutes } from './routes/health.js'
 import { homeRoutes } from './routes/home.js'
+import { inventoryRoutes } from './routes/inventory.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
 import { structureRoutes } from './routes/structure.js'
@@ -14,6 +17,9 @@ export const routes = {
   ...worldRoutes,
   ...homeRoutes,
   ...trustRoutes,
+  ...healthRoutes,
+  ...browseRoutes,
+  ...inventoryRoutes,
 }
 
 export type Routes = typeof routes

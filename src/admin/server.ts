@@ -1,5 +1,5 @@
 import { type ControlPlace, listenOnControlSocket } from '../platform/control-socket.js'
-import { type AppOptions, createApp } from './app.js'
+import { type AppOptions, closeApp, createApp } from './app.js'
 import type { RouteTable } from './route.js'
 
 /**
@@ -33,14 +33,14 @@ export async function serveControl<Table extends RouteTable>(
     await app.close()
     throw error
   }
+  if (options.keepsProcessAlive === false) app.server.on('connection', (socket) => socket.unref()).unref()
   return {
     path: place.path,
     close: async () => {
-      app.server.close()
-      // No program can connect any more. Streams end here, wherever they are.
-      app.server.closeAllConnections()
-      await app.close()
+      const closed = closeApp(app, options.scheduler)
+      // The socket goes before any wait, because the next server of this directory may already be starting.
       place.remove()
+      await closed
     },
   }
 }

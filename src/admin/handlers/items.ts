@@ -8,6 +8,7 @@ import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { readFilter } from '../filter-texts.js'
 import type { Handlers, StreamHandler } from '../handler.js'
+import { journalled } from '../journalled.js'
 import type { HandlerInput } from '../route.js'
 import type { itemRoutes } from '../routes/items.js'
 import { toWire } from '../wire.js'
@@ -68,20 +69,20 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
     conflicts: each(() => node.withdrawals.conflicts()),
     conflict_resolve: async ({ id, decision }) => {
       if (!node.withdrawals.resolve(id, decision)) throw unknown('conflict', id, node)
-      await node.flush()
+      await journalled(node)
       return { id, decision }
     },
     compensations: each(() => node.withdrawals.compensations()),
     compensation_acknowledge: async ({ id }) => {
       if (!node.withdrawals.acknowledge(id)) throw unknown('compensation', id, node)
-      await node.flush()
+      await journalled(node)
       return { id, acknowledged: true }
     },
   }
 }
 
 /** The text of a large item. Null for all others, whose keys are their texts, and for one that was removed meanwhile. */
-function definitionOf(node: MeshNode, key: string): string | null {
+export function definitionOf(node: MeshNode, key: string): string | null {
   if (definitionHash(key) === undefined) return null
   try {
     return node.item(key).text
@@ -118,7 +119,7 @@ function unknown(what: string, id: string, { identity }: MeshNode): NotFoundErro
   )
 }
 
-function openStorage(node: MeshNode, id: string, world: string | undefined): Storage {
+export function openStorage(node: MeshNode, id: string, world: string | undefined): Storage {
   return node.storage(id, world === undefined ? {} : { world })
 }
 

@@ -1,9 +1,11 @@
 import type { AuditEntry } from '../../audit/item-audit.js'
 import type { OverdrawnEntry, ServerAudit } from '../../audit/mesh-audit.js'
 import type { AuditProgress } from '../../audit/mesh-auditor.js'
+import { NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
+import { journalled } from '../journalled.js'
 import type { reportRoutes } from '../routes/reports.js'
 import { toWire } from '../wire.js'
 import { watch } from './watch.js'
@@ -65,6 +67,19 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     ledger: async ({ since_ms: sinceMs, ...query }, send, signal) => {
       const entries = node.ledger.entries({ ...query, ...(sinceMs !== undefined && { sinceMs }), signal })
       for await (const entry of entries) await send(toWire(entry))
+    },
+    ledger_mesh: async ({ since_ms: sinceMs, timeout_ms: timeoutMs, ...query }) =>
+      toWire(await node.ledger.search({ ...query, ...(sinceMs !== undefined && { sinceMs }), timeoutMs })),
+    duplicates: async (_, send) => {
+      for (const duplicate of node.duplicates.list()) await send(toWire(duplicate))
+    },
+    duplicate_resolve: async ({ storage, world, operation_id: operationId }) => {
+      if (!node.duplicates.resolve({ storage, world, operationId }))
+        throw new NotFoundError(
+          `${storage} has no open duplicate ${JSON.stringify(operationId)}: see \`silo-mesh duplicate list\`, and give --world for a storage in a world`,
+        )
+      await journalled(node)
+      return toWire({ storage, world, operationId, resolved: true })
     },
     watch: watch(node, scheduler),
   }

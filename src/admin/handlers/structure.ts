@@ -106,7 +106,7 @@ async function* entriesOf<Entry>(list: (page: PageOf) => Promise<Page<Entry>>): 
   } while (after !== undefined)
 }
 
-function describeRun(node: MeshNode, transfer: Transfer) {
+export function describeRun(node: MeshNode, transfer: Transfer) {
   const { owner, progress } = node.transfers.status(transfer.id)
   const { state, moved, waiting: waitingForRights } = progress ?? {}
   return toWire({ ...transfer, owner, state, moved, waitingForRights })

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 export const MAX_TIMEOUT_MS = 60_000
 export const DEFAULT_TIMEOUT_MS = 5_000
 /** Longest text of an amount that is parsed; the largest amount has 155 digits. */
-const MAX_AMOUNT_DIGITS = 160
+export const MAX_AMOUNT_DIGITS = 160
 
 export const timeoutMs = timeout(MAX_TIMEOUT_MS, DEFAULT_TIMEOUT_MS)
 export const flag = v.exactOptional(v.boolean(), false)

@@ -43,7 +43,7 @@ const changed = {
 
 const scope = v.union([v.object({ world: v.string() }), v.object({ player: v.string() })])
 
-const withdrawalCase = v.object({
+export const withdrawalCase = v.object({
   id: v.string(),
   server_id: v.string(),
   storage: v.string(),

@@ -16,7 +16,7 @@ import {
 /** The longest timeout of an audit, which is slow on a large mesh. */
 export const MAX_AUDIT_TIMEOUT_MS = 3_600_000
 
-const duplicate = v.object({
+export const duplicate = v.object({
   storage: v.string(),
   world: nullableText,
   operation_id: v.string(),
@@ -161,29 +161,32 @@ const serverAudit = {
   ),
 }
 
-const ledgerEntry = v.variant('type', [
-  v.object({
-    type: v.literal('gap'),
-    time_ms: v.number(),
-    reason: v.string(),
-    missing: nullableNumber,
-  }),
-  v.object({
-    type: v.picklist(['deposit', 'withdraw', 'settlement']),
-    time_ms: v.number(),
-    storage: v.string(),
-    world: nullableText,
-    item: v.string(),
-    amount: quantity,
-    by: nullableText,
-    operation_id: nullableText,
-    withdrawal_id: nullableText,
-    kind: nullableText,
-    group: v.number(),
-    outcome: v.string(),
-    code: nullableText,
-  }),
-])
+const ledgerGap = { type: v.literal('gap'), time_ms: v.number(), reason: v.string(), missing: nullableNumber }
+
+const ledgerLine = {
+  type: v.picklist(['deposit', 'withdraw', 'settlement']),
+  time_ms: v.number(),
+  storage: v.string(),
+  world: nullableText,
+  item: v.string(),
+  amount: quantity,
+  by: nullableText,
+  operation_id: nullableText,
+  withdrawal_id: nullableText,
+  kind: nullableText,
+  group: v.number(),
+  outcome: v.string(),
+  code: nullableText,
+}
+
+const ledgerFilter = {
+  item: optionalText,
+  storage: optionalText,
+  by: optionalText,
+  since_ms: optionalNumber,
+  loose: flag,
+  limit: optionalNumber,
+}
 
 const watched = v.variant('type', [
   v.object({ type: v.literal('watching'), server_id: v.string() }),
@@ -270,15 +273,39 @@ export const reportRoutes = {
   ledger: stream(
     'GET /v1/ledger',
     'List the operations on this server; with follow, keep streaming new ones',
-    {
-      item: optionalText,
-      storage: optionalText,
-      by: optionalText,
-      since_ms: optionalNumber,
-      limit: optionalNumber,
-      follow: flag,
-    },
-    ledgerEntry,
+    { ...ledgerFilter, follow: flag },
+    v.variant('type', [v.object(ledgerGap), v.object(ledgerLine)]),
+  ),
+  ledger_mesh: call(
+    'GET /v1/ledger/mesh',
+    'Search the ledgers of all servers, and merge the newest operations by time',
+    { ...ledgerFilter, timeout_ms: timeoutMs },
+    v.object({
+      entries: v.array(
+        v.variant('type', [
+          v.object({ ...ledgerGap, server_id: v.string() }),
+          v.object({ ...ledgerLine, server_id: v.string() }),
+        ]),
+      ),
+      servers: v.array(
+        v.object({
+          server_id: v.string(),
+          state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent']),
+        }),
+      ),
+    }),
+  ),
+  duplicates: stream(
+    'GET /v1/duplicates',
+    'List the operations that took effect more than once',
+    {},
+    duplicate,
+  ),
+  duplicate_resolve: call(
+    'POST /v1/duplicates/resolutions',
+    'Declare a duplicate dealt with; no quantity changes',
+    { storage: v.string(), world: optionalText, operation_id: v.string() },
+    v.object({ storage: v.string(), world: nullableText, operation_id: v.string(), resolved: v.boolean() }),
   ),
   watch: stream(
     'GET /v1/watch',

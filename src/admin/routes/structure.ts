@@ -19,7 +19,7 @@ const entity = {
 }
 const position = { x: v.number(), y: v.number(), z: v.number() }
 
-const anchor = v.object({
+export const anchor = v.object({
   id: v.string(),
   storage: v.string(),
   /** Whether the storage belongs to that world; otherwise all servers share it. */
@@ -42,7 +42,7 @@ const transfer = {
 }
 
 /** Who runs a transfer. Only the owner knows the state and what it has moved; elsewhere they are null. */
-const transferRun = v.object({
+export const transferRun = v.object({
   ...transfer,
   owner: nullableText,
   state: nullableText,

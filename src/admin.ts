@@ -1,0 +1,7 @@
+/**
+ * Makes an embedded node operable: the `silo-mesh` command, health probes, metrics and the dashboard. It needs the
+ * optional dependencies of the package, which the library itself never loads.
+ * @module silo-mesh/admin
+ */
+
+export { type AdminOptions, type AdminServer, serveAdmin } from './admin/serve-admin.js'

@@ -1,0 +1,67 @@
+import { inSlices } from '../../base/util/slices.js'
+import { coreOf } from '../../node/internals.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { scanStorages } from '../../node/status/storage-scan.js'
+import { type Place, pageOfStorages, rightsByServer } from '../../node/status/storage-search.js'
+import type { Handlers } from '../handler.js'
+import { type browseRoutes, MAX_BROWSED } from '../routes/browse.js'
+import { isSimilar } from '../similar.js'
+import { toWire } from '../wire.js'
+import { openStorage } from './items.js'
+import { describeRun } from './structure.js'
+
+const SUGGESTIONS = 3
+
+export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
+  const core = coreOf(node)
+  return {
+    storages_page: async (query) => toWire(await pageOfStorages(core, query)),
+    storage_lookup: async ({ storage: typed, world }) => {
+      const wanted = openStorage(node, typed, world)
+      const similar: Place[] = []
+      let known = false
+      await inSlices(core.environment, scanStorages(core), ({ namespace: { name }, world }) => {
+        if (name === wanted.id && world === wanted.world) known = true
+        else if (name === wanted.id) similar.unshift({ storage: name, world })
+        else if (similar.length < SUGGESTIONS && isSimilar(typed, name))
+          similar.push({ storage: name, world })
+      })
+      return toWire({ known, similar: known ? [] : similar.slice(0, SUGGESTIONS) })
+    },
+    storage_rights: async ({ storage: id, world, ...query }) => {
+      const storage = openStorage(node, id, world)
+      const { entries, next, total } = await storage.list(query)
+      const place = { storage: storage.id, world: storage.world }
+      const items = entries.map(({ item, quantity }) => ({
+        item,
+        quantity,
+        rights: rightsByServer(core, place, item),
+      }))
+      return toWire({ items, total, next })
+    },
+    attention: async () =>
+      toWire({
+        conflicts: newest(node.withdrawals.conflicts()),
+        compensations: newest(node.withdrawals.compensations()),
+        duplicates: newest(node.duplicates.list()),
+      }),
+    anchors_page: async (query) => {
+      const { entries, next } = await node.anchors.list(query)
+      return toWire({ anchors: entries, next })
+    },
+    transfers_page: async (query) => {
+      const { entries, next } = await node.transfers.list(query)
+      const storageAt = async (id: string) => (await node.anchors.get(id))?.storage ?? null
+      const described = entries.map(async (transfer) => ({
+        ...describeRun(node, transfer),
+        from_storage: await storageAt(transfer.from),
+        to_storage: await storageAt(transfer.to),
+      }))
+      return { transfers: await Promise.all(described), next: next ?? null }
+    },
+  }
+}
+
+function newest<Entry>(all: readonly Entry[]) {
+  return { total: all.length, entries: all.slice(-MAX_BROWSED) }
+}

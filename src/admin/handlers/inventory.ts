@@ -1,0 +1,79 @@
+import { checkStorageId, checkWorldId } from '../../base/model/names.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { itemSettings } from '../../items/storage/amounts.js'
+import { PartitionImport } from '../../node/imports.js'
+import { coreOf } from '../../node/internals.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { scanStorages } from '../../node/status/storage-scan.js'
+import { presentKeys } from '../../node/status/storage-search.js'
+import type { Handlers } from '../handler.js'
+import { journalled } from '../journalled.js'
+import type { inventoryRoutes } from '../routes/inventory.js'
+import { definitionOf, openStorage } from './items.js'
+
+/** About the size of a line of the export, and so the work of one turn of the event loop. */
+const LINE_CHARACTERS = 16 * 1024
+/** What visiting a storage costs, in characters of a line, so that empty and skipped ones also lead to a pause. */
+const STORAGE_COST = 32
+
+export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRoutes> {
+  const core = coreOf(node)
+  const { config, environment } = core
+  return {
+    inventory_rules: async () => ({
+      item_namespace: config.itemNamespace,
+      item_scales: [...itemSettings(config.itemNamespace, config.itemScales).itemScales],
+      worlds: [...node.worlds.list()],
+    }),
+    inventory: async (only, send, signal) => {
+      const onlyStorage = only.storage && checkStorageId(only.storage)
+      const onlyWorld = only.world && openStorage(node, 'any', checkWorldId(only.world)).world
+      const hosted = new Set<string | undefined>([undefined, ...node.worlds.list()])
+      let line = { world: null as string | null, rows: [] as [string, string, string][] }
+      let cost = 0
+      const endLine = async (world: string | undefined) => {
+        if (line.rows.length > 0) await send(line)
+        line = { world: world ?? null, rows: [] }
+        cost = 0
+        await nextTurn(environment.scheduler)
+      }
+      for (const { namespace, world } of scanStorages(core)) {
+        cost += STORAGE_COST
+        if (cost > LINE_CHARACTERS || line.world !== (world ?? null)) await endLine(world)
+        if (signal.aborted) return
+        const { name } = namespace
+        if (!hosted.has(world) || (onlyStorage && name !== onlyStorage) || (onlyWorld && world !== onlyWorld))
+          continue
+        for (const { item, quantity } of openStorage(node, name, world).items()) {
+          const text = definitionOf(node, item) ?? item
+          line.rows.push([name, text, quantity.toString()])
+          cost += name.length + text.length
+          if (cost > LINE_CHARACTERS) await endLine(world)
+        }
+      }
+      await endLine(undefined)
+    },
+    import_progress: async ({ id, world, batches, local, timeout_ms: timeoutMs }) => {
+      const part = new PartitionImport(node, id, world)
+      if (!local) await part.catchUp(timeoutMs)
+      return {
+        applied: Array.from({ length: batches }, (_, batch) => batch).filter((batch) => part.has(batch)),
+      }
+    },
+    import_batch: async ({ id, world, batch, rows }) => {
+      const writes = rows.map(([storage, item, amount]) => ({ storage, item, deposit: BigInt(amount) }))
+      return {
+        applied: await new PartitionImport(node, id, world).apply(batch, writes, `import:${id.slice(0, 12)}`),
+      }
+    },
+    present_keys: async ({ storage: id, world, items }) => {
+      const storage = openStorage(node, id, world)
+      return { keys: presentKeys(core, { storage: storage.id, world: storage.world }, items) }
+    },
+    flush: async () => {
+      // A server that refuses writes has none waiting that could still become durable.
+      if (core.isWritable) await journalled(node)
+      return { flushed: true }
+    },
+  }
+}

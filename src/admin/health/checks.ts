@@ -1,0 +1,235 @@
+import { describeSpan } from '../../base/util/span.js'
+import type { HealthFacts, PeerFacts } from '../../node/status/health-facts.js'
+
+const MIB = 1024 * 1024
+
+/** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
+export const THRESHOLDS = {
+  lagMs: 10_000,
+  /** Beyond this the mesh overrules the server's clock, and merged ledgers are visibly out of order. */
+  clockOffsetMs: 2_000,
+  diskWarningBytes: 1024 * MIB,
+  /** A snapshot needs about this much. */
+  diskFailureBytes: 100 * MIB,
+  loopDelayMs: 1_000,
+  openWithdrawalMs: 60_000,
+  /** A restart or an update is shorter, and its effect on garbage collection is of no concern. */
+  longAbsenceMs: 10 * 60_000,
+} as const
+
+export interface Problem {
+  readonly severity: 'warning' | 'failure'
+  readonly message: string
+  readonly remedy: string
+}
+
+type Check = (facts: HealthFacts) => Iterable<Problem>
+
+const warning = (message: string, remedy: string): Problem => ({ severity: 'warning', message, remedy })
+const failure = (message: string, remedy: string): Problem => ({ severity: 'failure', message, remedy })
+
+/** A suspect server is only late, and usually recovers within a heartbeat or two. */
+const isAway = ({ self, status }: PeerFacts) => !self && status !== 'alive' && status !== 'suspect'
+const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
+const bringBack = (server: string) =>
+  `Start ${server} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server}\`.`
+
+/** Every check by its name, which is also a label of the metrics. The order is that of the findings. */
+export const CHECKS = {
+  *journal({ status }) {
+    if (status.journal === 'full')
+      yield failure('the disk is full, so writes are refused', 'Free some space. No restart is needed.')
+    if (status.journal === 'failed')
+      yield failure(
+        'the disk reported an error, so writes are refused',
+        'Check the disk, and restart the server.',
+      )
+  },
+
+  *identity({ status }) {
+    if (status.nameRefused !== undefined)
+      yield failure(
+        `the name of this server is refused by ${status.nameRefused}`,
+        `Stop the other process of that name, or run \`silo-mesh release ${status.serverId}\` on another server.`,
+      )
+  },
+
+  *majority({ raft, servers }) {
+    const writers = servers.filter(({ role }) => role !== 'observer')
+    const away = new Set(servers.filter(isAway).map(({ serverId }) => serverId))
+    const absent = (group: readonly { serverId: string }[]) =>
+      group.filter(({ serverId }) => away.has(serverId))
+    const voters = raft?.peers.filter(({ voter }) => voter) ?? []
+    const lacksMajority = (group: readonly { serverId: string }[]) =>
+      group.length > 0 && 2 * absent(group).length >= group.length
+    const refused = [
+      ...(lacksMajority(voters) ? ['anchors, transfers and locks cannot change'] : []),
+      ...(lacksMajority(writers) ? ['no write reaches QUORUM'] : []),
+    ]
+    if (refused.length === 0) return
+    const [group, kind] = lacksMajority(voters) ? [voters, 'voters'] : [writers, 'servers']
+    yield failure(
+      `no majority: ${group.length - absent(group).length} of ${group.length} ${kind} can be reached, so ${refused.join(' and ')}`,
+      `Bring back ${names(absent(group))}. Local deposits and withdrawals continue meanwhile. If they are gone for good, see \`silo-mesh raft recover --help\`.`,
+    )
+  },
+
+  *strong_group({ raft, status }) {
+    if (status.strongStopped !== undefined)
+      yield failure(
+        `this server's member of the strong group has stopped: ${status.strongStopped}`,
+        'Keep the log, restart the server, and report it.',
+      )
+    else if (status.strongProblem !== undefined)
+      yield warning(status.strongProblem, 'See `silo-mesh raft peers` and `silo-mesh home show`.')
+    else if (raft && raft.peers.length > 0 && raft.leader === undefined)
+      yield warning(
+        'the strong group has no leader',
+        'An election takes a few seconds once a majority is linked. `silo-mesh raft peers` shows who is missing.',
+      )
+  },
+
+  *backend({ status }) {
+    for (const relay of [status.backend, status.secondBackend]) {
+      if (!relay || relay.connected) continue
+      const isNeeded = Boolean(relay.store?.strongKeys) || status.address === ''
+      yield (isNeeded ? failure : warning)(
+        `the backend ${relay.name} is away: ${relay.problem ?? 'no answer yet'}`,
+        'Start the backend or repair the connection. Writes stay in the journal, and are sent when it returns.',
+      )
+    }
+    if (status.swarm?.connected === false)
+      yield warning(
+        `the DHT is away: ${status.swarm.problem ?? 'no answer yet'}`,
+        'Check the DHT nodes and outgoing UDP. Open links keep working.',
+      )
+  },
+
+  *members({ servers }) {
+    for (const { forMs, reason, serverId, status } of servers.filter(isAway))
+      yield warning(
+        `${serverId} has been ${status} for ${describeSpan(forMs)}: ${reason}`,
+        bringBack(serverId),
+      )
+  },
+
+  *replication({ isReady, status }) {
+    if (status.numberingHeld || !isReady)
+      yield warning(
+        'this server has not caught up with its peers since it started, so its writes are not replicated yet',
+        'This takes a few seconds. If it persists, start a peer or check `peers` in the configuration.',
+      )
+  },
+
+  *lag({ servers }) {
+    for (const server of servers) {
+      const { lag, serverId } = server
+      if (!lag || lag.ms < THRESHOLDS.lagMs) continue
+      yield warning(
+        `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`,
+        isAway(server)
+          ? 'It catches up when it returns.'
+          : `Check the disk, the load and the network of ${serverId}.`,
+      )
+    }
+  },
+
+  *rights({ servers, status }) {
+    for (const { outOfReach, self, serverId } of servers) {
+      if (self || outOfReach === 0n) continue
+      yield warning(
+        `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and is not linked`,
+        bringBack(serverId),
+      )
+    }
+    if (status.writtenElsewhere.length > 0)
+      yield warning(
+        'this data directory is a copy, and the items of the original are locked',
+        'If the original is gone for good, run `silo-mesh take-over`.',
+      )
+  },
+
+  *withdrawals({ withdrawals: { compensations, conflicts, oldestMs, open } }) {
+    if (oldestMs >= THRESHOLDS.openWithdrawalMs)
+      yield warning(
+        `${open} provisional withdrawals are unsettled, the oldest for ${describeSpan(oldestMs)}`,
+        'They settle when the servers that hold the rights are linked again.',
+      )
+    if (conflicts > 0)
+      yield warning(`${conflicts} withdrawals wait for a decision`, 'Run `silo-mesh conflict list`.')
+    if (compensations > 0)
+      yield warning(
+        `${compensations} withdrawals were taken back, and nobody has confirmed that the players returned the items`,
+        'Run `silo-mesh compensation list`.',
+      )
+  },
+
+  *duplicates({ duplicates }) {
+    if (duplicates > 0)
+      yield warning(
+        `${duplicates} operations took effect more than once`,
+        'Run `silo-mesh duplicate list`, correct the items, and resolve each.',
+      )
+  },
+
+  *garbage_collection({ servers, status }) {
+    const awaited = new Set([
+      ...status.freeingWaitsFor,
+      ...status.formersWaitFor,
+      ...status.retiring.flatMap(({ waitsFor }) => waitsFor),
+    ])
+    for (const { forMs, serverId } of servers.filter(isAway))
+      if (awaited.has(serverId) && forMs >= THRESHOLDS.longAbsenceMs)
+        yield warning(
+          `${serverId} has been away for ${describeSpan(forMs)} and holds up garbage collection, so memory grows`,
+          bringBack(serverId),
+        )
+  },
+
+  *clocks({ servers }) {
+    for (const { clockOffsetMs = 0, serverId } of servers)
+      if (Math.abs(clockOffsetMs) >= THRESHOLDS.clockOffsetMs)
+        yield warning(
+          `the clock of ${serverId} is ${describeSpan(Math.abs(clockOffsetMs))} ${clockOffsetMs > 0 ? 'ahead of' : 'behind'} this server's`,
+          'Run NTP on both machines. Items are safe, but the times in ledgers are wrong.',
+        )
+  },
+
+  *versions({ servers }) {
+    const versions = [...new Set(servers.map(({ version }) => version))].sort()
+    const users = (version: string) => names(servers.filter((server) => server.version === version))
+    if (versions.length > 1)
+      yield warning(
+        `the servers run different versions: ${versions.map((version) => `${version} on ${users(version)}`).join('; ')}`,
+        'Finish the upgrade, one server at a time.',
+      )
+  },
+
+  *disk({ disk }) {
+    if (!disk) return
+    // A small volume is judged by its share, or it could never be healthy.
+    const isBelow = (bytes: number, share: number) =>
+      disk.freeBytes < Math.min(bytes, share * disk.totalBytes)
+    if (!isBelow(THRESHOLDS.diskWarningBytes, 0.2)) return
+    yield (isBelow(THRESHOLDS.diskFailureBytes, 0.05) ? failure : warning)(
+      `only ${Math.floor(disk.freeBytes / MIB)} MiB are free on the disk of the data directory`,
+      'Free some space. Compacting the journal needs four times the size of the state.',
+    )
+  },
+
+  *event_loop({ loopDelayMs }) {
+    if (loopDelayMs >= THRESHOLDS.loopDelayMs)
+      yield warning(
+        `the event loop was recently blocked for ${loopDelayMs} ms`,
+        'Profile the process, or give it more CPU. Peers suspect a server that pauses for longer than `acceptable_pause_ms`.',
+      )
+  },
+
+  *limits({ status }) {
+    for (const { most, used, what } of status.nearlyFull)
+      yield (used >= most ? failure : warning)(
+        `${used} of at most ${most} ${what} are in use`,
+        'Remove what is no longer needed, such as retired servers or unused anchors. See docs/reference/limits.md.',
+      )
+  },
+} as const satisfies Record<string, Check>

@@ -1,0 +1,80 @@
+import * as v from 'valibot'
+import { call } from '../route.js'
+import { nullableText, optionalText, quantity } from './fields.js'
+import { withdrawalCase } from './items.js'
+import { duplicate } from './reports.js'
+import { anchor, transferRun } from './structure.js'
+
+/** The longest page of the routes that the dashboard polls, and the most cases of each kind that it lists. */
+export const MAX_BROWSED = 200
+
+const page = {
+  limit: v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_BROWSED)), 25),
+  after: optionalText,
+}
+const place = { storage: v.string(), world: nullableText }
+const newest = <Entry extends v.GenericSchema>(entry: Entry) =>
+  v.object({ total: v.number(), entries: v.array(entry) })
+
+/** Reads whose answers have a bounded size, however large the mesh is. */
+export const browseRoutes = {
+  storages_page: call(
+    'GET /v1/storage-pages',
+    'Get a page of the storages whose name or world contains a text, in any case',
+    { search: optionalText, ...page },
+    v.object({
+      storages: v.array(v.object({ ...place, kinds: v.number(), quantity })),
+      total: v.number(),
+      next: nullableText,
+    }),
+  ),
+  storage_lookup: call(
+    'GET /v1/storages/{storage}',
+    'Tell whether this server knows a storage, and otherwise name similar ones',
+    { storage: v.string(), world: optionalText },
+    v.object({ known: v.boolean(), similar: v.array(v.object(place)) }),
+  ),
+  storage_rights: call(
+    'GET /v1/storages/{storage}/rights',
+    'Get a page of the items of a storage, with the servers that hold the rights to each',
+    { storage: v.string(), world: optionalText, search: optionalText, ...page },
+    v.object({
+      items: v.array(
+        v.object({
+          item: v.string(),
+          quantity,
+          rights: v.array(v.object({ server_id: v.string(), quantity })),
+        }),
+      ),
+      total: v.number(),
+      next: nullableText,
+    }),
+  ),
+  attention: call(
+    'GET /v1/attention',
+    'Get the newest conflicts, compensations and duplicates',
+    {},
+    v.object({
+      conflicts: newest(withdrawalCase),
+      compensations: newest(withdrawalCase),
+      duplicates: newest(duplicate),
+    }),
+  ),
+  anchors_page: call(
+    'GET /v1/anchor-pages',
+    'Get a page of the anchors',
+    page,
+    v.object({ anchors: v.array(anchor), next: nullableText }),
+  ),
+  transfers_page: call(
+    'GET /v1/transfer-pages',
+    'Get a page of the transfers, with the storages at their ends',
+    page,
+    v.object({
+      transfers: v.array(
+        v.object({ ...transferRun.entries, from_storage: nullableText, to_storage: nullableText }),
+      ),
+      next: nullableText,
+    }),
+  ),
+}

@@ -1,0 +1,68 @@
+import * as v from 'valibot'
+import { VERDICTS } from '../health/verdict.js'
+import { call } from '../route.js'
+import { flag, nullableNumber, nullableText, quantity } from './fields.js'
+
+const health = {
+  verdict: v.picklist(VERDICTS),
+  findings: v.array(
+    v.object({
+      check: v.string(),
+      severity: v.picklist(['warning', 'failure']),
+      message: v.string(),
+      remedy: v.string(),
+    }),
+  ),
+  server_id: v.string(),
+  cluster_id: v.string(),
+  leader: nullableText,
+  servers: v.array(
+    v.object({
+      server_id: v.string(),
+      self: v.boolean(),
+      status: v.string(),
+      version: v.string(),
+      lag: v.nullable(v.object({ writes: v.number(), ms: v.number() })),
+      clock_offset_ms: nullableNumber,
+      out_of_reach: quantity,
+      linked_with: v.nullable(v.array(v.string())),
+    }),
+  ),
+  disk_free_bytes: nullableNumber,
+  loop_delay_ms: v.number(),
+  storages: nullableNumber,
+  items: v.nullable(quantity),
+}
+
+/** The health of a server, and the process around it. */
+export const healthRoutes = {
+  health: call(
+    'GET /v1/health',
+    'Judge the health of this server and its mesh; with fresh, measure everything first',
+    { fresh: flag },
+    v.object(health),
+  ),
+  overview: call(
+    'GET /v1/overview',
+    'Get the health together with running totals of writes and operations',
+    {},
+    v.object({
+      ...health,
+      uptime_ms: v.number(),
+      writes: v.array(v.object({ server_id: v.string(), count: v.number() })),
+      operations: v.array(v.object({ type: v.string(), outcome: v.string(), count: v.number() })),
+    }),
+  ),
+  dashboard: call(
+    'GET /v1/dashboard',
+    'Get the address of the dashboard, with its token',
+    {},
+    v.object({ url: v.string() }),
+  ),
+  stop: call(
+    'POST /v1/stop',
+    'Ask this server to stop; it stays a member of the mesh',
+    {},
+    v.object({ server_id: v.string() }),
+  ),
+}

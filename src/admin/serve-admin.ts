@@ -1,0 +1,100 @@
+import { ConfigError, DiskError, NotRunningError } from '../base/model/errors.js'
+import { requireKnownOptions } from '../base/model/options.js'
+import { coreOf } from '../node/internals.js'
+import type { MeshNode } from '../node/mesh-node.js'
+import { nodeHandlers } from './handlers.js'
+import { ADDRESS_EXAMPLES, readHostAndPort } from './http/address.js'
+import { dashboardToken } from './http/token.js'
+import { routes } from './routes.js'
+import { ServedNode } from './served-node.js'
+import { serveControl } from './server.js'
+
+/** Options of `serveAdmin()`. */
+export interface AdminOptions {
+  /**
+   * The `host:port` for `/livez`, `/readyz`, `/metrics` and the dashboard. Port 0 picks a free one. By default no port
+   * is opened.
+   */
+  readonly http?: string | undefined
+  /**
+   * The directory for the control socket and the dashboard's token, which commands take as `--data-dir`. The default
+   * is the node's `dataDir`. A memory-only node without this option has no control socket.
+   */
+  readonly directory?: string
+  /** Called by `silo-mesh stop`. Without it the command is refused, because the node belongs to the game. */
+  readonly onStop?: () => unknown
+}
+
+/** The operator's ways into a node. They close by themselves when the node stops. */
+export interface AdminServer extends AsyncDisposable {
+  /** The path of the control socket, or undefined if there is none. */
+  readonly socketPath: string | undefined
+  /** The base URL of the HTTP port, or undefined if there is none. */
+  readonly url: string | undefined
+  /** The address of the dashboard, which contains its token. Treat it as a password. */
+  readonly dashboardUrl: string | undefined
+  /** Closes the socket and the port, and leaves the node running. The call is idempotent. */
+  close(): Promise<void>
+}
+
+/**
+ * Lets operators reach an embedded node with the `silo-mesh` command, and optionally over HTTP. If the file system has
+ * no sockets, the node logs a warning and goes without the control socket.
+ * @throws ConfigError, AddressInUseError, DirectoryInUseError, DiskError, NotRunningError
+ */
+export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
+  requireKnownOptions('serveAdmin', options, { http: true, directory: true, onStop: true })
+  const core = coreOf(node)
+  const { config, environment } = core
+  const { directory = config.dataDir, http, onStop } = options
+  const address = http === undefined ? undefined : readHostAndPort(http)
+  if (http !== undefined && !address)
+    throw new ConfigError(`http ${JSON.stringify(http)}: ${ADDRESS_EXAMPLES}`)
+  if (directory === undefined && !address)
+    throw new ConfigError('serveAdmin: a node without a dataDir needs the option directory or http')
+
+  const served = new ServedNode(node, onStop)
+  const { keepProcessAlive: keepsProcessAlive, logger } = config
+  const handlers = nodeHandlers(node, environment, served)
+  const app = { routes, handlers, logger, scheduler: environment.scheduler, keepsProcessAlive }
+  const opened: { close(): Promise<void> }[] = []
+  let closing: Promise<unknown> | undefined
+  const close = async () => {
+    served.monitor.stop()
+    node.off('stopped', close)
+    closing ??= Promise.all(opened.map((server) => server.close()))
+    await closing
+  }
+
+  try {
+    if (directory !== undefined) await environment.disk.makeDirectory(directory)
+    let url: string | undefined
+    // The port opens first, so that no command can ask for the dashboard before it has an address.
+    if (address) {
+      const { serveHttp } = await import('./http/http-server.js')
+      const token = await dashboardToken(environment, directory)
+      const server = await serveHttp(served, { ...app, address, token })
+      opened.push(server)
+      url = server.url
+      served.dashboardUrl = `${url}/#token=${token}`
+    }
+    const withoutSocket = (error: unknown) => {
+      if (!(error instanceof DiskError)) throw error
+      logger.warn(
+        { error },
+        'there is no control socket: commands such as `silo-mesh status` cannot ask this server',
+      )
+      return undefined
+    }
+    const control =
+      directory === undefined ? undefined : await serveControl(directory, app).catch(withoutSocket)
+    if (control) opened.push(control)
+    if (core.stopping) throw new NotRunningError('the node has stopped')
+    node.on('stopped', close)
+    const { dashboardUrl } = served
+    return { socketPath: control?.path, url, dashboardUrl, close, [Symbol.asyncDispose]: close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}

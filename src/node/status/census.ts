@@ -1,0 +1,50 @@
+import { serverOfReplica } from '../../base/model/identity.js'
+import { inSlices } from '../../base/util/slices.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { NodeCore } from '../node-core.js'
+import { scanStorages } from './storage-scan.js'
+
+/** The figures that need a walk over all storages. */
+export interface Census {
+  readonly storages: number
+  readonly items: bigint
+  /** By server, how many items cannot be withdrawn here because that server holds the rights to them. */
+  readonly outOfReach: ReadonlyMap<string, bigint>
+}
+
+/** Counts in slices. Single items are visited only if a server is `unlinked` or a copy of this one holds rights. */
+export async function takeCensus(
+  core: NodeCore,
+  unlinked: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<Census> {
+  const { environment } = core
+  let storages = 0
+  let items = 0n
+  await inSlices(
+    environment,
+    scanStorages(core),
+    ({ namespace }) => {
+      storages += 1
+      items += BigInt(namespace.totalItems)
+    },
+    signal,
+  )
+  const outOfReach = new Map<string, bigint>()
+  const elsewhere = new Set(core.durableState.incarnation.elsewhere)
+  const count = ([partition, entry]: [Partition, EntryRow]) => {
+    for (const [replica, held] of partition.rightsOf(entry)) {
+      const server = serverOfReplica(replica)
+      if (held > 0 && (unlinked.has(server) || elsewhere.has(replica)))
+        outOfReach.set(server, (outOfReach.get(server) ?? 0n) + BigInt(held))
+    }
+  }
+  if (unlinked.size + elsewhere.size > 0) await inSlices(environment, everyItem(core), count, signal)
+  return { storages, items, outOfReach }
+}
+
+function* everyItem(core: NodeCore): IterableIterator<[Partition, EntryRow]> {
+  for (const { partition, namespace } of scanStorages(core))
+    for (const entry of namespace.entries.values()) yield [partition, entry]
+}

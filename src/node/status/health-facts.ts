@@ -1,0 +1,39 @@
+import type { DiskSpace } from '../../platform/disk-space.js'
+import type { MemberStatus } from './member-status.js'
+import type { NodeStatus, RaftView } from './status.js'
+import type { Lag } from './write-history.js'
+
+export interface PeerFacts extends MemberStatus {
+  /** Undefined for this server, and for one that has acknowledged nothing since this one started. */
+  readonly lag: Lag | undefined
+  /** How far its wall clock is ahead of this server's. It is known only for linked servers. */
+  readonly clockOffsetMs: number | undefined
+  /** How many items cannot be withdrawn here because it holds the rights. For this server, those of its other copies. */
+  readonly outOfReach: bigint
+  /** The servers that it is linked with, if this server can know. */
+  readonly linkedWith: readonly string[] | undefined
+}
+
+/** What the verdict, the metrics and the dashboard are all derived from, so that they cannot disagree. */
+export interface HealthFacts {
+  readonly status: NodeStatus
+  readonly isReady: boolean
+  /** The members of the mesh, this one included. Those that have left for good are not listed. */
+  readonly servers: readonly PeerFacts[]
+  readonly raft: RaftView | undefined
+  readonly disk: DiskSpace | undefined
+  /** The longest recent delay of the event loop. */
+  readonly loopDelayMs: number
+  /** This server's provisional withdrawals. */
+  readonly withdrawals: {
+    readonly open: number
+    readonly oldestMs: number
+    readonly conflicts: number
+    readonly compensations: number
+  }
+  /** The number of unresolved duplicates. */
+  readonly duplicates: number
+  /** Undefined until the first census has ended. */
+  readonly storages: number | undefined
+  readonly items: bigint | undefined
+}

@@ -1,0 +1,138 @@
+import { pause } from '../../base/util/deadline.js'
+import { type DiskSpace, diskSpace } from '../../platform/disk-space.js'
+import type { NodeCore } from '../node-core.js'
+import { type Census, takeCensus } from './census.js'
+import type { HealthFacts, PeerFacts } from './health-facts.js'
+import { membersOf } from './member-status.js'
+import { describeRaft, statusOf } from './status.js'
+import { WriteHistory } from './write-history.js'
+
+const TICK_MS = 100
+const TICKS_A_SAMPLE = 10
+/** The event loop's delay is reported as the worst of this many seconds. */
+const DELAY_SECONDS = 30
+const SURVEY_EVERY_MS = 5_000
+/** A survey of a large state is followed by a pause this many times as long, which caps its share of a core. */
+const SURVEY_REST = 30
+const CLOCK_TIMEOUT_MS = 900
+
+/** Measures in the background what is too slow to measure for each request. It exists only while a node is served. */
+export class Monitor {
+  readonly writes: WriteHistory
+  private readonly stopped = new AbortController()
+  private readonly delaysMs: number[] = [0]
+  private clockOffsets: ReadonlyMap<string, number> = new Map()
+  private census: Census | undefined
+  private censusMs = 0
+  private disk: DiskSpace | undefined
+  private surveying: Promise<void> | undefined
+
+  constructor(private readonly core: NodeCore) {
+    this.writes = new WriteHistory(core)
+    this.writes.sample()
+    void this.tick()
+    void this.surveyRegularly()
+  }
+
+  stop(): void {
+    this.stopped.abort()
+  }
+
+  /** Measures clocks, disk and storages now. Concurrent callers share one survey. */
+  survey(): Promise<void> {
+    this.surveying ??= this.measure()
+      .catch((error: unknown) => this.core.config.logger.warn({ error }, 'the health survey failed'))
+      .finally(() => {
+        this.surveying = undefined
+      })
+    return this.surveying
+  }
+
+  /** The cost of this call does not depend on the number of storages. */
+  facts(): HealthFacts {
+    const { core } = this
+    const nowMs = core.environment.clock.wallMs()
+    const open = core.settlements.open().filter(({ state }) => state !== 'parked')
+    const oldestMs = open.reduce((oldest, { madeAtMs }) => Math.min(oldest, madeAtMs), nowMs)
+    return {
+      status: statusOf(core),
+      isReady: core.readiness.reached && !core.stopping,
+      servers: this.servers(),
+      raft: describeRaft(core.strong.status()),
+      disk: this.disk,
+      loopDelayMs: Math.round(Math.max(...this.delaysMs)),
+      withdrawals: {
+        open: open.length,
+        oldestMs: Math.round(nowMs - oldestMs),
+        conflicts: core.settlements.conflicts().length,
+        compensations: core.settlements.compensations().length,
+      },
+      duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
+      storages: this.census?.storages,
+      items: this.census?.items,
+    }
+  }
+
+  private servers(): PeerFacts[] {
+    const { gossip, view } = this.core
+    const lags = this.writes.lags()
+    const counted = new Set(view.holders())
+    const members = membersOf(this.core).filter(({ serverId }) => counted.has(serverId))
+    const ownLinks = members.flatMap(({ linked, serverId }) => (linked ? [serverId] : []))
+    return members.map((member) => {
+      const { linked, self, serverId } = member
+      const reported = linked ? gossip.replicator.peers.get(serverId)?.linked : undefined
+      return {
+        ...member,
+        lag: lags.get(serverId),
+        clockOffsetMs: linked ? this.clockOffsets.get(serverId) : undefined,
+        outOfReach: linked ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
+        linkedWith: self ? ownLinks : reported && [...reported],
+      }
+    })
+  }
+
+  private async tick(): Promise<void> {
+    const { clock, scheduler } = this.core.environment
+    const { signal } = this.stopped
+    for (let ticks = 1; !signal.aborted; ticks++) {
+      const dueMs = clock.monotonicMs() + TICK_MS
+      await pause(scheduler, TICK_MS, signal)
+      this.delaysMs[0] = Math.max(this.delaysMs[0]!, clock.monotonicMs() - dueMs)
+      if (ticks % TICKS_A_SAMPLE !== 0) continue
+      this.delaysMs.unshift(0)
+      this.delaysMs.splice(DELAY_SECONDS)
+      this.writes.sample()
+    }
+  }
+
+  private async surveyRegularly(): Promise<void> {
+    const { scheduler } = this.core.environment
+    const { signal } = this.stopped
+    while (!signal.aborted) {
+      await this.survey()
+      await pause(scheduler, Math.max(SURVEY_EVERY_MS, SURVEY_REST * this.censusMs), signal)
+    }
+  }
+
+  private async measure(): Promise<void> {
+    const { config, environment } = this.core
+    const others = membersOf(this.core).filter(({ self }) => !self)
+    const linked = others.flatMap(({ linked, serverId }) => (linked ? [serverId] : []))
+    const unlinked = others.flatMap(({ linked, serverId }) => (linked ? [] : [serverId]))
+    this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
+    this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
+    const startMs = environment.clock.monotonicMs()
+    this.census = await takeCensus(this.core, new Set(unlinked), this.stopped.signal)
+    this.censusMs = environment.clock.monotonicMs() - startMs
+  }
+
+  /** Cristian's method: the peer read its clock at the middle of the round trip, give or take half of it. */
+  private async readClock(server: string): Promise<[string, number][]> {
+    const { auditor, environment } = this.core
+    const sentMs = environment.clock.wallMs()
+    const limit = { timeoutMs: CLOCK_TIMEOUT_MS, signal: this.stopped.signal }
+    const reply = await auditor.inquiries.ask(server, { type: 'clock' }, limit)
+    return reply ? [[server, Math.round(reply.wallMs - (sentMs + environment.clock.wallMs()) / 2)]] : []
+  }
+}

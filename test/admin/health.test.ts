@@ -1,0 +1,93 @@
+import t from 'tap'
+import { CHECKS } from '../../src/admin/health/checks.js'
+import { judge } from '../../src/admin/health/verdict.js'
+import type { HealthFacts } from '../../src/node/status/health-facts.js'
+
+const GIB = 2 ** 30
+const server = (serverId: string, facts = {}) => ({
+  ...{
+    serverId,
+    self: serverId === 'a',
+    status: 'alive',
+    role: 'voter',
+    version: '0.2.0',
+    reason: 'no heartbeat',
+  },
+  ...{ forMs: 5_000, outOfReach: 0n, ...facts },
+})
+const voters = (...names: string[]) => names.map((serverId) => ({ serverId, voter: true }))
+
+function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown> = {}): HealthFacts {
+  const lists = {
+    freeingWaitsFor: [],
+    formersWaitFor: [],
+    retiring: [],
+    writtenElsewhere: [],
+    nearlyFull: [],
+  }
+  return {
+    status: { serverId: 'a', journal: 'ok', address: 'ws://a:1', ...lists, ...(status as object) },
+    isReady: true,
+    servers: [server('a'), server('b', b as object), server('c', c as object)],
+    raft: { leader: 'a', peers: voters('a', 'b', 'c') },
+    disk: { freeBytes: 50 * GIB, totalBytes: 100 * GIB },
+    loopDelayMs: 3,
+    withdrawals: { open: 1, oldestMs: 500, conflicts: 0, compensations: 0 },
+    duplicates: 0,
+    ...rest,
+  } as unknown as HealthFacts
+}
+
+const dead = { status: 'dead' }
+const away = { name: 'redis', connected: false }
+const CASES: [given: Record<string, unknown>, found: string][] = [
+  [{}, ''],
+  [{ b: { status: 'suspect' } }, ''],
+  [{ b: dead }, 'warning members'],
+  [{ b: dead, c: { status: 'left' } }, 'failure majority, warning members, warning members'],
+  [{ b: dead, raft: { leader: 'a', peers: voters('a', 'b') } }, 'failure majority, warning members'],
+  [
+    { b: { ...dead, role: 'observer' }, c: { ...dead, role: 'observer' }, raft: undefined },
+    'warning members, warning members',
+  ],
+  [{ b: dead, status: { freeingWaitsFor: ['b'] } }, 'warning members'],
+  [{ b: { ...dead, forMs: 3_600_000 } }, 'warning members'],
+  [
+    { b: { ...dead, forMs: 3_600_000 }, status: { freeingWaitsFor: ['b'] } },
+    'warning members, warning garbage_collection',
+  ],
+  [{ status: { journal: 'full' } }, 'failure journal'],
+  [{ status: { nameRefused: 'b' } }, 'failure identity'],
+  [{ status: { strongStopped: 'defect' } }, 'failure strong_group'],
+  [{ raft: { peers: voters('a', 'b', 'c') } }, 'warning strong_group'],
+  [{ status: { backend: away } }, 'warning backend'],
+  [{ status: { backend: away, address: '' } }, 'failure backend'],
+  [{ status: { numberingHeld: true } }, 'warning replication'],
+  [{ b: { lag: { writes: 900, ms: 2_000 } } }, ''],
+  [{ b: { lag: { writes: 1, ms: 20_000 } } }, 'warning lag'],
+  [{ b: { outOfReach: 5n } }, 'warning rights'],
+  [{ status: { writtenElsewhere: ['a@1'] } }, 'warning rights'],
+  [{ withdrawals: { open: 1, oldestMs: 90_000, conflicts: 0, compensations: 0 } }, 'warning withdrawals'],
+  [{ duplicates: 1 }, 'warning duplicates'],
+  [{ b: { clockOffsetMs: -5_000 } }, 'warning clocks'],
+  [{ b: { version: '0.1.0' } }, 'warning versions'],
+  [{ disk: { freeBytes: 0.5 * GIB, totalBytes: GIB } }, ''],
+  [{ disk: { freeBytes: 0.5 * GIB, totalBytes: 100 * GIB } }, 'warning disk'],
+  [
+    { disk: { freeBytes: 0.01 * GIB, totalBytes: 100 * GIB }, duplicates: 1 },
+    'failure disk, warning duplicates',
+  ],
+  [{ loopDelayMs: 1_500 }, 'warning event_loop'],
+  [{ status: { nearlyFull: [{ what: 'leases', used: 90, most: 100 }] } }, 'warning limits'],
+]
+
+t.test('each condition gives its finding, and the worst is the verdict', async (t) => {
+  const seen = new Set<string>()
+  for (const [given, expected] of CASES) {
+    const { findings, verdict } = judge(facts(given))
+    t.equal(findings.map(({ check, severity }) => `${severity} ${check}`).join(', '), expected)
+    t.equal(verdict, expected.split(' ')[0] || 'healthy')
+    for (const { check } of findings) seen.add(check)
+  }
+  t.same([...seen].sort(), Object.keys(CHECKS).sort(), 'every check has a case')
+})
