@@ -6,6 +6,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   OUTCOME_UNKNOWN:
     'The operation may have happened, or may still happen. Check with `silo-mesh anchor list` or `transfer list`, or repeat a create with ' +
     '--id and the id above: it takes effect once.',
+  ADDRESS_IN_USE:
+    'If the port is taken, stop the program that has it (`ss -ltnp` names it) or choose another one: `listen` and ' +
+    '`http` in config.json, or SILO_MESH_LISTEN and --http for one start. The host must be an address of this machine.',
   INSUFFICIENT_RIGHTS:
     'Nothing was taken. Repeat when the servers that hold the rights are linked, or use --mode optimistic.',
 }

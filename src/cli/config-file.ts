@@ -1,8 +1,12 @@
 import { isAbsolute, join } from 'node:path'
 import * as v from 'valibot'
+import { ADDRESS_EXAMPLES, readHostAndPort } from '../admin/http/address.js'
+import { closestName } from '../admin/similar.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
-import { readTextFile, writeTextFile } from '../base/util/text-file.js'
+import { type DecodedText, decodeText } from '../base/util/decode-text.js'
+import { readFileBytes } from '../base/util/file-bytes.js'
+import { writeTextFile } from '../base/util/text-file.js'
 import type { BackendSettings } from '../node/config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions } from '../node/config/config.js'
 import { LEDGER_OPTIONS, NODE_OPTIONS } from '../node/config/node-options.js'
@@ -17,18 +21,27 @@ import {
   optionsInFile,
   snakeCase,
 } from './config-keys.js'
+import { editConfigText, readConfigText } from './config-text.js'
 
 export const CONFIG_NAME = 'config.json'
 export const MAX_CONFIG_BYTES = 64 * 1024
 
 /** The options of a node as config.json has them: every server with one has a secret file and a data directory. */
-const FILE_OPTIONS = {
+export const FILE_OPTIONS = {
   ...NODE_OPTIONS,
   secretFile: { ...NODE_OPTIONS.secretFile, required: true },
   durability: { ...NODE_OPTIONS.durability, schema: v.picklist(['sync', 'group']) },
+  http: {
+    schema: v.pipe(
+      v.string(),
+      v.check((text) => readHostAndPort(text) !== undefined, ADDRESS_EXAMPLES),
+    ),
+    inFile: true,
+    meaning: 'host:port for /livez, /readyz, /metrics and the dashboard; without it, no such port is opened',
+  },
 } as const
 
-const schema = fileSchema(FILE_OPTIONS)
+const schema = fileSchema({ ...FILE_OPTIONS, $schema: { schema: v.string(), inFile: true } })
 
 /** `config.json` of a data directory. */
 export type FileConfig = FileOf<typeof FILE_OPTIONS>
@@ -43,29 +56,83 @@ export function configPath(dataDir: string): string {
   return `${dataDir}/${CONFIG_NAME}`
 }
 
-/** @throws ConfigError naming the file and the key; undefined when there is no such file */
-export async function loadConfig(disk: Disk, dataDir: string): Promise<FileConfig | undefined> {
-  const text = await readTextFile(disk, configPath(dataDir), MAX_CONFIG_BYTES)
-  return text === undefined ? undefined : parseConfig(dataDir, text)
+/** Reads and decodes the file, or returns undefined if there is none. @throws ConfigError, DiskError */
+export async function readConfigFile(disk: Disk, dataDir: string): Promise<DecodedText | undefined> {
+  const path = configPath(dataDir)
+  const tooLarge = (size: number) =>
+    new ConfigError(`${path} has ${size} bytes, and a configuration has at most ${MAX_CONFIG_BYTES}`)
+  const bytes = await readFileBytes(disk, path, MAX_CONFIG_BYTES, tooLarge)
+  return bytes && decodeText(bytes)
+}
+
+/**
+ * Returns undefined if there is no such file. A wrong encoding or a repeated key is refused in a new set-up. A server
+ * that has data only gets a warning, because it must keep the names under which it stored that data.
+ * @throws ConfigError naming the file, the line and the key
+ */
+export async function loadConfig(
+  disk: Disk,
+  dataDir: string,
+  warn: (warning: string) => void = () => undefined,
+): Promise<FileConfig | undefined> {
+  const file = await readConfigFile(disk, dataDir)
+  if (file === undefined) return undefined
+  const path = configPath(dataDir)
+  const { lines, repeated, value } = readConfigText(path, file.text)
+  const isInUse = await hasData(disk, dataDir)
+  const object = (line: number, problem: string, remedy: string, meanwhile: string) => {
+    if (!isInUse) throw new ConfigError(`${path}: line ${line}: ${problem}. ${remedy}`)
+    warn(`${path}: line ${line}: ${problem}. ${meanwhile}`)
+  }
+  if (file.invalidLine !== undefined)
+    object(
+      file.invalidLine,
+      'this is not UTF-8, but probably Latin-1',
+      'Save the file as UTF-8',
+      'The server keeps the garbled names under which it has stored data. Write each such letter as \\ufffd to keep them without this warning',
+    )
+  for (const { firstLine, key, line } of repeated)
+    object(
+      line,
+      `${key} was already given in line ${firstLine}`,
+      'Remove one of them',
+      'The last one counts; remove the other',
+    )
+  return checkConfig(dataDir, value, lines)
+}
+
+/** Whether a server has run in the directory. */
+export async function hasData(disk: Disk, dataDir: string): Promise<boolean> {
+  return (await disk.list(dataDir)).some((name) => /^(journal|snapshot|retired)-/.test(name))
 }
 
 /** @throws ConfigError naming the file and the key */
 export function parseConfig(dataDir: string, text: string): FileConfig {
-  const path = configPath(dataDir)
-  let value: unknown
-  try {
-    value = JSON.parse(text)
-  } catch (error) {
-    throw new ConfigError(`${path} is not JSON: ${(error as Error).message}`, { cause: error })
-  }
+  const { lines, value } = readConfigText(configPath(dataDir), text)
+  return checkConfig(dataDir, value, lines)
+}
+
+/** `lines` gives the line of each key, if the value was read from a file. @throws ConfigError */
+export function checkConfig(
+  dataDir: string,
+  value: unknown,
+  lines?: ReadonlyMap<string, number>,
+): FileConfig {
   const result = v.safeParse(schema, value)
-  if (!result.success) {
-    const [issue] = result.issues
-    const known = issue.type === 'strict_object' ? `; known keys: ${Object.keys(CONFIG_KEYS).join(', ')}` : ''
-    throw new ConfigError(`${path}: ${describeIssue(issue, 'the whole')}${known}`)
+  if (result.success) {
+    nodeOptions(dataDir, result.output)
+    return result.output
   }
-  nodeOptions(dataDir, result.output)
-  return result.output
+  // A misspelt key also causes a missing one, and is the better thing to report.
+  const unknown = result.issues.find(({ expected, type }) => type === 'strict_object' && expected === 'never')
+  const issue = unknown ?? result.issues[0]
+  const key = v.getDotPath(issue) ?? ''
+  const line = lines?.has(key) ? ` (line ${lines.get(key)})` : ''
+  const known = Object.keys(CONFIG_KEYS)
+  const meant = unknown && closestName(key, known)
+  const hint = meant ? `Did you mean ${meant}?` : `The known keys: ${known.join(', ')}`
+  const problem = unknown ? `${key}: unknown key${line}. ${hint}` : describeIssue(issue, 'the whole') + line
+  throw new ConfigError(`${configPath(dataDir)}: ${problem}`)
 }
 
 /** The node's options for a config file, checked. @throws ConfigError */
@@ -80,7 +147,7 @@ export function nodeOptions(dataDir: string, file: FileConfig): MeshNodeOptions 
     )
   })
   const options = {
-    ...optionsInFile(FILE_OPTIONS, file),
+    ...optionsInFile(NODE_OPTIONS, file),
     ...(backend !== undefined && { backend }),
     ...(secondBackend !== undefined && { secondBackend }),
     secretFile: inDirectory(secretFile),
@@ -100,6 +167,19 @@ export function nodeOptions(dataDir: string, file: FileConfig): MeshNodeOptions 
 /** @throws ConfigError when the node would refuse it; DiskError */
 export async function saveConfig(disk: Disk, dataDir: string, file: FileConfig): Promise<void> {
   const text = `${JSON.stringify(file, undefined, 2)}\n`
+  parseConfig(dataDir, text)
+  await writeTextFile(disk, { directory: dataDir, name: CONFIG_NAME }, text)
+}
+
+/** Changes one value in the file, and keeps the rest as the operator wrote it. @throws ConfigError, DiskError */
+export async function editConfig(
+  disk: Disk,
+  dataDir: string,
+  key: readonly string[],
+  value: unknown,
+): Promise<void> {
+  const before = await readConfigFile(disk, dataDir)
+  const text = editConfigText(before?.text ?? '', [...key], value)
   parseConfig(dataDir, text)
   await writeTextFile(disk, { directory: dataDir, name: CONFIG_NAME }, text)
 }

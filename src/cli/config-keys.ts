@@ -28,7 +28,7 @@ export type FileOf<T> = {
   readonly [Name in Exclude<InFile<T>, RequiredInFile<T>> as SnakeCase<Name>]?: ValueInFile<T[Name]>
 }
 
-function rowsInFile(table: Table): [string, Table[string]][] {
+export function rowsInFile(table: Table): [string, Table[string]][] {
   return Object.entries(table).filter(([, row]) => row.inFile !== undefined)
 }
 

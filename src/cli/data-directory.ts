@@ -1,9 +1,8 @@
 import { join, resolve } from 'node:path'
 import { ConfigError, DiskError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
-import { readTextFile } from '../base/util/text-file.js'
 import type { CommandContext } from '../terminal/context.js'
-import { CONFIG_NAME, configPath, type FileConfig, loadConfig, MAX_CONFIG_BYTES } from './config-file.js'
+import { CONFIG_NAME, type FileConfig, loadConfig, readConfigFile } from './config-file.js'
 import { UsageError } from './errors.js'
 
 /** Where `init` and `join <token>` put a server that names no place of its own. */
@@ -47,8 +46,12 @@ async function nearest(disk: Disk): Promise<string[]> {
 }
 
 /** @throws ConfigError when the directory has no config file or a wrong one */
-export async function requireConfig(disk: Disk, dataDir: string): Promise<FileConfig> {
-  const config = await loadConfig(disk, dataDir)
+export async function requireConfig(
+  disk: Disk,
+  dataDir: string,
+  warn?: (warning: string) => void,
+): Promise<FileConfig> {
+  const config = await loadConfig(disk, dataDir, warn)
   if (config) return config
   throw new ConfigError(
     `${dataDir} has no ${CONFIG_NAME}: found a mesh there with \`silo-mesh init\`, or enter one with ` +
@@ -58,8 +61,11 @@ export async function requireConfig(disk: Disk, dataDir: string): Promise<FileCo
 
 /** Checks the content as well as the name, because other programs also use config.json. */
 async function hasConfig(disk: Disk, directory: string): Promise<boolean> {
-  if (!(await list(disk, directory)).includes(CONFIG_NAME)) return false
-  const text = await readTextFile(disk, configPath(directory), MAX_CONFIG_BYTES).catch(() => undefined)
+  const names = await list(disk, directory)
+  // An embedded node has no config file.
+  if (names.includes('server.key') && names.some((name) => name.startsWith('control.'))) return true
+  if (!names.includes(CONFIG_NAME)) return false
+  const text = (await readConfigFile(disk, directory).catch(() => undefined))?.text
   // An unreadable file in or below this directory counts as a match, so that loading it reports the error.
   return text === undefined ? !directory.startsWith('..') : text.includes('"cluster_id"')
 }

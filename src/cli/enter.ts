@@ -5,7 +5,14 @@ import { type RedeemedOptions, type RedeemOptions, redeemInvite } from '../node/
 import { decodeToken, encodeToken, type TokenContent } from '../node/api/token.js'
 import type { CommandContext } from '../terminal/context.js'
 import type { CommonOptions } from './commands/common.js'
-import { DEFAULT_LEDGER, type FileConfig, loadConfig, nodeOptions, saveConfig } from './config-file.js'
+import {
+  DEFAULT_LEDGER,
+  editConfig,
+  type FileConfig,
+  loadConfig,
+  nodeOptions,
+  saveConfig,
+} from './config-file.js'
 import { homeOf } from './data-directory.js'
 import { UsageError } from './errors.js'
 import { configOfFlags } from './option-flags.js'
@@ -18,7 +25,6 @@ const RETRY_MS = 1_000
 
 export interface Home {
   readonly dataDir: string
-  readonly config: FileConfig
   readonly isFirstEntry: boolean
 }
 
@@ -43,8 +49,10 @@ export async function enter(context: CommandContext, token: string, options: Ent
   const { observer: before = false, ...rest } = planned
   const observer = redeemed?.observer ?? before
   const config = { ...rest, ...(observer && { observer }) }
-  if (!existing || observer !== before) await saveConfig(environment.disk, dataDir, config)
-  return { dataDir, config, isFirstEntry: !existing }
+  if (!existing) await saveConfig(environment.disk, dataDir, config)
+  else if (observer !== before)
+    await editConfig(environment.disk, dataDir, ['observer'], observer || undefined)
+  return { dataDir, isFirstEntry: !existing }
 }
 
 async function configOf(

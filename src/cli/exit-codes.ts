@@ -20,8 +20,8 @@ export const EXIT_CODE_HELP = `
 Exit codes:
   0   done
   1   demo: items were lost or duplicated, the servers did not converge, or too little happened; audit: a mismatch;
-      chaos: something is wrong
-  2   chaos: the run shows too little for a verdict, or the scenario or history cannot be used
+      chaos: something is wrong; doctor: a warning
+  2   doctor: a failure; chaos: the run shows too little for a verdict, or the scenario or history cannot be used
   64  usage: a wrong option or argument; nothing was done
   69  no node runs there
   70  a defect in silo-mesh itself

@@ -1,14 +1,12 @@
-import { nodeHandlers } from '../admin/handlers.js'
-import { routes } from '../admin/routes.js'
-import { type ControlServer, serveControl } from '../admin/server.js'
-import { DiskError, LinkRefusedError, type RefusalReason } from '../base/model/errors.js'
+import { type AdminServer, serveAdmin } from '../admin/serve-admin.js'
+import { ConfigError, LinkRefusedError, type RefusalReason } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import { whenAborted } from '../base/util/abort.js'
-import { pause } from '../base/util/deadline.js'
+import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import type { CommandContext } from '../terminal/context.js'
-import { type FileConfig, nodeOptions } from './config-file.js'
+import { type FileConfig, hasData, nodeOptions } from './config-file.js'
 import { RefusedError } from './errors.js'
 import { consumeFounding, founded, isToFound } from './founding.js'
 
@@ -18,10 +16,8 @@ export interface ForegroundOptions {
   readonly logger: Logger
   /** Whether the server is joining for the first time, in which case a permanent refusal ends the command. */
   readonly isFirstEntry: boolean
-  readonly onStarted: (node: MeshNode, socketPath: string | undefined) => void
+  readonly onStarted: (node: MeshNode, admin: AdminServer) => void
 }
-
-const ANSWER_MS = 500
 
 /** Refusals that only an operator can change. */
 const FINAL_REFUSALS: ReadonlySet<RefusalReason> = new Set([
@@ -42,46 +38,22 @@ export async function runInForeground(context: CommandContext, options: Foregrou
       environment: context.environment,
       logger,
     })
+    let admin: AdminServer | undefined
     try {
-      const control = await openControl(context, node, options)
-      try {
-        const refused = options.isFirstEntry ? refusal(node, dataDir) : undefined
-        options.onStarted(node, control?.path)
-        const left = new Promise<void>((resolve) => node.on('stopped', resolve))
-        await Promise.race([whenAborted(signal), left, ...(refused ? [refused] : [])])
-        if (signal.aborted) logger.info({ signal: signal.reason }, 'stopping; a second signal kills')
-        // The node stopped by itself. Wait briefly, so that `silo-mesh leave` still gets its response.
-        else await pause(context.environment.scheduler, ANSWER_MS)
-      } finally {
-        await control?.close()
-      }
+      const asked = new AbortController()
+      const stop = AbortSignal.any([signal, asked.signal])
+      admin = await serveAdmin(node, { http: config.http, onStop: () => asked.abort('silo-mesh stop') })
+      const refused = options.isFirstEntry ? refusal(node, dataDir) : undefined
+      options.onStarted(node, admin)
+      const left = new Promise<void>((resolve) => node.on('stopped', resolve))
+      await Promise.race([whenAborted(stop), left, ...(refused ? [refused] : [])])
+      if (stop.aborted) logger.info({ signal: stop.reason }, 'stopping; a second signal kills')
     } finally {
-      await node.stop()
+      // The socket outlives the node, so that `silo-mesh stop` returns only when the directory is free.
+      await node.stop().finally(() => admin?.close())
     }
   } finally {
     release()
-  }
-}
-
-/**
- * Opens the control socket. If the file system has no sockets, it logs a warning and the server runs without one.
- */
-async function openControl(
-  { environment }: CommandContext,
-  node: MeshNode,
-  { dataDir, logger }: ForegroundOptions,
-): Promise<ControlServer | undefined> {
-  const handlers = nodeHandlers(node, environment)
-  const { scheduler } = environment
-  try {
-    return await serveControl(dataDir, { routes, handlers, logger, scheduler })
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-    logger.warn(
-      { error },
-      'there is no control socket: commands such as `silo-mesh status` cannot ask this server',
-    )
-    return undefined
   }
 }
 
@@ -92,6 +64,9 @@ async function startNode(
   options: MeshNodeOptions,
 ): Promise<MeshNode> {
   if (!(await isToFound(disk, dataDir))) return MeshNode.start(options)
+  // A mesh that does not exist yet cannot depend on a misread secret, so only here is that refused.
+  const doubt = await doubtAboutSecret(disk, options.secretFile!)
+  if (doubt && !(await hasData(disk, dataDir))) throw new ConfigError(doubt)
   // If an earlier start founded the group but died before removing the marker, nothing is founded again.
   const node = await MeshNode.start({ ...options, found: 'without-asking' })
   founded(node)

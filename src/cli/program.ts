@@ -2,14 +2,19 @@ import { Command, CommanderError } from 'commander'
 import { SiloMeshError } from '../base/model/errors.js'
 import type { CommandContext } from '../terminal/context.js'
 import { painter } from '../terminal/output.js'
-import { withoutHidden } from '../terminal/visible.js'
+import { plain, withoutHidden } from '../terminal/visible.js'
 import { VERSION } from '../version.js'
 import { adviceFor } from './advice.js'
 import { addAnchor } from './commands/anchor.js'
 import { addAudit } from './commands/audit.js'
+import { addBackup } from './commands/backup.js'
 import { addChaos } from './commands/chaos.js'
+import { addCompletion } from './commands/completion.js'
+import { addConfig } from './commands/config.js'
 import { addDemo } from './commands/demo.js'
 import { addDht } from './commands/dht.js'
+import { addDoctor } from './commands/doctor.js'
+import { addDuplicate } from './commands/duplicate.js'
 import { addHome } from './commands/home.js'
 import { addInit } from './commands/init.js'
 import { addInvite } from './commands/invite.js'
@@ -18,6 +23,7 @@ import { addKey } from './commands/key.js'
 import { addLeave } from './commands/leave.js'
 import { addLedger } from './commands/ledger.js'
 import { addMembers } from './commands/members.js'
+import { addDashboard, addStop } from './commands/process.js'
 import { addRaft } from './commands/raft.js'
 import { addStatus } from './commands/status.js'
 import { addStorage } from './commands/storage.js'
@@ -25,6 +31,7 @@ import { addTransfer } from './commands/transfer.js'
 import { addWatch } from './commands/watch.js'
 import { addCompensation, addConflict } from './commands/withdrawal-cases.js'
 import { addWorld } from './commands/world.js'
+import { UsageError } from './errors.js'
 import { EXIT_CODE_HELP, ExitCode, exitCodeOf } from './exit-codes.js'
 import { explainImport } from './missing-package.js'
 
@@ -46,6 +53,12 @@ export async function run(words: readonly string[], given: CommandContext): Prom
 }
 
 export function createProgram(context: CommandContext, setExitCode: (code: number) => void): Command {
+  const program = withCommands(context, setExitCode)
+  addCompletion(program, () => withCommands(context, setExitCode))
+  return program
+}
+
+function withCommands(context: CommandContext, setExitCode: (code: number) => void): Command {
   const program = new Command('silo-mesh')
     .description('Shared item storage for networks of game servers, without a broker.')
     .version(VERSION)
@@ -62,7 +75,11 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
   addInit(program, context)
   addJoin(program, context)
   addInvite(program, context)
+  addStop(program, context)
+  addConfig(program, context)
   addStatus(program, context)
+  addDoctor(program, context, setExitCode)
+  addDashboard(program, context)
   addMembers(program, context)
   addKey(program, context)
   addLeave(program, context)
@@ -73,8 +90,10 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
   addTransfer(program, context)
   addConflict(program, context)
   addCompensation(program, context)
+  addDuplicate(program, context)
   addAudit(program, context, setExitCode)
-  addLedger(program, context)
+  addLedger(program, context, setExitCode)
+  addBackup(program, context)
   addRaft(program, context)
   addWatch(program, context)
   addDht(program, context)
@@ -90,7 +109,9 @@ function report(context: CommandContext, error: unknown): void {
   const paint = painter(stderr, variables)
   const { message, cause } = error instanceof Error ? error : new Error(String(error))
   const detail = cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
-  stderr.write(`${paint('silo-mesh:', 'bad')} ${message}${detail}\n`)
+  // Only usage errors are laid out in lines by this program. Any other message may quote a player or a file.
+  const lines = error instanceof UsageError ? (message + detail).split('\n') : [message + detail]
+  stderr.write(`${paint('silo-mesh:', 'bad')} ${lines.map(plain).join('\n')}\n`)
   const advice = adviceFor(error)
   if (advice !== undefined) stderr.write(`${advice}\n`)
   if (error instanceof SiloMeshError && exitCodeOf(error) !== ExitCode.usage)

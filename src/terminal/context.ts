@@ -6,6 +6,10 @@ import { type Interruption, interruption } from './signals.js'
 export interface TextSink {
   readonly isTTY?: boolean | undefined
   write(text: string): unknown
+  /** Replaces the current line. Only a terminal has it. */
+  readonly redraw?: (text: string) => void
+  /** The same destination without escaping, for data that must arrive unchanged. A terminal does not have it. */
+  readonly verbatim?: TextSink
 }
 
 /** What a command has of the process around it, so that tests can give it another one. */

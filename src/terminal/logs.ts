@@ -3,6 +3,7 @@ import type { Logger } from '../base/model/logger.js'
 import { isoTime } from '../base/util/time-text.js'
 import type { CommandContext } from './context.js'
 import { type Paint, painter, type Tone } from './output.js'
+import { plain } from './visible.js'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -39,5 +40,5 @@ function textLine(line: string, paint: Paint): string {
   const details = Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
   if (error) details.push(`error=${JSON.stringify(error.message ?? error)}`)
   const when = isoTime(time as number).slice(11, 23)
-  return `${paint(when, 'dim')} ${paint(word, tone)} ${message} ${paint(details.join(' '), 'dim')}`.trimEnd()
+  return `${paint(when, 'dim')} ${paint(word, tone)} ${plain(String(message))} ${paint(plain(details.join(' ')), 'dim')}`.trimEnd()
 }

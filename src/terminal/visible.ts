@@ -16,6 +16,24 @@ export function visible(text: string): string {
   return text.replace(HIDDEN, (found) => (found.length > 2 ? found : escaped(found)))
 }
 
+/**
+ * Like `visible`, for text that others have chosen. It also escapes line breaks, tabs and colour codes, so that the
+ * text can neither draw a line of its own nor pass for output of this program.
+ */
+export function plain(text: string): string {
+  return visible(text.replace(/\p{Cc}/gu, escaped))
+}
+
+/** Applies `plain` to every string of a JSON value, including the keys of its objects. */
+export function allPlain<Value>(value: Value): Value {
+  if (typeof value === 'string') return plain(value) as Value
+  if (Array.isArray(value)) return value.map(allPlain) as Value
+  if (typeof value !== 'object' || value === null) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, field]) => [plain(key), allPlain(field)]),
+  ) as Value
+}
+
 function escaped(character: string): string {
   const units = Array.from({ length: character.length }, (_, at) => character.charCodeAt(at))
   return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('')
@@ -27,5 +45,9 @@ export function withoutHidden(context: CommandContext): CommandContext {
 }
 
 function visibleSink(sink: TextSink): TextSink {
-  return { isTTY: sink.isTTY, write: (text) => sink.write(visible(text)) }
+  return {
+    isTTY: sink.isTTY,
+    write: (text) => sink.write(visible(text)),
+    ...(sink.isTTY ? { redraw: (text) => sink.write(`\r${plain(text)}\u001b[K`) } : { verbatim: sink }),
+  }
 }

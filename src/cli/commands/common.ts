@@ -4,6 +4,7 @@ import type { ClientInput } from '../../admin/route.js'
 import { DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS } from '../../admin/routes/fields.js'
 import { type Given, type Routes, routes } from '../../admin/routes.js'
 import type { CommandContext } from '../../terminal/context.js'
+import { allPlain } from '../../terminal/visible.js'
 import { DATA_DIR_VARIABLE, findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
 
@@ -42,14 +43,17 @@ export function addTimeout(command: Command): Command {
   )
 }
 
-/** Runs `work` with a client for the running server of the selected data directory. */
+/**
+ * Runs `work` with a client for the running server of the selected data directory. Unless the output is JSON, every
+ * text in an answer arrives escaped, so no command can print a player's control characters by oversight.
+ */
 export async function withClient<T>(
   context: CommandContext,
-  { dataDir }: CommonOptions,
+  { dataDir, json }: CommonOptions,
   work: (client: ControlClient<Routes>, dataDir: string) => Promise<T>,
 ): Promise<T> {
   const directory = await findDataDir(dataDir, context)
-  return work(new ControlClient(routes, directory), directory)
+  return work(new ControlClient(routes, directory, json ? undefined : allPlain), directory)
 }
 
 /** Makes one request to that server. `extraMs` extends the default timeout for a slow operation. */

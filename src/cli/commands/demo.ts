@@ -6,7 +6,8 @@ import { ExitCode } from '../exit-codes.js'
 import { addJson, type CommonOptions, wholeNumber } from './common.js'
 
 interface DemoCommandOptions extends CommonOptions {
-  readonly seconds: number
+  readonly dashboard?: boolean
+  readonly seconds?: number
   readonly seed: number
   readonly keep?: boolean
   readonly backend?: string
@@ -27,9 +28,8 @@ export function addDemo(
     .description('Run three servers with faults; check every item')
     .option(
       '--seconds <n>',
-      'how long the players play',
+      `how long the players play (default: ${DEFAULT_SECONDS}, and ${MAX_SECONDS} with --dashboard)`,
       wholeNumber(MIN_SECONDS, MAX_SECONDS),
-      DEFAULT_SECONDS,
     )
     .option('--seed <n>', 'seed for the workload, the partitions and the crashes', wholeNumber(0, 2 ** 31), 1)
     .addOption(
@@ -37,6 +37,7 @@ export function addDemo(
         Object.keys(PRIVATE_BACKENDS),
       ),
     )
+    .option('--dashboard', 'print the address of a live dashboard that shows the run')
     .option('--keep', 'keep the data directories and operation logs')
   addJson(command).addHelpText(
     'after',
@@ -50,11 +51,12 @@ With --backend the servers have no links. The demo starts that backend itself, a
 There must also have been something to lose: every server has played and built, and transfers have moved items.`,
   )
   command.action(async (options: DemoCommandOptions) => {
-    const { backend, seconds, seed, keep = false, json = false } = options
+    const { backend, dashboard = false, seed, keep = false, json = false } = options
+    const seconds = options.seconds ?? (dashboard ? MAX_SECONDS : DEFAULT_SECONDS)
     // Loaded on demand, because no other command needs the harness.
     const { runDemo } = await import('../../chaos/demo/run-demo.js')
     const { isGood, printReport, toJson } = await import('../../chaos/demo/report.js')
-    const result = await runDemo(context, { ...(backend && { backend }), seconds, seed, keep })
+    const result = await runDemo(context, { ...(backend && { backend }), dashboard, seconds, seed, keep })
     printReport(json ? context.stderr : context.stdout, context.variables, result)
     if (json) printJson(context.stdout, { ...toJson(result) })
     setExitCode(isGood(result) ? ExitCode.ok : ExitCode.failed)

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { ConfigError } from '../../base/model/errors.js'
-import { readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
+import { doubtAboutSecret, readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
 import { checkOptions } from '../../node/config/config.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
@@ -44,7 +44,7 @@ export function addInit(program: Command, context: CommandContext): void {
 export function configHelp(): string {
   const width = Math.max(...Object.keys(CONFIG_KEYS).map((key) => key.length))
   const lines = Object.entries(CONFIG_KEYS).map(([key, meaning]) => `  ${key.padEnd(width)}  ${meaning}`)
-  return `\nKeys of ${CONFIG_NAME} (JSON; unknown keys are refused; read at the start of the node):\n${lines.join('\n')}`
+  return `\nKeys of ${CONFIG_NAME} (JSON, with comments if you like; SILO_MESH_<KEY> overrides a key; unknown keys are refused; read at the start of the node):\n${lines.join('\n')}`
 }
 
 async function init(context: CommandContext, options: InitOptions): Promise<void> {
@@ -84,6 +84,8 @@ async function hasSecret(context: CommandContext, dataDir: string): Promise<bool
   const path = `${dataDir}/${SECRET_NAME}`
   try {
     await readSecrets(disk, path)
+    const doubt = await doubtAboutSecret(disk, path)
+    if (doubt) throw new ConfigError(doubt)
   } catch (error) {
     if (error instanceof ConfigError)
       throw new RefusedError(`${path} exists and cannot be used as the mesh key: mend it, or move it away`, {

@@ -1,14 +1,15 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError, Option } from 'commander'
+import { describeSpan, SPAN_EXAMPLES, spanMs } from '../../base/util/span.js'
 import { SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
 import { readSecrets } from '../../mesh/trust/key-files.js'
 import { MAX_INVITE_USES } from '../../node/api/invites.js'
 import { decodeToken, encodeToken } from '../../node/api/token.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
-import { configPath, type FileConfig, nodeOptions } from '../config-file.js'
-import { findDataDir, requireConfig } from '../data-directory.js'
+import { CONFIG_NAME, configPath, type FileConfig, nodeOptions } from '../config-file.js'
+import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
-import { describeSpan, SPAN_EXAMPLES, spanMs } from '../span.js'
+import { loadSettings } from '../settings.js'
 import {
   addClientOptions,
   addTimeout,
@@ -70,9 +71,11 @@ async function invite(context: CommandContext, options: InviteOptions): Promise<
   const { role, timeoutMs, ttl, uses } = options
   const members = await askAll(context, options, 'members', {})
   const dataDir = await findDataDir(options.dataDir, context)
-  const config = await requireConfig(environment.disk, dataDir)
-  const { backend, cluster_id, strong_keys, swarm } = config
-  if (backend && !swarm && members.every(({ address }) => address === ''))
+  // An embedded node has no config file, and its token needs nothing from one.
+  const hasFile = (await environment.disk.list(dataDir)).includes(CONFIG_NAME)
+  const config = hasFile ? (await loadSettings(context, dataDir)).config : undefined
+  const { backend, strong_keys, swarm } = config ?? {}
+  if (config && backend && !swarm && members.every(({ address }) => address === ''))
     return inviteToBackend(context, options, dataDir, config)
   const terms = { role, uses, ttl_ms: ttl, timeout_ms: timeoutMs }
   const made = await ask(context, options, 'invite_create', terms, timeoutMs)
@@ -84,7 +87,7 @@ async function invite(context: CommandContext, options: InviteOptions): Promise<
       `Only servers on this machine can use this token: no other machine reaches its addresses (${addresses.join(', ')}).\n` +
         `For others, set listen and advertise in ${configPath(dataDir)} and restart this server.\n`,
     )
-  if (options.json) printJson(stdout, { ...made, token, cluster_id, addresses })
+  if (options.json) printJson(stdout, { ...made, token, cluster_id: content.cluster_id, addresses })
   else stdout.write(`${token}\n`)
   const who = made.uses_left === 1 ? `one ${made.role}` : `${made.uses_left} ${made.role}s`
   const within = describeSpan(made.expires_at_ms - environment.clock.wallMs())

@@ -1,16 +1,20 @@
 import { type Command, Option } from 'commander'
+import type { AdminServer } from '../../admin/serve-admin.js'
 import { ConfigError } from '../../base/model/errors.js'
+import { decodeText } from '../../base/util/decode-text.js'
 import { MAX_TOKEN_LENGTH } from '../../node/api/token.js'
 import { PASSWORD_VARIABLE } from '../../node/config/backend-settings.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { createLogger, LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../terminal/logs.js'
 import { printJson } from '../../terminal/output.js'
-import { CONFIG_NAME, saveConfig } from '../config-file.js'
+import { parseHostAndPort } from '../address.js'
+import { CONFIG_NAME, editConfig } from '../config-file.js'
 import { findDataDir, homeOf, requireConfig } from '../data-directory.js'
 import { DEFAULT_LISTEN, enter, type Home } from '../enter.js'
 import { UsageError } from '../errors.js'
 import { addOptionFlags, flagsGiven } from '../option-flags.js'
+import { loadSettings, type Settings } from '../settings.js'
 import { addSwarmFlags, type SwarmFlags } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
 
@@ -18,7 +22,8 @@ export const TOKEN_VARIABLE = 'SILO_MESH_TOKEN'
 
 interface JoinOptions extends CommonOptions, SwarmFlags {
   readonly server?: string
-  readonly logLevel: LogLevel
+  readonly http?: string
+  readonly logLevel?: LogLevel
   readonly logFormat?: LogFormat
 }
 
@@ -43,13 +48,13 @@ export function addJoin(program: Command, context: CommandContext): void {
     .argument('[token]', `from \`silo-mesh invite\`; - reads it from stdin; or set ${TOKEN_VARIABLE}`)
   addOptionFlags(command, { without: ['clusterId'], when: 'with a token: ' })
   addSwarmFlags(command, 'with a token: find the servers over the DHT of the token, and need no address')
-  addLogOptions(command)
+  addRunOptions(command)
   addJson(addDataDir(command, 'default: ./data/<server>, or the only one in ./data')).addHelpText(
     'after',
     HELP,
   )
   command.action((token: string | undefined, options: JoinOptions) => join(context, token, options))
-  const up = addLogOptions(program.command('up').description('Run the server of a config file'))
+  const up = addRunOptions(program.command('up').description('Run the server of a config file'))
   addJson(addDataDir(up, 'default: the nearest one, from this directory upward'))
     .addHelpText(
       'after',
@@ -58,10 +63,29 @@ export function addJoin(program: Command, context: CommandContext): void {
     .action((options: JoinOptions) => join(context, undefined, options))
 }
 
-function addLogOptions(command: Command): Command {
+function addRunOptions(command: Command): Command {
   return command
-    .addOption(new Option('--log-level <level>', 'least important log').choices(LOG_LEVELS).default('info'))
-    .addOption(new Option('--log-format <format>', 'how logs look').choices(LOG_FORMATS))
+    .option('--http <host:port>', 'serve /livez, /readyz, /metrics and the dashboard there')
+    .addOption(
+      new Option(
+        '--log-level <level>',
+        'least important log (or SILO_MESH_LOG_LEVEL; default: info)',
+      ).choices(LOG_LEVELS),
+    )
+    .addOption(
+      new Option('--log-format <format>', 'how logs look (or SILO_MESH_LOG_FORMAT)').choices(LOG_FORMATS),
+    )
+}
+
+/** @throws ConfigError */
+function choiceIn<Choice extends string>(
+  { variables }: CommandContext,
+  name: string,
+  choices: readonly Choice[],
+): Choice | undefined {
+  const choice = choices.find((each) => each === variables[name]?.toLowerCase())
+  if (variables[name] && !choice) throw new ConfigError(`${name}: one of ${choices.join(', ')} expected`)
+  return choice
 }
 
 async function join(
@@ -71,17 +95,25 @@ async function join(
 ): Promise<void> {
   // Import first, so that a missing package is reported before anything is written.
   const { runInForeground } = await import('../foreground.js')
-  const logger = await createLogger(context, options.logLevel, options.logFormat)
+  const logger = await createLogger(
+    context,
+    options.logLevel ?? choiceIn(context, 'SILO_MESH_LOG_LEVEL', LOG_LEVELS) ?? 'info',
+    options.logFormat ?? choiceIn(context, 'SILO_MESH_LOG_FORMAT', LOG_FORMATS),
+  )
+  // A wrong flag must not spend the token.
+  if (options.http !== undefined) parseHostAndPort(options.http, '--http')
   const token = await readToken(context, argument, options)
   const home = token === undefined ? await returnHome(context, options) : await enter(context, token, options)
+  const settings = await loadSettings(context, home.dataDir, options)
+  for (const warning of settings.warnings) logger.warn({}, warning)
   let portKept = Promise.resolve()
-  const onStarted = (node: MeshNode, socketPath: string | undefined) => {
+  const onStarted = (node: MeshNode, { socketPath, url }: AdminServer) => {
     const { serverId, clusterId } = node.identity
     logger.info(
-      { serverId, clusterId, address: node.address, dataDir: home.dataDir },
+      { serverId, clusterId, address: node.address, http: url, dataDir: home.dataDir },
       'running; Ctrl-C stops',
     )
-    portKept = keepPort(context, home, node).catch((error: unknown) =>
+    portKept = keepPort(context, home.dataDir, settings, node).catch((error: unknown) =>
       logger.warn({ error }, 'the port could not be written to the config file'),
     )
     if (options.json)
@@ -91,21 +123,27 @@ async function join(
         address: node.address,
         data_dir: home.dataDir,
         control_socket: socketPath ?? null,
+        http: url ?? null,
         process_id: process.pid,
       })
   }
-  await runInForeground(context, { ...home, logger, onStarted })
+  await runInForeground(context, { ...home, config: settings.config, logger, onStarted })
   await portKept
 }
 
 /**
  * Saves an automatically chosen port in the config, so that the servers find each other after all have restarted.
  */
-async function keepPort(context: CommandContext, { dataDir, config }: Home, node: MeshNode): Promise<void> {
+async function keepPort(
+  context: CommandContext,
+  dataDir: string,
+  { config, overrides }: Settings,
+  node: MeshNode,
+): Promise<void> {
   const { listen } = config
-  if (listen?.port !== 0 || config.advertise !== undefined) return
+  if (listen?.port !== 0 || config.advertise !== undefined || overrides.listen) return
   const port = Number(new URL(node.address).port)
-  await saveConfig(context.environment.disk, dataDir, { ...config, listen: { ...listen, port } })
+  await editConfig(context.environment.disk, dataDir, ['listen', 'port'], port)
 }
 
 /**
@@ -124,12 +162,12 @@ async function readToken(
 }
 
 async function readAll(stdin: CommandContext['stdin']): Promise<string> {
-  let text = ''
+  let bytes = Buffer.alloc(0)
   for await (const chunk of stdin) {
-    text += chunk.toString()
-    if (text.length > MAX_TOKEN_LENGTH) throw new UsageError('stdin holds more than an invite token')
+    bytes = Buffer.concat([bytes, Buffer.from(chunk)])
+    if (bytes.length > MAX_TOKEN_LENGTH) throw new UsageError('stdin holds more than an invite token')
   }
-  return text
+  return decodeText(bytes).text
 }
 
 async function returnHome(context: CommandContext, options: JoinOptions): Promise<Home> {
@@ -147,5 +185,5 @@ async function returnHome(context: CommandContext, options: JoinOptions): Promis
   const config = await requireConfig(context.environment.disk, dataDir)
   if (server !== undefined && config.server_id !== server)
     throw new ConfigError(`${dataDir} belongs to server ${config.server_id}, not to ${server}`)
-  return { dataDir, config, isFirstEntry: false }
+  return { dataDir, isFirstEntry: false }
 }

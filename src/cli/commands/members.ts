@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
+import { describeSpan } from '../../base/util/span.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable, type Tone } from '../../terminal/output.js'
-import { describeSpan } from '../span.js'
 import { addClientOptions, addTimeout, ask, askAll, type CommonOptions, type TimedOptions } from './common.js'
 import { printKey } from './key.js'
 

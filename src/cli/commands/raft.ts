@@ -3,8 +3,9 @@ import { toWire } from '../../admin/wire.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable } from '../../terminal/output.js'
-import { findDataDir, requireConfig } from '../data-directory.js'
+import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
+import { loadSettings } from '../settings.js'
 import {
   addClientOptions,
   addDataDir,
@@ -128,7 +129,7 @@ async function handOver(context: CommandContext, server: string, options: TimedO
 
 async function recoverGroup(context: CommandContext, options: RecoverOptions): Promise<void> {
   const dataDir = await findDataDir(options.dataDir, context)
-  const config = await requireConfig(context.environment.disk, dataDir)
+  const { config } = await loadSettings(context, dataDir)
   if (!options.acceptDataLoss)
     throw new UsageError(`${LOSS}\nNothing has been done. To go on: add --accept-data-loss`)
   context.stderr.write(`${LOSS}\n`)

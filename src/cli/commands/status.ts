@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
+import { describeVerdict } from './doctor.js'
 
 export function addStatus(program: Command, context: CommandContext): void {
   const command = program.command('status').description('Show the status of a running server')
@@ -11,8 +12,10 @@ export function addStatus(program: Command, context: CommandContext): void {
 async function status(context: CommandContext, options: CommonOptions): Promise<void> {
   const { stdout, variables } = context
   const status = await ask(context, options, 'status', {})
+  // A server of an earlier version has no verdict, and its status is still worth showing.
+  const health = await ask(context, options, 'health', {}).catch(() => undefined)
   if (options.json) {
-    printJson(stdout, status)
+    printJson(stdout, { ...status, ...(health && { verdict: health.verdict, findings: health.findings }) })
     return
   }
   const paint = painter(stdout, variables)
@@ -25,6 +28,10 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     ['links', `${status.links} open, ${status.members} servers known`],
     ['up for', span(status.uptime_ms)],
   ]
+  if (health) {
+    const pointer = health.findings.length > 0 ? '; see `silo-mesh doctor`' : ''
+    lines.unshift(['health', describeVerdict(health, paint) + pointer])
+  }
   for (const relay of ['backend', 'second_backend', 'swarm'] as const) {
     if (!status[relay]) continue
     const { connected, name, problem } = status[relay]

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { ReportedError } from '../../admin/problem.js'
 import { DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS } from '../../admin/routes/fields.js'
 import { MAX_ITEMS_A_PAGE } from '../../admin/routes/items.js'
 import {
@@ -10,8 +11,11 @@ import {
 import { gameText } from '../../base/model/items/game-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
 import { UsageError } from '../errors.js'
+import { adviceOnStorage } from '../unknown-storage.js'
 import { addClientOptions, ask, askAll, type CommonOptions, wholeNumber } from './common.js'
+import { addInventory } from './inventory.js'
 import { addItemFilter, type FilterOptions, filterOf } from './item-filter.js'
 import { addRenames } from './renames.js'
 
@@ -75,6 +79,7 @@ export function addStorage(program: Command, context: CommandContext): void {
     showStorage(context, id, options),
   )
   for (const kind of ['deposit', 'withdraw'] as const) addChange(storage, kind, context)
+  addInventory(storage, context)
   addRenames(storage, context)
 }
 
@@ -162,8 +167,11 @@ async function showStorage(
     return
   }
   const isFiltered = Object.values(filter).some((each) => each !== undefined)
-  if (items.length === 0)
+  if (items.length === 0) {
     context.stderr.write(isFiltered ? `${storage} has no such items\n` : `${storage} is empty\n`)
+    const advice = await adviceOnStorage(context, options, storage, world)
+    if (advice) context.stderr.write(`${advice}\n`)
+  }
   printTable(
     context.stdout,
     ['item', 'quantity', 'attainable'],
@@ -187,7 +195,8 @@ function sorted<Item extends { item: string; quantity: string }>(
 /** The item in the game's command syntax. A key from a later version of this program is shown unchanged. */
 function textOf(item: string): string {
   try {
-    return gameText(item)
+    // The game's syntax has no escapes, so control characters that the key spells out come back raw.
+    return plain(gameText(item))
   } catch {
     return item
   }
@@ -215,15 +224,24 @@ async function change(
   }
   // The timeout applies twice: once to borrowing the rights, and once to reaching the level.
   const extraMs = 2 * timeoutMs
+  const explain = async (error: unknown): Promise<never> => {
+    if (error instanceof ReportedError && error.code === 'INSUFFICIENT_QUANTITY') {
+      const advice = await adviceOnStorage(context, options, id, world)
+      if (advice) error.message += `. ${advice}`
+    }
+    throw error
+  }
   const taken =
-    kind === 'withdraw' ? await ask(context, options, 'withdraw', { ...asked, mode }, extraMs) : undefined
+    kind === 'withdraw'
+      ? await ask(context, options, 'withdraw', { ...asked, mode }, extraMs).catch(explain)
+      : undefined
   const done = taken ?? (await ask(context, options, 'deposit', asked, extraMs))
   if (options.json) {
     printJson(context.stdout, done)
     return
   }
   const verb = kind === 'deposit' ? 'deposited' : 'withdrew'
-  context.stdout.write(`${verb} ${amount} ${item}; ${id} now holds ${done.quantity}\n`)
+  context.stdout.write(`${verb} ${amount} ${plain(item)}; ${done.storage} now holds ${done.quantity}\n`)
   if (taken?.kind === 'provisional')
     context.stdout.write(
       `provisional (${taken.withdrawal_id}): confirmed when the rights to it arrive; otherwise it is taken back, and ` +

@@ -1,0 +1,103 @@
+import { FileNotFoundError } from '../../base/model/errors.js'
+import type { Disk, ReadFile } from '../../base/ports/environment.js'
+import { classifyNames, segmentName, snapshotName } from '../../durable/journal/file-names.js'
+import { FileWindow } from '../../durable/journal/file-window.js'
+import { listFiles } from '../../platform/file-listing.js'
+
+const CHUNK_BYTES = 4 * 1024 * 1024
+const ATTEMPTS = 5
+/** The files that belong to a running process or to one place, and are wrong in any copy. */
+const TRANSIENT = /^(lock|run-.*|control\..*|moved|dashboard\.token|.*\.tmp)$/
+
+type OnProgress = (bytes: number, total: number) => void
+
+/**
+ * Copies a data directory while its server may be running, and returns the names of the files. The result is what a
+ * crash at one moment would have left. Two facts make that possible without the server's help: an open file stays
+ * readable after a compaction removes it, and the journal only ever grows at the end of its last segment.
+ * @throws DiskError
+ */
+export async function copyLiveDirectory(
+  disk: Disk,
+  from: string,
+  to: string,
+  onProgress: OnProgress,
+): Promise<string[]> {
+  const files = await openTogether(disk, from)
+  try {
+    const last = segmentName(classifyNames([...files.keys()]).segments.at(-1) ?? 0)
+    // The server overwrites the zeros that it has reserved. Reading them later could put new writes behind a hole.
+    const end = files.has(last) ? await new FileWindow(files.get(last)!).endOfData(0) : 0
+    const total = [...files.values()].reduce((sum, { size }) => sum + size, 0)
+    let copied = 0
+    for (const [name, file] of files)
+      await copyFile(disk, file, `${to}/${name}`, name === last ? end : file.size, (bytes) => {
+        copied += bytes
+        onProgress(copied, total)
+      })
+    await disk.syncDirectory(to)
+    return [...files.keys()]
+  } finally {
+    for (const file of files.values()) await file.close()
+  }
+}
+
+/** Copies files that nothing writes to, durably. @throws DiskError */
+export async function copyFiles(
+  disk: Disk,
+  from: string,
+  to: string,
+  names: readonly string[],
+): Promise<void> {
+  for (const name of names) {
+    const file = await disk.openRead(`${from}/${name}`)
+    await copyFile(disk, file, `${to}/${name}`, file.size).finally(() => file.close())
+  }
+  await disk.syncDirectory(to)
+}
+
+/** Opens all files before any is read, and begins again if a compaction removed one in between. */
+async function openTogether(disk: Disk, directory: string): Promise<Map<string, ReadFile>> {
+  for (let attempt = 1; ; attempt++) {
+    const files = new Map<string, ReadFile>()
+    try {
+      for (const name of lastingFiles(await listFiles(directory)))
+        files.set(name, await disk.openRead(`${directory}/${name}`))
+      return files
+    } catch (error) {
+      for (const file of files.values()) await file.close()
+      if (!(error instanceof FileNotFoundError) || attempt === ATTEMPTS) throw error
+    }
+  }
+}
+
+function lastingFiles(names: readonly string[]): string[] {
+  const { segments, snapshots } = classifyNames(names)
+  const newest = snapshots.at(-1) ?? 0
+  const replaced = new Set([
+    ...segments.filter((number) => number < newest).map(segmentName),
+    ...snapshots.slice(0, -1).map(snapshotName),
+  ])
+  return names.filter((name) => !TRANSIENT.test(name) && !replaced.has(name))
+}
+
+/** Bytes from `dataBytes` on are written as zeros, since the last frame may itself end in zeros. */
+async function copyFile(
+  disk: Disk,
+  file: ReadFile,
+  path: string,
+  dataBytes: number,
+  onChunk?: (bytes: number) => void,
+): Promise<void> {
+  const copy = await disk.openAppend(path)
+  try {
+    for (let offset = 0; offset < file.size; offset += CHUNK_BYTES) {
+      const chunk = new Uint8Array(Math.min(CHUNK_BYTES, file.size - offset))
+      if (offset < dataBytes) chunk.set(await file.read(offset, Math.min(chunk.length, dataBytes - offset)))
+      await copy.append([chunk], { durable: offset + CHUNK_BYTES >= file.size })
+      onChunk?.(chunk.length)
+    }
+  } finally {
+    await copy.close()
+  }
+}

@@ -1,0 +1,116 @@
+import { ControlClient } from '../../admin/client.js'
+import { NoNodeError } from '../../admin/errors.js'
+import { routes } from '../../admin/routes.js'
+import { FileNotFoundError } from '../../base/model/errors.js'
+import type { Disk } from '../../base/ports/environment.js'
+import { isoTime } from '../../base/util/time-text.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { hashFile } from '../../platform/file-listing.js'
+import { emptyDirectory } from '../../platform/temporary-directory.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { ProgressBar } from '../../terminal/progress-bar.js'
+import { VERSION } from '../../version.js'
+import { hasData, loadConfig } from '../config-file.js'
+import { RefusedError } from '../errors.js'
+import { copyLiveDirectory } from './copy-files.js'
+import { FORMAT, type Manifest, readIntactBackup, writeManifest } from './manifest.js'
+import { type Identity, withBackupNode } from './offline-node.js'
+
+/** Copies a data directory, replays the copy, and only then writes the manifest. */
+export async function createBackup(
+  context: CommandContext,
+  dataDir: string,
+  target: string,
+): Promise<Manifest> {
+  const { environment } = context
+  const { disk } = environment
+  const { cluster_id, server_id } = await identify(disk, dataDir)
+  if (!(await hasData(disk, dataDir)))
+    throw new RefusedError(
+      `${dataDir} has no journal: the server has never run, or keeps everything in memory`,
+    )
+  await requireEmpty(disk, target, 'name a new directory for each backup')
+  await disk.makeDirectory(target)
+  const made_at = isoTime(environment.clock.wallMs())
+  const progress = new ProgressBar(context, 'copying', 1)
+  try {
+    const names = await copyLiveDirectory(disk, dataDir, target, (bytes, total) =>
+      progress.update(bytes / total),
+    )
+    progress.end()
+    const contents = await withBackupNode(environment, target, { cluster_id, server_id }, async (node) =>
+      contentsOf(node),
+    )
+    const files: Manifest['files'] = []
+    for (const name of names) files.push({ name, sha256: await hashFile(`${target}/${name}`) })
+    const manifest = {
+      ...FORMAT,
+      made_at,
+      made_by_version: VERSION,
+      cluster_id,
+      server_id,
+      ...contents,
+      files,
+    }
+    await writeManifest(disk, target, manifest)
+    return manifest
+  } catch (error) {
+    await emptyDirectory(target, [])
+    throw error
+  }
+}
+
+/** Checks the hashes, replays the journal, and checks that the sums of every item add up. @throws RefusedError */
+export async function verifyBackup({ environment }: CommandContext, backup: string): Promise<Manifest> {
+  const manifest = await readIntactBackup(environment.disk, backup)
+  await withBackupNode(environment, backup, manifest, async (node) => {
+    for await (const {
+      compensated,
+      deposited,
+      item,
+      storage,
+      withdrawn,
+      quantity,
+      underWay,
+    } of node.audit.items())
+      if (deposited - withdrawn + compensated + underWay !== quantity)
+        throw new RefusedError(
+          `the backup ${backup} is intact, but the sums of ${item} in ${storage} do not add up`,
+        )
+  })
+  return manifest
+}
+
+/** @throws RefusedError */
+export async function requireEmpty(disk: Disk, directory: string, remedy: string): Promise<void> {
+  const names = await disk.list(directory).catch((error: unknown) => {
+    if (error instanceof FileNotFoundError) return []
+    throw error
+  })
+  if (names.some((name) => name !== 'lost+found'))
+    throw new RefusedError(`${directory} is not empty: ${remedy}`)
+}
+
+/** Also has a running server journal what it has accepted, so that the backup includes it. */
+async function identify(disk: Disk, dataDir: string): Promise<Identity> {
+  const client = new ControlClient(routes, dataDir)
+  try {
+    await client.call('flush', {})
+    return await client.call('status', {})
+  } catch (error) {
+    const config = error instanceof NoNodeError && (await loadConfig(disk, dataDir))
+    if (!config) throw error
+    return config
+  }
+}
+
+function contentsOf(node: MeshNode) {
+  const worlds = [...node.worlds.list()]
+  const places = node.storageIds().filter(({ world }) => world === undefined || worlds.includes(world))
+  let items = 0n
+  for (const { id, world } of places)
+    items += node.storage(id, world === undefined ? {} : { world }).totals().items
+  const everywhere = new Set(node.members.list().flatMap((member) => member.worlds))
+  const worlds_elsewhere = [...everywhere].filter((world) => !worlds.includes(world))
+  return { storages: places.length, items: items.toString(), worlds, worlds_elsewhere }
+}

@@ -1,0 +1,59 @@
+import * as v from 'valibot'
+import { RefusedError } from '../../base/model/program-errors.js'
+import type { Disk } from '../../base/ports/environment.js'
+import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
+import { hashFile, listFiles } from '../../platform/file-listing.js'
+
+export const MANIFEST_NAME = 'backup.json'
+const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
+export const FORMAT = { format: 'silo-mesh-backup', version: 1 } as const
+
+const schema = v.object({
+  format: v.literal(FORMAT.format),
+  version: v.literal(FORMAT.version),
+  made_at: v.string(),
+  made_by_version: v.string(),
+  cluster_id: v.string(),
+  server_id: v.string(),
+  storages: v.number(),
+  items: v.string(),
+  worlds: v.array(v.string()),
+  /** The worlds that only other servers host, which this backup therefore lacks. */
+  worlds_elsewhere: v.array(v.string()),
+  /** Names only, so that no manifest can lead outside its directory. */
+  files: v.array(v.object({ name: v.pipe(v.string(), v.regex(/^(?!\.\.?$)[^/\\]+$/)), sha256: v.string() })),
+})
+
+export type Manifest = v.InferOutput<typeof schema>
+
+/** The manifest is written last, so a backup that has one is complete. */
+export function writeManifest(disk: Disk, directory: string, manifest: Manifest): Promise<void> {
+  return writeTextFile(
+    disk,
+    { directory, name: MANIFEST_NAME },
+    `${JSON.stringify(manifest, undefined, 2)}\n`,
+  )
+}
+
+/** Reads the manifest, and checks every file against its hash. @throws RefusedError, DiskError */
+export async function readIntactBackup(disk: Disk, directory: string): Promise<Manifest> {
+  const text = await readTextFile(disk, `${directory}/${MANIFEST_NAME}`, MAX_MANIFEST_BYTES)
+  if (text === undefined)
+    throw new RefusedError(
+      `${directory} has no ${MANIFEST_NAME}, so it is not a backup or was never finished`,
+    )
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), text)
+  if (!result.success)
+    throw new RefusedError(
+      `${directory}/${MANIFEST_NAME} is damaged or comes from a later version: ${result.issues[0].message}`,
+    )
+  const present = new Set(await listFiles(directory))
+  const faults: string[] = []
+  for (const { name, sha256 } of result.output.files) {
+    if (!present.has(name)) faults.push(`${name} is missing`)
+    else if ((await hashFile(`${directory}/${name}`)) !== sha256) faults.push(`${name} has changed`)
+  }
+  if (faults.length > 0)
+    throw new RefusedError(`the backup ${directory} is damaged: ${faults.join(', ')}. Use another one`)
+  return result.output
+}

@@ -1,0 +1,63 @@
+import { DialError } from '../../base/model/errors.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { writeTextFile } from '../../base/util/text-file.js'
+import { MOVED_FILE } from '../../durable/commit/copied-directory.js'
+import { findSecrets, ROTATED_NAME } from '../../mesh/trust/key-files.js'
+import type { MeshNodeOptions } from '../../node/config/config.js'
+import { MeshNode } from '../../node/mesh-node.js'
+import { makeTemporaryDirectory, removeTree } from '../../platform/temporary-directory.js'
+import { copyFiles } from './copy-files.js'
+
+export interface Identity {
+  readonly cluster_id: string
+  readonly server_id: string
+}
+
+/**
+ * Starts a node that can reach nobody, on a directory that it treats as moved. It needs neither a config file nor the
+ * mesh secret, so it also works for the backup of an embedded node.
+ */
+export async function startOffline(
+  environment: Environment,
+  dataDir: string,
+  { cluster_id: clusterId, server_id: serverId }: Identity,
+  options: Partial<MeshNodeOptions> = {},
+): Promise<MeshNode> {
+  const { disk, network, random } = environment
+  await writeTextFile(disk, { directory: dataDir, name: MOVED_FILE }, '\n')
+  // The node may write this file again, and must then find its first secret unchanged.
+  const rotated = await findSecrets(disk, `${dataDir}/${ROTATED_NAME}`)
+  const dial = () => Promise.reject(new DialError('this node is offline'))
+  return MeshNode.start({
+    clusterId,
+    serverId,
+    dataDir,
+    secret: rotated?.first ?? random.bytes(32),
+    runTransfers: false,
+    environment: {
+      ...environment,
+      network: { listen: (given) => network.listen(given), keyPair: (seed) => network.keyPair(seed), dial },
+      machineMemory: { read: () => undefined, write: () => undefined, forget: () => undefined },
+    },
+    ...options,
+  })
+}
+
+/** Replays a backup in a temporary copy, which is the only real proof that it can be restored. @throws as `MeshNode.start` */
+export async function withBackupNode<Result>(
+  environment: Environment,
+  backup: string,
+  identity: Identity,
+  use: (node: MeshNode) => Promise<Result>,
+): Promise<Result> {
+  const { disk } = environment
+  const scratch = await makeTemporaryDirectory('silo-mesh-backup-')
+  try {
+    const names = (await disk.list(backup)).filter((name) => /^(journal-|snapshot-|server\.key$)/.test(name))
+    await copyFiles(disk, backup, scratch, names)
+    const node = await startOffline(environment, scratch, identity)
+    return await use(node).finally(() => node.stop())
+  } finally {
+    await removeTree(scratch)
+  }
+}

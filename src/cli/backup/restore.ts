@@ -1,0 +1,178 @@
+import { NoQuorumError } from '../../base/model/errors.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { MAX_RETIRED_AT_ONCE } from '../../mesh/membership/retire.js'
+import { coreOf } from '../../node/internals.js'
+import { emptyDirectory } from '../../platform/temporary-directory.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { plain } from '../../terminal/visible.js'
+import { CONFIG_NAME } from '../config-file.js'
+import { confirm } from '../confirm.js'
+import { homeOf } from '../data-directory.js'
+import { RefusedError, UsageError } from '../errors.js'
+import { copyFiles } from './copy-files.js'
+import { requireEmpty } from './create.js'
+import { type Manifest, readIntactBackup } from './manifest.js'
+import { startOffline, withBackupNode } from './offline-node.js'
+
+const RECOVERY_MS = 300_000
+const LOOK_MS = 50
+const PROBE_MS = 2_000
+
+export interface RestoreOptions {
+  readonly dataDir?: string
+  readonly wholeMesh?: boolean
+  /** With `wholeMesh`: the servers that will be restored from their own backups, and so are not retired. */
+  readonly keep?: readonly string[]
+  readonly yes?: boolean
+}
+
+export interface Restored {
+  readonly manifest: Manifest
+  readonly dataDir: string
+  readonly retired: readonly string[]
+}
+
+/**
+ * Restores a backup into an empty directory. A single server then starts as a copy: it writes as a new replica, which is
+ * safe even if it cannot reach the peers that know what it has forgotten.
+ */
+export async function restoreBackup(
+  context: CommandContext,
+  backup: string,
+  options: RestoreOptions,
+): Promise<Restored> {
+  const { environment } = context
+  const { disk } = environment
+  if (options.keep && !options.wholeMesh) throw new UsageError('--keep goes with --whole-mesh')
+  const manifest = await readIntactBackup(disk, backup)
+  const dataDir = homeOf(manifest.server_id, options.dataDir, context)
+  await requireEmpty(disk, dataDir, 'move it aside, or give another --data-dir')
+  const retired = options.wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
+  await disk.makeDirectory(dataDir)
+  try {
+    // The config file goes last, so that `up` cannot start an interrupted restore.
+    const names = manifest.files.map(({ name }) => name)
+    await copyFiles(
+      disk,
+      backup,
+      dataDir,
+      names.filter((name) => name !== CONFIG_NAME),
+    )
+    if (options.wholeMesh)
+      await recoverMesh(environment, dataDir, manifest, retired, options.keep === undefined)
+    await copyFiles(
+      disk,
+      backup,
+      dataDir,
+      names.filter((name) => name === CONFIG_NAME),
+    )
+  } catch (error) {
+    await emptyDirectory(dataDir, ['lost+found'])
+    throw error
+  }
+  return { manifest, dataDir, retired }
+}
+
+/** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
+async function confirmLoss(
+  context: CommandContext,
+  backup: string,
+  manifest: Manifest,
+  { keep = [], yes }: RestoreOptions,
+): Promise<string[]> {
+  const { environment, stderr } = context
+  const { members, hasGroup } = await withBackupNode(environment, backup, manifest, async (node) => ({
+    members: node.members.list(),
+    hasGroup: node.home.view().place === 'mesh' && coreOf(node).durableState.raftDisk.belongsTo !== '',
+  }))
+  if (!hasGroup)
+    throw new UsageError(
+      'this backup has no Raft group to recover. Restore it without --whole-mesh, start it, and run `silo-mesh take-over` and `silo-mesh members retire`',
+    )
+  const others = members.filter(({ self }) => !self)
+  const answers = await Promise.all(others.map(({ address }) => isAnswering(environment, address)))
+  const alive = others.find((_, index) => answers[index])
+  if (alive)
+    throw new RefusedError(
+      `a server answers at ${alive.address}, the address of ${alive.serverId}, so the mesh is not lost: restore without --whole-mesh`,
+    )
+  const unknown = keep.find((name) => !others.some(({ serverId }) => serverId === name))
+  if (unknown !== undefined)
+    throw new UsageError(`--keep ${unknown}: the backup knows no other server of that name`)
+  const names = others.map(({ serverId }) => serverId).filter((name) => !keep.includes(name))
+  const lost = manifest.worlds_elsewhere.filter(
+    (world) => !others.some(({ serverId, worlds }) => keep.includes(serverId) && worlds.includes(world)),
+  )
+  if (lost.length > 0)
+    stderr.write(
+      `The worlds ${plain(lost.join(', '))} are lost, unless you --keep a server that hosts them and restore its backup too.\n`,
+    )
+  stderr.write(
+    `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}. Items that players have withdrawn since then exist twice.\n` +
+      `${manifest.server_id} takes over the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
+  )
+  await confirm(context, 'Are all servers of this mesh gone for good?', yes)
+  return names
+}
+
+async function isAnswering({ network, random }: Environment, address: string): Promise<boolean> {
+  if (address === '') return false
+  try {
+    const keyPair = network.keyPair(random.bytes(32))
+    const channel = await network.dial({ address, keyPair, handshakeTimeoutMs: PROBE_MS })
+    channel.setHandler({ message: () => undefined, drain: () => undefined, closed: () => undefined })
+    channel.close('probe')
+    return true
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Makes the server the only voter, and retires the others. If it stays alone, it also takes over their items now.
+ * Otherwise that needs the reports of the remaining servers, and follows once they run.
+ */
+async function recoverMesh(
+  environment: Environment,
+  dataDir: string,
+  manifest: Manifest,
+  others: readonly string[],
+  staysAlone: boolean,
+): Promise<void> {
+  const recovering = await startOffline(environment, dataDir, manifest, { recoverRaft: 'accept-data-loss' })
+  try {
+    await until(environment, 'this server does not lead', () => recovering.raft.view()?.role === 'leader')
+    // Any strong write commits the recovered log, even if there is nobody to retire.
+    await recovering.locks.executeAtomic('silo-mesh:recovery', () => undefined, { timeoutMs: RECOVERY_MS })
+    for (let from = 0; from < others.length; from += MAX_RETIRED_AT_ONCE)
+      await recovering.members.retire(others.slice(from, from + MAX_RETIRED_AT_ONCE), {
+        timeoutMs: RECOVERY_MS,
+      })
+  } finally {
+    await recovering.stop()
+  }
+  if (!staysAlone) return
+  // That start was still waiting to hear from its peers before it would number any write. This one has no peers.
+  const alone = await startOffline(environment, dataDir, manifest)
+  try {
+    const isDone = () => alone.raft.view()?.role === 'leader' && alone.status().retiring.length === 0
+    await until(environment, 'the items of the other servers are not taken over', isDone)
+  } finally {
+    await alone.stop()
+  }
+}
+
+/** @throws NoQuorumError */
+async function until(
+  { clock, scheduler }: Environment,
+  otherwise: string,
+  holds: () => boolean,
+): Promise<void> {
+  const endMs = clock.monotonicMs() + RECOVERY_MS
+  while (!holds()) {
+    if (clock.monotonicMs() > endMs)
+      throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${RECOVERY_MS} ms`)
+    await pause(scheduler, LOOK_MS)
+  }
+}

@@ -1,0 +1,73 @@
+import type { Command } from 'commander'
+import type { JsonValue } from '../../base/model/json.js'
+import { checkOptions } from '../../node/config/config.js'
+import type { Table } from '../../node/config/option-table.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson, printTable } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
+import { CONFIG_NAME, FILE_OPTIONS, nodeOptions } from '../config-file.js'
+import { rowsInFile, snakeCase } from '../config-keys.js'
+import { findDataDir } from '../data-directory.js'
+import { loadSettings } from '../settings.js'
+import { addClientOptions, type CommonOptions } from './common.js'
+
+type Values = Readonly<Record<string, unknown>>
+type Setting = { readonly key: string; readonly value: JsonValue; readonly origin: string }
+
+export function addConfig(program: Command, context: CommandContext): void {
+  const config = program.command('config').description('Show the configuration, or its JSON schema')
+  addClientOptions(config.command('show').description('Show each setting and where it comes from'))
+    .addHelpText(
+      'after',
+      `\nShows what \`silo-mesh up\` would use if it were started now with these variables. It also checks the file,
+and exits with 78 if the server would refuse it.`,
+    )
+    .action((options: CommonOptions) => show(context, options))
+  config
+    .command('schema')
+    .description(`Print the JSON schema of ${CONFIG_NAME}`)
+    .action(async () => {
+      const { configSchema } = await import('../config-schema.js')
+      context.stdout.write(`${JSON.stringify(configSchema(), undefined, 2)}\n`)
+    })
+}
+
+async function show(context: CommandContext, options: CommonOptions): Promise<void> {
+  const dataDir = await findDataDir(options.dataDir, context)
+  const { config, overrides, warnings } = await loadSettings(context, dataDir)
+  for (const warning of warnings) context.stderr.write(`warning: ${plain(warning)}\n`)
+  const effective = checkOptions(nodeOptions(dataDir, config))
+  const settings = [...settingsOf(FILE_OPTIONS, config, effective, (key) => overrides[key] ?? CONFIG_NAME)]
+  if (options.json) printJson(context.stdout, { data_dir: dataDir, settings })
+  else
+    printTable(
+      context.stdout,
+      ['key', 'value', 'from'],
+      settings.map(({ key, value, origin }) => [key, JSON.stringify(value), origin]),
+    )
+}
+
+/** Options that are neither given nor have a default are left out. */
+function* settingsOf(
+  table: Table,
+  given: Values,
+  effective: Values,
+  originOf: (key: string) => string,
+  prefix = '',
+): Iterable<Setting> {
+  for (const [name, row] of rowsInFile(table)) {
+    const key = snakeCase(name)
+    const value = given[key] ?? effective[name]
+    if (value === undefined) continue
+    if ('fields' in row)
+      yield* settingsOf(
+        row.fields,
+        value as Values,
+        effective[name] as Values,
+        () => originOf(key),
+        `${key}.`,
+      )
+    else
+      yield { key: prefix + key, value: value as JsonValue, origin: key in given ? originOf(key) : 'default' }
+  }
+}

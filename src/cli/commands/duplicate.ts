@@ -1,0 +1,54 @@
+import type { Command } from 'commander'
+import { isoTime } from '../../base/util/time-text.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson, printTable } from '../../terminal/output.js'
+import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
+
+export function addDuplicate(program: Command, context: CommandContext): void {
+  const duplicate = program.command('duplicate').description('Manage operations that took effect twice')
+  const list = duplicate.command('list').description('List operations that took effect twice')
+  addClientOptions(list).action((options: CommonOptions) => listDuplicates(context, options))
+  const resolve = duplicate
+    .command('resolve')
+    .description('Acknowledge a duplicate; no quantity changes')
+    .argument('<storage>')
+    .argument('<operation-id>')
+    .option('--world <id>', 'the storage of that name in a world; default: the shared one')
+  addClientOptions(resolve).action(
+    async (storage: string, id: string, options: CommonOptions & { readonly world?: string }) => {
+      const done = await ask(context, options, 'duplicate_resolve', {
+        storage,
+        world: options.world,
+        operation_id: id,
+      })
+      if (options.json) printJson(context.stdout, done)
+      else context.stdout.write(`${done.operation_id} is resolved; no quantity has changed\n`)
+    },
+  )
+}
+
+async function listDuplicates(context: CommandContext, options: CommonOptions): Promise<void> {
+  const duplicates = await askAll(context, options, 'duplicates', {})
+  if (options.json) return printJson(context.stdout, { duplicates })
+  if (duplicates.length === 0) {
+    context.stderr.write('no open duplicate as this server sees it\n')
+    return
+  }
+  const rows = duplicates.flatMap(({ attempts, operation_id, state, storage, world }) =>
+    attempts.map(({ made_at_ms, operation, server_id, taken_back }) => [
+      world === null ? storage : `${storage} (${world})`,
+      operation_id,
+      state,
+      server_id,
+      made_at_ms === null ? '' : isoTime(made_at_ms),
+      operation,
+      taken_back,
+    ]),
+  )
+  printTable(
+    context.stdout,
+    ['storage', 'operation id', 'state', 'server', 'made', 'operation', 'taken back'],
+    rows,
+  )
+  context.stderr.write('correct the items, then: silo-mesh duplicate resolve <storage> <operation-id>\n')
+}

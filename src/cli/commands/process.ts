@@ -1,0 +1,55 @@
+import type { Command } from 'commander'
+import { NoNodeError } from '../../admin/errors.js'
+import { OverloadedError } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson } from '../../terminal/output.js'
+import { addClientOptions, ask, type CommonOptions } from './common.js'
+
+const STOP_MS = 60_000
+const LOOK_MS = 100
+
+export function addDashboard(program: Command, context: CommandContext): void {
+  const command = program.command('dashboard').description('Print the address of the live dashboard')
+  addClientOptions(command).action(async (options: CommonOptions) => {
+    const dashboard = await ask(context, options, 'dashboard', {})
+    if (options.json) return printJson(context.stdout, dashboard)
+    context.stdout.write(`${dashboard.url}\n`)
+    context.stderr.write('Anyone with this address can read all storages and ledgers.\n')
+  })
+}
+
+export function addStop(program: Command, context: CommandContext): void {
+  addClientOptions(program.command('stop').description('End a running server cleanly, and wait for it'))
+    .addHelpText(
+      'after',
+      '\nIt has the effect of SIGTERM: the server stays a member and keeps its rights. Compare `leave`.',
+    )
+    .action((options: CommonOptions) => stop(context, options))
+}
+
+async function stop(context: CommandContext, options: CommonOptions): Promise<void> {
+  const { clock, keepProcessAlive, scheduler } = context.environment
+  const { server_id } = await ask(context, options, 'stop', {})
+  const endMs = clock.monotonicMs() + STOP_MS
+  const letProcessEnd = keepProcessAlive()
+  try {
+    // The socket closes only after the journal, so the directory is free once nothing answers.
+    while (await isRunning(context, options)) {
+      if (clock.monotonicMs() > endMs)
+        throw new OverloadedError(`${server_id} is still stopping after ${STOP_MS} ms: check its log`)
+      await pause(scheduler, LOOK_MS)
+    }
+  } finally {
+    letProcessEnd()
+  }
+  if (options.json) printJson(context.stdout, { server_id, stopped: true })
+  else context.stdout.write(`${server_id} has stopped\n`)
+}
+
+function isRunning(context: CommandContext, options: CommonOptions): Promise<boolean> {
+  return ask(context, options, 'status', {}).then(
+    () => true,
+    (error: unknown) => !(error instanceof NoNodeError),
+  )
+}

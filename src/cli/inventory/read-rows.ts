@@ -1,0 +1,169 @@
+import { CsvError, type Options, parse } from 'csv-parse/sync'
+import { isSimilar } from '../../admin/similar.js'
+import { UsageError } from '../errors.js'
+import { unprotect } from './spreadsheet-text.js'
+
+export const COLUMNS = ['storage', 'item', 'quantity', 'world'] as const
+type Column = (typeof COLUMNS)[number]
+
+/** One row as the file spells it. The world is empty for a shared storage. */
+export type RawRow = Readonly<Record<Column, string>>
+
+export interface RowSink {
+  row(line: number, row: RawRow): void
+  problem(line: number, problem: string): void
+}
+
+export interface RowSource {
+  /** Undefined for JSON lines. */
+  readonly delimiter: string | undefined
+  /** Columns that the import does not use. They are complete once `read` has returned. */
+  readonly ignored: ReadonlySet<string>
+  read(sink: RowSink): void
+}
+
+const DELIMITERS = [',', ';', '\t', '|']
+/** How many lines of titles and notes may stand above the header. */
+const HEADER_WITHIN = 50
+const ALIASES: Readonly<Record<string, Column>> = { amount: 'quantity', count: 'quantity', qty: 'quantity' }
+/** Quotes inside an unquoted field are part of an item's data. */
+const CSV: Options = {
+  relax_quotes: true,
+  relax_column_count: true,
+  trim: true,
+  record_delimiter: ['\r\n', '\n', '\r'],
+}
+
+/** Recognises the format by the content. @throws UsageError if the file has no usable header */
+export function openRows(text: string): RowSource {
+  if (/^\s*\[\s*[{\]]/.test(text))
+    throw new UsageError(
+      "this is a JSON array, and one object on each line is expected: convert it with jq -c '.[]'",
+    )
+  return /^\s*\{/.test(text) ? jsonLines(text) : csv(text)
+}
+
+function columnOf(heading: string): Column | undefined {
+  const name = heading
+    .trim()
+    .toLowerCase()
+    .replace(/[\s_-]?id$/, '')
+  return (
+    COLUMNS.find((column) => column === name) ?? (Object.hasOwn(ALIASES, name) ? ALIASES[name] : undefined)
+  )
+}
+
+/** Returns what is wrong with the names of a row's columns, if anything. */
+function objectTo(headings: readonly string[]): string | undefined {
+  const columns = headings.map(columnOf)
+  const twice = columns.find((column, index) => column && columns.indexOf(column) !== index)
+  if (twice) return `two columns give the ${twice}: remove one`
+  const missing = COLUMNS.find((column) => column !== 'world' && !columns.includes(column))
+  if (missing) return `the ${missing} is missing`
+  // Ignoring this column would put every item into the shared storages.
+  const misspelt = !columns.includes('world') && headings.find((heading) => isSimilar('world', heading))
+  return misspelt ? `the column ${JSON.stringify(misspelt)} is unknown. Did you mean world?` : undefined
+}
+
+function csv(text: string): RowSource {
+  const { delimiter, end, headings, line: headerLine } = findHeader(text)
+  const objection = objectTo(headings)
+  if (objection) throw new UsageError(`line ${headerLine}: ${objection}`)
+  const at = COLUMNS.map((column) => headings.map(columnOf).indexOf(column))
+  const ignored = new Set(headings.filter((heading) => heading !== '' && !columnOf(heading)))
+  const width = headings.findLastIndex((heading) => heading !== '') + 1
+  const read = (sink: RowSink) => {
+    let line = headerLine + 1
+    const take = (cells: string[]) => {
+      const [storage, item, quantity, world] = at.map((index) => unprotect(cells[index] ?? '')) as [
+        string,
+        string,
+        string,
+        string,
+      ]
+      const isHeader = storage === headings[at[0]!] && quantity === headings[at[2]!]
+      if (cells.findLastIndex((cell) => cell !== '') >= width)
+        sink.problem(
+          line,
+          `it has more columns than the header: put quotes around a value that contains ${JSON.stringify(delimiter)}`,
+        )
+      else if (!isHeader && cells.some((cell) => cell !== ''))
+        sink.row(line, { storage, item, quantity, world })
+      line += 1
+      for (const cell of cells) line += cell.match(/\r\n?|\n/g)?.length ?? 0
+      return null
+    }
+    try {
+      parse(text.slice(end), { ...CSV, delimiter, on_record: take })
+    } catch (error) {
+      if (!(error instanceof CsvError)) throw error
+      sink.problem(line, 'a quoted value is not closed properly, so the rest of the file cannot be read')
+    }
+  }
+  return { delimiter, ignored, read }
+}
+
+/** Finds the first line that names at least two columns, with whichever delimiter. @throws UsageError */
+function findHeader(text: string): { line: number; end: number; delimiter: string; headings: string[] } {
+  let line = 0
+  for (const { 0: content, index } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
+    if (++line > HEADER_WITHIN) break
+    for (const delimiter of DELIMITERS) {
+      const headings = cellsOf(content, delimiter)
+      if (headings.filter(columnOf).length >= 2)
+        return { line, end: index + content.length, delimiter, headings }
+    }
+  }
+  throw new UsageError(
+    `there is no header within the first ${HEADER_WITHIN} lines: one line must name the columns storage, item and quantity, and optionally world`,
+  )
+}
+
+function cellsOf(line: string, delimiter: string): string[] {
+  try {
+    return parse(line, { ...CSV, delimiter })[0] ?? []
+  } catch {
+    return []
+  }
+}
+
+function jsonLines(text: string): RowSource {
+  const ignored = new Set<string>()
+  const read = (sink: RowSink) => {
+    // Rows nearly always have the same keys, so the keys are judged only when they change.
+    let known = { keys: '', objection: objectTo([]), names: [] as (string | undefined)[] }
+    for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
+      if (content.trim() === '') continue
+      const object = objectIn(content)
+      const keys = Object.keys(object ?? {})
+      if (keys.join() !== known.keys) {
+        const names = COLUMNS.map((column) => keys.find((key) => columnOf(key) === column))
+        known = { keys: keys.join(), objection: objectTo(keys), names }
+        for (const key of keys) if (!columnOf(key)) ignored.add(key)
+      }
+      const values = known.names.map((name) => (name === undefined ? '' : (object?.[name] ?? '')))
+      const problem = object ? (known.objection ?? objectToValues(values)) : 'it is not one JSON object'
+      const [storage, item, quantity, world] = values.map(String) as [string, string, string, string]
+      if (problem) sink.problem(index + 1, problem)
+      else sink.row(index + 1, { storage, item, quantity, world })
+    }
+  }
+  return { delimiter: undefined, ignored, read }
+}
+
+function objectIn(line: string): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value = JSON.parse(line)
+    return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function objectToValues(values: readonly unknown[]): string | undefined {
+  const wrong = values.findIndex((value) => typeof value !== 'string' && !Number.isSafeInteger(value))
+  if (wrong < 0) return undefined
+  return typeof values[wrong] === 'number'
+    ? `the ${COLUMNS[wrong]} is a fraction or too large for a JSON number: write it in quotes`
+    : `the ${COLUMNS[wrong]} must be a string`
+}

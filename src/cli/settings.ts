@@ -1,0 +1,88 @@
+import * as v from 'valibot'
+import { closestName } from '../admin/similar.js'
+import { ConfigError } from '../base/model/errors.js'
+import type { Table } from '../node/config/option-table.js'
+import type { CommandContext } from '../terminal/context.js'
+import { parseHostAndPort } from './address.js'
+import { parseBackend } from './backend-flag.js'
+import { checkConfig, FILE_OPTIONS, type FileConfig } from './config-file.js'
+import { fileSchema, rowsInFile, snakeCase } from './config-keys.js'
+import { requireConfig } from './data-directory.js'
+
+const PREFIX = 'SILO_MESH_'
+
+/** The configuration with which a server runs: config.json, overridden by variables and then by flags. */
+export interface Settings {
+  readonly config: FileConfig
+  /** By top-level key, the variable or flag that overrides the file. */
+  readonly overrides: Readonly<Record<string, string>>
+  /** What the operator should be told about the file and the variables. */
+  readonly warnings: readonly string[]
+}
+
+const ROWS = rowsInFile(FILE_OPTIONS as Table).map(([name, row]) => ({
+  key: snakeCase(name),
+  variable: PREFIX + snakeCase(name).toUpperCase(),
+  schema: 'fields' in row ? fileSchema(row.fields) : row.schema,
+}))
+
+/** Overrides are never written to the file. @throws ConfigError, DiskError */
+export async function loadSettings(
+  { environment, variables }: CommandContext,
+  dataDir: string,
+  flags: { readonly http?: string | undefined } = {},
+): Promise<Settings> {
+  const warnings = misspeltVariables(variables)
+  const config: Record<string, unknown> = {
+    ...(await requireConfig(environment.disk, dataDir, (warning) => warnings.push(warning))),
+  }
+  const overrides: Record<string, string> = {}
+  for (const row of ROWS) {
+    const text = variables[row.variable]
+    if (!text) continue
+    config[row.key] = valueOf(row, text)
+    overrides[row.key] = row.variable
+  }
+  if (flags.http !== undefined) {
+    parseHostAndPort(flags.http, '--http')
+    config.http = flags.http
+    overrides.http = '--http'
+  }
+  try {
+    return { config: checkConfig(dataDir, config), overrides, warnings }
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ConfigError(`${error.message} (with ${Object.values(overrides).join(', ')})`)
+  }
+}
+
+/** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
+function valueOf({ key, schema, variable }: (typeof ROWS)[number], text: string): unknown {
+  if (!text.startsWith('{')) {
+    if (key === 'listen') return parseHostAndPort(text, variable)
+    if (key.endsWith('backend')) return parseBackend(text)
+  }
+  const readings = [...asJson(text), text, text.split(',').map((part) => part.trim())]
+  const value = readings.find((reading) => v.is(schema, reading))
+  if (value !== undefined) return value
+  // The text is not repeated, because a backend's settings may contain a password.
+  throw new ConfigError(`${variable} does not hold a value for ${key}: see \`silo-mesh init --help\``)
+}
+
+function asJson(text: string): unknown[] {
+  try {
+    return [JSON.parse(text)]
+  } catch {
+    return []
+  }
+}
+
+/** Other unknown variables pass, since platforms set some of their own for a service of this name. */
+function misspeltVariables(variables: CommandContext['variables']): string[] {
+  const known = ROWS.map(({ key }) => key.toUpperCase())
+  return Object.keys(variables).flatMap((name) => {
+    const typed = name.slice(PREFIX.length)
+    const meant = name.startsWith(PREFIX) && !known.includes(typed) && closestName(typed, known)
+    return meant ? [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`] : []
+  })
+}

@@ -1,0 +1,201 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { type NumberRules, readQuantity } from '../../src/cli/inventory/quantity-text.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { TestMesh } from '../node/mesh.js'
+import { silo, temporaryDirectory } from './harness.js'
+import { Running } from './running.js'
+import { contentsOf, eventually, serve, servedAlone, servedThree } from './served.js'
+
+async function saved(t: Test, content: string | Uint8Array): Promise<string> {
+  const path = join(await temporaryDirectory(t), 'items.csv')
+  writeFileSync(path, content)
+  return path
+}
+
+t.test('quantities are read as spreadsheets write them, and never guessed', async (t) => {
+  const read = (text: string, rules: Partial<NumberRules> = {}, scale?: number) =>
+    readQuantity(text, { mark: undefined, doubtsComma: false, decimals: false, ...rules }, scale)
+  for (const text of [
+    '1000',
+    '1,000',
+    '1000.0',
+    '1000,00',
+    '1,000.00',
+    '1.000,00',
+    '1 000',
+    '1\u202f000',
+    "1'000",
+    '+01000',
+  ])
+    t.equal(read(text), '1000', text)
+  t.equal(read('1.000.000'), '1000000')
+  t.equal(read('1.000', { mark: ',' }), '1000')
+  t.equal(read('1.000', { mark: '.' }), '1')
+  t.equal(read('12.3', { decimals: true }, 2), '1230')
+  t.equal(read('12', { decimals: true }, 2), '1200')
+  t.equal(read('12', {}, 2), '12')
+  t.throws(() => read('1.000'), /--decimal-mark/)
+  t.throws(() => read('1,000', { doubtsComma: true }), /--decimal-mark/)
+  t.throws(() => read('12.00', {}, 2), /--decimals/)
+  t.throws(() => read('1.5'), /not a whole number/)
+  t.throws(() => read('1,00,0'), /not a number/)
+  t.throws(() => read('1.2E+15'), /exponent/)
+  t.throws(() => read('-3'), /negative/)
+})
+
+t.test('the same rows are the same import, however the file was saved', async (t) => {
+  const a = await servedAlone(t, { worlds: ['Höhle'] })
+  const plain = 'storage,item,quantity,world\nvault,diamond,1000,\nchest,dirt,64,Höhle\n'
+  const { id } = await a.json(['storage', 'import', await saved(t, plain), '--dry-run'])
+  t.same(contentsOf(a.node), [], 'a dry run changes nothing')
+  for (const [index, content] of [
+    plain,
+    '\ufeffInventory of 2026\r\n\r\nWorld;QUANTITY; Item ;Storage;note\r\n;1000;diamond;vault;x\r\n;;;;\r\nHöhle;64,0;dirt;chest;\r\n',
+    Buffer.from(
+      '\ufeffstorage\titem\tquantity\tworld\rvault\tdiamond\t1,000\rchest\tdirt\t64.0\tHöhle',
+      'utf16le',
+    ),
+    '{"storage":"vault","item":"diamond","quantity":1000,"world":null}\n\n{"Storage":"chest","item":"dirt","quantity":"64","world":"Höhle"}',
+  ].entries())
+    t.match(await a.json(['storage', 'import', await saved(t, content)]), {
+      id,
+      rows: 2,
+      rows_added: index === 0 ? 2 : 0,
+    })
+  const latin = await saved(t, Buffer.from(plain, 'latin1'))
+  t.match(await a.run(['storage', 'import', latin]), { exitCode: 64, stderr: /line 3 is not UTF-8/ })
+  t.match(await a.json(['storage', 'import', latin, '--encoding', 'windows-1252']), { id, rows_added: 0 })
+  t.equal(a.node.storage('vault').quantity('diamond'), 1000n)
+  for (const rows_added of [2, 0])
+    t.match(await a.json(['storage', 'import', await saved(t, plain), '--again', 'june']), { rows_added })
+  t.equal(a.node.storage('chest', { world: 'Höhle' }).quantity('dirt'), 128n)
+  t.match(await a.run(['ledger']), { stdout: new RegExp(`deposit .* 1000 +import:${id.slice(0, 12)}`) })
+})
+
+t.test('every bad line is named, and nothing is imported', async (t) => {
+  const a = await servedAlone(t)
+  const lines = [
+    'Title',
+    'storage,item,quantity,world',
+    'ok,dirt,1',
+    '"two\nlines",dirt,1',
+    '',
+    'a,dirt,1.5',
+    'a,di rt,1',
+    'a,dirt,1,end',
+    'a,dirt,1,,000',
+    '"a,dirt,1',
+  ]
+  const { problems } = await a.json(['storage', 'import', await saved(t, lines.join('\n'))])
+  t.same(
+    problems.map(({ line }: { line: number }) => line),
+    [4, 7, 8, 9, 10, 11],
+  )
+  for (const [content, stderr] of [
+    ['a,dirt,1\n', /no header/],
+    ['storage,item,quantity,wrold\na,dirt,1,end', /Did you mean world/],
+    ['storage,item,count,quantity\n', /two columns give the quantity/],
+    ['{"storage":"a","item":"dirt","quantity":9007199254740993}', /line 1: .* write it in quotes/],
+  ] as const)
+    t.match(await a.run(['storage', 'import', await saved(t, content)]), { exitCode: 64, stderr })
+  t.same(contentsOf(a.node), [])
+})
+
+t.test('importing an export gives the same items, and a spreadsheet sees only text', async (t) => {
+  const from = await servedAlone(t, { worlds: ['=end'] })
+  for (const name of [
+    '=1+1',
+    "'=1+1",
+    "'tis",
+    '@a',
+    '007',
+    '1-2',
+    ' padded ',
+    'a,"b";=c',
+    'TRUE',
+    '世界\u200d',
+    'storage',
+  ])
+    from.node.storage(name).deposit('dirt', 3)
+  const vault = from.node.storage('vault', { world: '=end' })
+  vault.deposit('gold_ingot', 10n ** 30n + 1n)
+  vault.deposit({ id: 'book', components: { text: 'a "b",\n\\c\u202e'.repeat(300) } }, 2)
+  for (const name of ['all.csv', 'all.jsonl']) {
+    const path = join(await temporaryDirectory(t), name)
+    t.match(await from.run(['storage', 'export', '-o', path]), { exitCode: 0, stderr: /exported 13 rows/ })
+    const to = await servedAlone(t, { worlds: ['=end'] })
+    t.match(await to.run(['storage', 'import', path]), { exitCode: 0 })
+    t.same(contentsOf(to.node), contentsOf(from.node), name)
+    const format = name.split('.')[1]!
+    t.equal((await from.run(['storage', 'export', '--format', format])).stdout, readFileSync(path, 'utf8'))
+  }
+  t.equal(
+    (await from.run(['storage', 'export', '=1+1', '007'])).stdout,
+    "\ufeffstorage,item,quantity,world\n'=1+1,minecraft:dirt,3,\n'007,minecraft:dirt,3,\n",
+  )
+  t.match(await from.run(['storage', 'export', '--world', '=end']), {
+    stdout: /gold_ingot,'10{29}1,'=end/,
+    stderr: /2 rows/,
+  })
+  t.match(await from.run(['storage', 'export', 'valt']), { exitCode: 77, stderr: /Did you mean vault/ })
+})
+
+t.test('an import whose server is killed halfway takes effect once', async (t) => {
+  const rows = Array.from(
+    { length: 30_000 },
+    (_, index) => `player-${index % 1000},item_${Math.floor(index / 1000)},${1 + (index % 64)}`,
+  )
+  const path = await saved(t, `storage,item,quantity\n${rows.join('\n')}`)
+  const words = ['--data-dir', await temporaryDirectory(t)]
+  await silo(['init', '-c', 'sky', '-s', 'a', '-l', '127.0.0.1:0', ...words])
+  const first = new Running(t, ['up', '--json', ...words])
+  await first.next()
+  const importing = silo(['storage', 'import', path, ...words])
+  await eventually(
+    async () => JSON.parse((await silo(['status', '--json', ...words])).stdout).partitions[0].entries > 1_000,
+  )
+  first.child.kill('SIGKILL')
+  t.match(await importing, { exitCode: 69, stderr: /Repeat the same command/ })
+  await first.exit
+
+  await new Running(t, ['up', '--json', ...words]).next()
+  t.match(await silo(['storage', 'import', path, ...words]), {
+    exitCode: 0,
+    stdout: /the other \d+ were imported before/,
+  })
+  const exported = (await silo(['storage', 'export', ...words])).stdout.trim().split('\n').slice(1)
+  t.same(exported.sort(), rows.map((row) => `${row.replace(',', ',minecraft:')},`).sort())
+})
+
+t.test('an import is remembered by other servers, and for much longer than operation ids', async (t) => {
+  const path = await saved(t, 'storage,item,quantity\nvault,diamond,5\n')
+  const { a, b, c } = await servedThree(t)
+  t.match(await a.json(['storage', 'import', path, '--timeout-ms', '60000']), { rows_added: 1 })
+  t.match(await b.json(['storage', 'import', path, '--timeout-ms', '60000']), { rows_added: 0 })
+  await c.node.stop()
+  t.match(await b.run(['storage', 'import', path, '--timeout-ms', '200']), {
+    exitCode: 75,
+    stderr: /pass --local/,
+  })
+  t.match(await b.json(['storage', 'import', path, '--local']), { rows_added: 0 })
+
+  const real = createRealEnvironment()
+  let skippedMs = 0
+  const clock = {
+    wallMs: () => real.clock.wallMs() + skippedMs,
+    monotonicMs: () => real.clock.monotonicMs() + skippedMs,
+  }
+  const options = { environment: { ...real, clock }, operationRetentionMs: 60_000, retentionMs: 500 }
+  const alone = await serve(await new TestMesh(t).start('alone', options))
+  const vault = alone.node.storage('vault')
+  await vault.deposit('dirt', 1, { operationId: 'ordinary' }).durable
+  t.match(await alone.json(['storage', 'import', path]), { rows_added: 1 })
+  skippedMs = 8 * 24 * 3_600_000
+  await eventually(
+    () => vault.deposit('dirt', 1, { operationId: 'ordinary' }) && vault.quantity('dirt') === 2n,
+  )
+  t.match(await alone.json(['storage', 'import', path]), { rows_added: 0 })
+  t.equal(vault.quantity('diamond'), 5n)
+})

@@ -1,0 +1,71 @@
+import type { Test } from 'tap'
+import { type AdminServer, serveAdmin } from '../../src/admin.js'
+import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
+import { RAFT, TestMesh, until } from '../node/mesh.js'
+import { type Ran, type RunOptions, silo } from './harness.js'
+
+/** An embedded node that operators can reach. */
+export interface Served {
+  readonly node: MeshNode
+  readonly admin: AdminServer
+  readonly dataDir: string
+  run(words: readonly string[], options?: RunOptions): Promise<Ran>
+  // biome-ignore lint/suspicious/noExplicitAny: tests look into the answers freely
+  json(words: readonly string[]): Promise<any>
+}
+
+export async function serve(node: MeshNode): Promise<Served> {
+  const dataDir = coreOf(node).config.dataDir!
+  const admin = await serveAdmin(node, { http: '127.0.0.1:0' })
+  const run: Served['run'] = (words, options) => silo([...words, '--data-dir', dataDir], options)
+  const json: Served['json'] = async (words) => {
+    const { stderr, stdout } = await run([...words, '--json'])
+    if (stdout === '') throw new Error(`${words.join(' ')}: ${stderr}`)
+    return JSON.parse(stdout)
+  }
+  return { node, admin, dataDir, run, json }
+}
+
+export async function servedAlone(t: Test, options: Partial<MeshNodeOptions> = {}): Promise<Served> {
+  const node = await new TestMesh(t).start('a', { found: true, raft: RAFT, ledger: {}, ...options })
+  await until(() => node.raft.view()?.role === 'leader')
+  return serve(node)
+}
+
+/** Three voters with ledgers. `options` gives further options for each name. */
+export async function servedThree(
+  t: Test,
+  options: (name: string) => Partial<MeshNodeOptions> = () => ({}),
+): Promise<{ a: Served; b: Served; c: Served; mesh: TestMesh }> {
+  const mesh = new TestMesh(t)
+  const of = (name: string) => ({ raft: { ...RAFT, electionMs: 600 }, ledger: {}, ...options(name) })
+  const { a, b, c } = await mesh.linked({ a: { found: true, ...of('a') }, b: of('b'), c: of('c') })
+  await eventually(() =>
+    [a, b, c].every((node) => node.raft.view()?.peers.filter(({ voter }) => voter).length === 3),
+  )
+  return { a: await serve(a), b: await serve(b), c: await serve(c), mesh }
+}
+
+/** Polls until the result is truthy, with a limit that suits a loaded machine. */
+export async function eventually<Value>(look: () => Value | Promise<Value>): Promise<NonNullable<Value>> {
+  const endMs = performance.now() + 90_000
+  for (;;) {
+    const value = await look()
+    if (value) return value
+    if (performance.now() > endMs) throw new Error(`it never held: ${look}`)
+    await new Promise((resolve) => setTimeout(resolve, 50))
+  }
+}
+
+/** Every item of a node, as sorted lines. */
+export function contentsOf(node: MeshNode): string[] {
+  return node
+    .storageIds()
+    .flatMap(({ id, world }) =>
+      [...node.storage(id, world === undefined ? {} : { world }).items()].map(({ item, quantity }) =>
+        JSON.stringify([id, world, node.item(item).text, `${quantity}`]),
+      ),
+    )
+    .sort()
+}
