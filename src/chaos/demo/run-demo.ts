@@ -27,24 +27,36 @@ export interface DemoOptions {
   readonly backend?: string
   /** Whether to keep the directory with the data and the witness logs. */
   readonly keep: boolean
+  /** Whether one server serves the dashboard. All then keep a ledger, for its history. */
+  readonly dashboard?: boolean
 }
 
 /** Plays the demo on the chaos harness. @throws ProcessFailure, or AbortedError on Ctrl-C */
 export async function runDemo(context: CommandContext, options: DemoOptions): Promise<DemoResult> {
   context.stderr.write(`items and drop chances: ${LOOT_DATA_SOURCE}; seed ${options.seed}\n`)
   try {
-    return await onStage(context, CAST, options, play)
+    const { dashboard = false } = options
+    const announce = (url: string) => context.stderr.write(`\nopen the dashboard: ${url}\n\n`)
+    return await onStage(context, CAST, { ...options, ledger: dashboard }, (stage) =>
+      play(stage, dashboard ? announce : undefined),
+    )
   } catch (error) {
     // A backend that cannot start fails the demo with its own error. CHAOS_INPUT has the exit code of `chaos`.
     throw error instanceof ChaosInputError ? (error.cause ?? error) : error
   }
 }
 
-async function play(stage: Stage): Promise<DemoResult> {
+async function play(stage: Stage, onDashboard: ((url: string) => void) | undefined): Promise<DemoResult> {
   const { options, progress } = stage
   const where = options.backend ? ` on ${options.backend}, with no link between them` : ''
   await progress.step(`three servers start${where}: ${CAST.servers.join(', ')}`, () => stage.open())
-  const counts = await playDemo(new MeshChaos(stage), stage)
+  // The demo kills the leader, which is usually the first server. Should it be this one, the same port is opened again.
+  const host = CAST.servers.at(-1)!
+  const serve = (port: number) => stage.server(host).calling<DemoMethods>().call('dashboard', { port })
+  const url = onDashboard && (await serve(0))
+  if (url) onDashboard(url)
+  const onRestart = async (server: string) => url && server === host && serve(Number(new URL(url).port))
+  const counts = await playDemo(new MeshChaos(stage), stage, onRestart)
   const rested = await progress.step('the players rest', () => rest(stage))
   return progress.step('all servers compare what they have', async () => {
     const ending = await converge(stage, rested)

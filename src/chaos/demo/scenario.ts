@@ -19,7 +19,11 @@ export interface DemoCounts {
 }
 
 /** The demo's chaos script. It also uses the stage, to narrate its steps and to reach the game on each server. */
-export async function playDemo(chaos: Chaos, stage: Stage): Promise<DemoCounts> {
+export async function playDemo(
+  chaos: Chaos,
+  stage: Stage,
+  onRestart: (server: string) => Promise<unknown>,
+): Promise<DemoCounts> {
   const { progress, backend, options } = stage
   const game = (name: string) => stage.server(name).calling<DemoMethods>()
   const disturb = async (fault: Fault, title: string, afterwards: string) => {
@@ -66,6 +70,7 @@ export async function playDemo(chaos: Chaos, stage: Stage): Promise<DemoCounts> 
   )
   await progress.step(`${victim} is started again from its data directory and plays at once`, async () => {
     await restart()
+    await onRestart(victim)
     await chaos.play(0.25)
   })
 

@@ -18,6 +18,8 @@ export type DemoMethods = {
   readonly rename: { params: { readonly from: string; readonly to: string }; result: boolean }
   /** Counts the transfers that have no owner, and this server's transfers that still have items to move. */
   readonly busyTransfers: { params: undefined; result: number }
+  /** Serves the dashboard on that port, and returns its address. */
+  readonly dashboard: { params: { readonly port: number }; result: string }
   readonly audit: { params: undefined; result: readonly AuditRow[] }
 }
 
@@ -66,6 +68,10 @@ function handlersOf(running: () => DemoWorkload): Handlers<DemoMethods> {
       return runs.filter(
         ({ owner, progress }) => owner === undefined || (progress && progress.state !== 'idle'),
       ).length
+    },
+    dashboard: async ({ port }) => {
+      const { serveAdmin } = await import('../../admin/serve-admin.js')
+      return (await serveAdmin(running().node, { http: `127.0.0.1:${port}` })).dashboardUrl!
     },
     audit: async () => {
       const rows: AuditRow[] = []

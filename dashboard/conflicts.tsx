@@ -1,0 +1,77 @@
+import type { JSX } from 'preact'
+import { type Given, usePoll } from './api.js'
+import { count, Loaded, Name, StorageLink, Table, time } from './parts.js'
+
+type Cases = Given<'attention'>['conflicts']
+
+export function ConflictsView(): JSX.Element {
+  return (
+    <Loaded polled={usePoll<Given<'attention'>>('attention', {}, 2_000)}>
+      {({ compensations, conflicts, duplicates }) => (
+        <>
+          <Withdrawals title="Conflicts" cases={conflicts} command="conflict resolve" />
+          <Withdrawals title="Compensations" cases={compensations} command="compensation acknowledge" />
+          <section class="wide">
+            <h2>
+              Duplicates <span class="dim">{count(duplicates.total)}</span>
+            </h2>
+            <Table
+              label="Duplicates"
+              rows={duplicates.entries}
+              empty="No operation has taken effect twice."
+              columns={[
+                ['Storage', (row) => <StorageLink {...row} />],
+                ['Operation id', ({ operation_id }) => <Name text={operation_id} />],
+                ['State', ({ state }) => state],
+                [
+                  'Attempts',
+                  ({ attempts }) => (
+                    <Name
+                      text={attempts.map((each) => `${each.operation} on ${each.server_id}`).join('; ')}
+                    />
+                  ),
+                ],
+              ]}
+            />
+          </section>
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+function Withdrawals({
+  cases,
+  command,
+  title,
+}: {
+  readonly title: string
+  readonly cases: Cases
+  readonly command: string
+}): JSX.Element {
+  return (
+    <section class="wide">
+      <h2>
+        {title} <span class="dim">{count(cases.total)} on this server</span>
+      </h2>
+      <Table
+        label={title}
+        rows={cases.entries}
+        empty="None is open."
+        columns={[
+          ['Made', ({ made_at_ms }) => time(made_at_ms)],
+          ['Who', ({ by }) => <Name text={by} />],
+          ['Amount', ({ amount }) => count(amount), 'number'],
+          ['Item', ({ item }) => <Name text={item} />],
+          ['Storage', ({ storage }) => <Name text={storage} />],
+          ['Id', ({ id }) => <code>{id}</code>],
+        ]}
+      />
+      {cases.total > 0 && (
+        <p class="dim">
+          Close each with <code>silo-mesh {command}</code>.
+        </p>
+      )}
+    </section>
+  )
+}

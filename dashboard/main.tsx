@@ -1,0 +1,109 @@
+import { type JSX, render } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { AnchorsView } from './anchors.js'
+import { type Given, type Polled, takeToken, usePoll } from './api.js'
+import { ConflictsView } from './conflicts.js'
+import { HistoryView } from './history.js'
+import { OverviewView, type Sample } from './overview.js'
+import { link, Message } from './parts.js'
+import { StoragesView } from './storages.js'
+
+const VIEWS = {
+  overview: 'Overview',
+  storages: 'Storages',
+  history: 'History',
+  conflicts: 'Conflicts',
+  anchors: 'Anchors',
+}
+const VERDICTS = { healthy: 'Healthy', warning: 'Warning', failure: 'Failure' }
+/** Five minutes of charts. */
+const SAMPLES_KEPT = 300
+
+function App(): JSX.Element {
+  const read = () => ({ hasToken: takeToken() !== null, place: new URLSearchParams(location.hash.slice(1)) })
+  const [{ hasToken, place }, setAddress] = useState(read)
+  useEffect(() => {
+    addEventListener('hashchange', () => {
+      setAddress(read())
+      scrollTo(0, 0)
+    })
+  }, [])
+  if (hasToken) return <Dashboard place={place} />
+  return (
+    <header>
+      <h1>silo-mesh</h1>
+      <p>
+        This page needs a token. Open the address that <code>silo-mesh dashboard</code> prints.
+      </p>
+    </header>
+  )
+}
+
+function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element {
+  const polled = usePoll<Given<'overview'>>('overview', {}, 1_000)
+  const overview = polled.answer
+  const [samples, setSamples] = useState<readonly Sample[]>([])
+  useEffect(() => {
+    if (overview)
+      setSamples((before) => [...before.slice(1 - SAMPLES_KEPT), { wallMs: Date.now(), overview }])
+    document.title = overview ? `${VERDICTS[overview.verdict]} · ${overview.cluster_id}` : 'silo-mesh'
+  }, [overview])
+  const view = Object.keys(VIEWS).find((name) => name === place.get('view')) ?? 'overview'
+  return (
+    <>
+      <header>
+        <h1>
+          {overview?.cluster_id ?? 'silo-mesh'}{' '}
+          <span class="dim">{overview && `as ${overview.server_id} sees it`}</span>
+        </h1>
+        <nav>
+          {Object.entries(VIEWS).map(([name, title]) => (
+            <a key={name} href={link({ view: name })} aria-current={name === view ? 'page' : undefined}>
+              {title}
+            </a>
+          ))}
+        </nav>
+      </header>
+      <main>
+        <Verdict polled={polled} />
+        {view === 'overview' && overview && <OverviewView overview={overview} samples={samples} />}
+        {view === 'storages' && <StoragesView place={place} />}
+        {view === 'history' && <HistoryView key={place.toString()} place={place} />}
+        {view === 'conflicts' && <ConflictsView />}
+        {view === 'anchors' && <AnchorsView />}
+      </main>
+    </>
+  )
+}
+
+function Verdict({
+  polled: { answer, problem },
+}: {
+  readonly polled: Polled<Given<'overview'>>
+}): JSX.Element {
+  const title = answer ? VERDICTS[answer.verdict] : problem ? 'No data' : 'Loading…'
+  return (
+    <section id="verdict" class={`wide ${answer?.verdict ?? (problem ? 'failure' : 'dim')}`}>
+      <h2 aria-live="polite">{title}</h2>
+      <ul>
+        {problem && (
+          <li>
+            <Message text={problem} />
+          </li>
+        )}
+        {answer?.findings.map(({ message, remedy, severity }) => (
+          <li key={message}>
+            <strong class={severity}>
+              <Message text={message} />.
+            </strong>{' '}
+            <span class="dim">
+              <Message text={remedy} />
+            </span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}
+
+render(<App />, document.body)

@@ -1,0 +1,107 @@
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { type Given, usePoll } from './api.js'
+import { count, Loaded, link, Name, Pager, Search, StorageLink, Table, usePages } from './parts.js'
+
+export function StoragesView({ place }: { readonly place: URLSearchParams }): JSX.Element {
+  const [search, setSearch] = useState('')
+  const pages = usePages()
+  const polled = usePoll<Given<'storages_page'>>('storage-pages', { search, after: pages.after }, 2_000)
+  const [storage, world] = [place.get('storage'), place.get('world')]
+  const change = (text: string) => {
+    setSearch(text)
+    pages.go([])
+  }
+  return (
+    <>
+      {storage !== null && <StorageItems key={`${storage}\n${world}`} storage={storage} world={world} />}
+      <section class="wide">
+        <h2>
+          Storages <span class="dim">{polled.answer && count(polled.answer.total)}</span>
+        </h2>
+        <div class="controls">
+          <Search label="Search storages" value={search} onChange={change} />
+        </div>
+        <Loaded polled={polled}>
+          {({ next, storages }) => (
+            <>
+              <Table
+                label="Storages"
+                rows={storages}
+                empty={
+                  search
+                    ? 'No storage has such a name.'
+                    : 'There is no storage yet. The first deposit makes one.'
+                }
+                columns={[
+                  ['Storage', (row) => <StorageLink {...row} />],
+                  ['Kinds', ({ kinds }) => count(kinds), 'number'],
+                  ['Items', ({ quantity }) => count(quantity), 'number'],
+                ]}
+              />
+              <Pager next={next} pages={pages} />
+            </>
+          )}
+        </Loaded>
+      </section>
+    </>
+  )
+}
+
+function StorageItems({
+  storage,
+  world,
+}: {
+  readonly storage: string
+  readonly world: string | null
+}): JSX.Element {
+  const [search, setSearch] = useState('')
+  const pages = usePages()
+  const path = `storages/${encodeURIComponent(storage)}/rights`
+  const polled = usePoll<Given<'storage_rights'>>(path, { world, search, after: pages.after }, 1_000)
+  const change = (text: string) => {
+    setSearch(text)
+    pages.go([])
+  }
+  return (
+    <section class="wide">
+      <h2>
+        <Name text={world ? `${storage} (${world})` : storage} />{' '}
+        <a class="dim" href={link({ view: 'history', storage })}>
+          history
+        </a>
+      </h2>
+      <div class="controls">
+        <Search label="Search items" value={search} onChange={change} />
+      </div>
+      <Loaded polled={polled}>
+        {({ items, next }) => (
+          <>
+            <Table
+              label="Items"
+              rows={items}
+              empty="No such items."
+              columns={[
+                [
+                  'Item',
+                  ({ item }) => (
+                    <a href={link({ view: 'history', storage, item })}>
+                      <Name text={item} />
+                    </a>
+                  ),
+                ],
+                [
+                  'Rights held by',
+                  ({ rights }) =>
+                    rights.map((held) => `${held.server_id} ${count(held.quantity)}`).join(' · '),
+                ],
+                ['Quantity', ({ quantity }) => count(quantity), 'number'],
+              ]}
+            />
+            <Pager next={next} pages={pages} />
+          </>
+        )}
+      </Loaded>
+    </section>
+  )
+}
