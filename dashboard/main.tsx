@@ -65,7 +65,7 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
         </nav>
       </header>
       <main>
-        <Verdict polled={polled} />
+        <Verdict polled={polled} isBrief={view !== 'overview'} />
         {view === 'overview' && overview && <OverviewView overview={overview} samples={samples} />}
         {view === 'storages' && <StoragesView place={place} />}
         {view === 'history' && <HistoryView key={place.toString()} place={place} />}
@@ -76,11 +76,11 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
   )
 }
 
-function Verdict({
-  polled: { answer, problem },
-}: {
+function Verdict(props: {
   readonly polled: Polled<Given<'overview'>>
+  readonly isBrief: boolean
 }): JSX.Element {
+  const { answer, problem } = props.polled
   const title = answer ? VERDICTS[answer.verdict] : problem ? 'No data' : 'Loading…'
   return (
     <section id="verdict" class={`wide ${answer?.verdict ?? (problem ? 'failure' : 'dim')}`}>
@@ -91,14 +91,16 @@ function Verdict({
             <Message text={problem} />
           </li>
         )}
-        {answer?.findings.map(({ message, remedy, severity }) => (
+        {answer?.findings.slice(0, props.isBrief ? 1 : undefined).map(({ message, remedy, severity }) => (
           <li key={message}>
             <strong class={severity}>
               <Message text={message} />.
             </strong>{' '}
-            <span class="dim">
-              <Message text={remedy} />
-            </span>
+            {!props.isBrief && (
+              <span class="dim">
+                <Message text={remedy} />
+              </span>
+            )}
           </li>
         ))}
       </ul>

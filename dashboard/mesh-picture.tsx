@@ -10,8 +10,8 @@ const HEIGHT = 270
 /** In a larger mesh the open links of other servers would hide the ones that matter. */
 const ALL_LINKS_UP_TO = 12
 
-export const isAway = ({ self, status }: Server): boolean =>
-  !self && status !== 'alive' && status !== 'suspect'
+export const toneOf = ({ away, status }: Server): string =>
+  away ? 'failure' : status === 'suspect' ? 'warning' : 'healthy'
 
 /** A server reports its links only to its neighbours, so a link between two others can be unknown. */
 function stateOf(one: Server, other: Server): LinkState {
@@ -42,8 +42,8 @@ export function MeshPicture({ overview: { leader, servers } }: { readonly overvi
     .filter(({ state }) => state === 'cut')
     .map(({ from, to }) => `${from.server.server_id} – ${to.server.server_id}`)
   const names = (away: boolean) =>
-    servers.flatMap((server) => (isAway(server) === away ? [server.server_id] : [])).join(', ')
-  const summary = servers.some(isAway)
+    servers.flatMap((server) => (server.away === away ? [server.server_id] : [])).join(', ')
+  const summary = servers.some(({ away }) => away)
     ? `Split: ${names(false)} cannot reach ${names(true)}.`
     : cut.length > 0
       ? `No link: ${cut.slice(0, 6).join(', ')}${cut.length > 6 ? ' and more' : ''}. Other servers relay their writes.`
@@ -70,13 +70,10 @@ export function MeshPicture({ overview: { leader, servers } }: { readonly overvi
             lag && lag.ms >= 1000 && `${Math.round(lag.ms / 1000)} s behind`,
           ]
           return (
-            <g
-              key={server_id}
-              class={isAway(server) ? 'failure' : status === 'suspect' ? 'warning' : 'healthy'}
-            >
+            <g key={server_id} class={toneOf(server)}>
               <circle cx={x} cy={y} r={16} />
               <text x={x} y={y + 4.5}>
-                {isAway(server) ? '✕' : server_id === leader ? '★' : ''}
+                {server.away ? '✕' : server_id === leader ? '★' : ''}
               </text>
               <text x={x} y={y + (isAbove ? -38 : 34)}>
                 {server_id}

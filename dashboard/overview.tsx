@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import type { Given } from './api.js'
-import { isAway, MeshPicture } from './mesh-picture.js'
+import { MeshPicture, toneOf } from './mesh-picture.js'
 import { count, Table } from './parts.js'
 import { RateChart } from './rate-chart.js'
 
@@ -38,14 +38,10 @@ export function OverviewView({
           rows={servers}
           empty="No server has announced itself yet."
           columns={[
-            ['Server', ({ server_id }) => server_id],
+            ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
             [
               'Status',
-              (server) => (
-                <span class={isAway(server) ? 'failure' : 'healthy'}>
-                  {server.self ? 'this server' : server.status}
-                </span>
-              ),
+              (server) => <span class={toneOf(server)}>{server.self ? 'this server' : server.status}</span>,
             ],
             [
               'Lag',
@@ -83,7 +79,7 @@ export function OverviewView({
         <RateChart
           label="Writes per second"
           readings={readings(({ writes }) =>
-            Object.fromEntries(writes.map((each) => [each.server_id, each.count])),
+            Object.fromEntries(writes.map((each) => [each.server_id, each.count]).sort()),
           )}
         />
       </section>

@@ -30,6 +30,8 @@ export function RateChart({
       label: name,
       stroke: COLOURS[index % COLOURS.length]!,
       width: 2,
+      // Without a cursor the legend shows the latest value.
+      value: (chart: uPlot, at: number | null, series: number) => at ?? chart.data[series]?.at(-1) ?? '–',
       points: { show: false },
     }))
     const scales: uPlot.Scales = { y: { range: (_, __, most) => [0, Math.max(1, 1.1 * most)] } }
@@ -39,7 +41,7 @@ export function RateChart({
       AXIS,
     ]
     const made = new uPlot(
-      { ...size(), series: [{ value: (_, at) => (at ? clockTime(at) : '--') }, ...series], axes, scales },
+      { ...size(), series: [{ value: (_, at) => (at ? clockTime(at) : 'now') }, ...series], axes, scales },
       [[]],
       element,
     )

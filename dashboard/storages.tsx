@@ -93,7 +93,13 @@ function StorageItems({
                 [
                   'Rights held by',
                   ({ rights }) =>
-                    rights.map((held) => `${held.server_id} ${count(held.quantity)}`).join(' · '),
+                    rights
+                      .map((held) =>
+                        held.quantity.startsWith('-')
+                          ? `${held.server_id} owes ${count(held.quantity.slice(1))}`
+                          : `${held.server_id}: ${count(held.quantity)}`,
+                      )
+                      .join(' · '),
                 ],
                 ['Quantity', ({ quantity }) => count(quantity), 'number'],
               ]}

@@ -40,7 +40,7 @@ export async function loadSettings(
   for (const row of ROWS) {
     const text = variables[row.variable]
     if (!text) continue
-    config[row.key] = valueOf(row, text)
+    config[row.key] = readVariable(row, text)
     overrides[row.key] = row.variable
   }
   if (flags.http !== undefined) {
@@ -57,7 +57,7 @@ export async function loadSettings(
 }
 
 /** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
-function valueOf({ key, schema, variable }: (typeof ROWS)[number], text: string): unknown {
+function readVariable({ key, schema, variable }: (typeof ROWS)[number], text: string): unknown {
   if (!text.startsWith('{')) {
     if (key === 'listen') return parseHostAndPort(text, variable)
     if (key.endsWith('backend')) return parseBackend(text)

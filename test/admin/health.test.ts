@@ -42,7 +42,8 @@ const dead = { status: 'dead' }
 const away = { name: 'redis', connected: false }
 const CASES: [given: Record<string, unknown>, found: string][] = [
   [{}, ''],
-  [{ b: { status: 'suspect' } }, ''],
+  [{ b: { status: 'suspect', linked: true } }, ''],
+  [{ b: { status: 'suspect', linked: false } }, 'warning members'],
   [{ b: dead }, 'warning members'],
   [{ b: dead, c: { status: 'left' } }, 'failure majority, warning members, warning members'],
   [{ b: dead, raft: { leader: 'a', peers: voters('a', 'b') } }, 'failure majority, warning members'],

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { MeshNode } from '../../src/index.js'
@@ -158,10 +158,10 @@ t.test('secrets and tokens work as people paste them', async (t) => {
 })
 
 const PROGRAM = `${JSON.stringify(process.execPath)} ${JSON.stringify(join(ROOT, 'bin/silo-mesh.js'))}`
-const BASH_COMPLETION = '/usr/share/bash-completion/bash_completion'
-/** Each asks for the completions of `silo-mesh storage im`. Zsh offers them only inside its editor, so its helpers are replaced. */
+/** Each asks for the completions of `silo-mesh storage im`. Helpers that need an interactive shell are replaced. */
 const SHELLS = {
-  bash: `source ${BASH_COMPLETION}; source <(silo-mesh completion bash); COMP_LINE='silo-mesh storage im'; COMP_POINT=20
+  bash: `_get_comp_words_by_ref() { cur=im prev=storage cword=2 words=(silo-mesh storage im); }
+    source <(silo-mesh completion bash); COMP_LINE='silo-mesh storage im'; COMP_POINT=20
     COMP_WORDS=(silo-mesh storage im); COMP_CWORD=2; $(complete -p silo-mesh | awk '{print $(NF-1)}'); echo "$COMPREPLY"`,
   zsh: `compdef() { completer=$1 }; _describe() { print -l $completions }; source <(silo-mesh completion zsh)
     words=(silo-mesh storage im); CURRENT=3; $completer`,
@@ -169,11 +169,10 @@ const SHELLS = {
 }
 
 for (const [shell, script] of Object.entries(SHELLS)) {
-  const isMissing =
-    spawnSync(shell, ['--version']).error || (shell === 'bash' && !existsSync(BASH_COMPLETION))
+  const isMissing = spawnSync(shell, ['--version']).error
   t.test(
     `${shell} completes a command`,
-    { skip: isMissing ? `service missing: ${shell} with completion` : false },
+    { skip: isMissing ? `service missing: ${shell} is not installed` : false },
     async (t) => {
       const directory = await temporaryDirectory(t)
       writeFileSync(join(directory, 'silo-mesh'), `#!/bin/sh\nexec ${PROGRAM} "$@"\n`, { mode: 0o755 })

@@ -68,9 +68,9 @@ t.test(
     await page.getByLabel('Search storages').fill('ST-17')
     await page.getByRole('heading', { name: 'Storages 1', exact: true }).waitFor()
     await page.getByRole('link', { name: 'chest-17' }).press('Enter')
-    await row('Items', /dirt\s*a 17\s*17/)
+    await row('Items', /dirt\s*a: 17\s*17/)
     c.node.storage('chest-17').deposit('diamond', 1_234, { by: 'player:Steve' })
-    await row('Items', /diamond\s*c 1,234\s*1,234/)
+    await row('Items', /diamond\s*c: 1,234\s*1,234/)
 
     await open('History')
     await row('History', MARKUP)

@@ -4,6 +4,7 @@ import { callHost } from '../../base/util/host-callback.js'
 import { coreOf } from '../../node/internals.js'
 import type { HealthFacts } from '../../node/status/health-facts.js'
 import type { Handlers } from '../handler.js'
+import { isAway } from '../health/checks.js'
 import { judge } from '../health/verdict.js'
 import type { healthRoutes } from '../routes/health.js'
 import type { ServedNode } from '../served-node.js'
@@ -45,18 +46,20 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
 
 function describeHealth(facts: HealthFacts) {
   const { disk, items, loopDelayMs, raft, status, storages } = facts
-  const servers = facts.servers.map(
-    ({ serverId, self, status, version, lag, clockOffsetMs, outOfReach, linkedWith }) => ({
+  const servers = facts.servers.map((server) => {
+    const { serverId, self, status, version, lag, clockOffsetMs, outOfReach, linkedWith } = server
+    return {
       serverId,
       self,
+      away: isAway(server),
       status,
       version,
       lag,
       clockOffsetMs,
       outOfReach,
       linkedWith,
-    }),
-  )
+    }
+  })
   return toWire({
     ...judge(facts),
     serverId: status.serverId,

@@ -28,8 +28,9 @@ type Check = (facts: HealthFacts) => Iterable<Problem>
 const warning = (message: string, remedy: string): Problem => ({ severity: 'warning', message, remedy })
 const failure = (message: string, remedy: string): Problem => ({ severity: 'failure', message, remedy })
 
-/** A suspect server is only late, and usually recovers within a heartbeat or two. */
-const isAway = ({ self, status }: PeerFacts) => !self && status !== 'alive' && status !== 'suspect'
+/** A suspect server that is still linked is only late, and usually recovers within a heartbeat or two. */
+export const isAway = ({ linked, self, status }: PeerFacts) =>
+  !self && status !== 'alive' && !(status === 'suspect' && linked)
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
 const bringBack = (server: string) =>
   `Start ${server} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server}\`.`
@@ -106,11 +107,8 @@ export const CHECKS = {
   },
 
   *members({ servers }) {
-    for (const { forMs, reason, serverId, status } of servers.filter(isAway))
-      yield warning(
-        `${serverId} has been ${status} for ${describeSpan(forMs)}: ${reason}`,
-        bringBack(serverId),
-      )
+    for (const { forMs, reason, serverId, silentMs = forMs } of servers.filter(isAway))
+      yield warning(`${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`, bringBack(serverId))
   },
 
   *replication({ isReady, status }) {
@@ -135,11 +133,13 @@ export const CHECKS = {
   },
 
   *rights({ servers, status }) {
-    for (const { outOfReach, self, serverId } of servers) {
+    for (const { outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
       yield warning(
         `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and is not linked`,
-        bringBack(serverId),
+        status === 'alive'
+          ? `It runs, but rights need a direct link: let one of the two listen at an address that the other reaches.`
+          : `The rights return with ${serverId}, or pass to the others when it is retired.`,
       )
     }
     if (status.writtenElsewhere.length > 0)

@@ -1,7 +1,7 @@
 import { Counter, Gauge, Registry } from 'prom-client'
 import type { HealthFacts, PeerFacts } from '../../node/status/health-facts.js'
 import { VERSION } from '../../version.js'
-import { CHECKS } from '../health/checks.js'
+import { CHECKS, isAway } from '../health/checks.js'
 import { type Health, judge, VERDICTS } from '../health/verdict.js'
 import type { Activity, ServedNode } from '../served-node.js'
 
@@ -52,9 +52,7 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
   uptime_seconds: single('Time since the node started.', ({ status }) => seconds(status.uptimeMs)),
   members: single('Servers in the mesh, this one included.', ({ servers }) => servers.length),
   links: single('Open links to other servers.', ({ status }) => status.links),
-  peer_up: perPeer('Whether the heartbeats of the peer arrive.', ({ status }) =>
-    ['alive', 'suspect'].includes(status),
-  ),
+  peer_up: perPeer('Whether the peer can be reached, directly or through others.', (peer) => !isAway(peer)),
   peer_lag_writes: perPeer(
     'Writes of this server that the peer has not acknowledged.',
     ({ lag }) => lag?.writes,

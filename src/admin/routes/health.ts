@@ -20,6 +20,7 @@ const health = {
     v.object({
       server_id: v.string(),
       self: v.boolean(),
+      away: v.boolean(),
       status: v.string(),
       version: v.string(),
       lag: v.nullable(v.object({ writes: v.number(), ms: v.number() })),

@@ -93,8 +93,9 @@ function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, deli
   const checked = new Map<string, { readonly text: string; readonly scale: number | undefined }>()
   const checkItem = (text: string) => {
     if (text === '') throw new InvalidArgumentError('the item is empty')
-    const { key } = prepareItem(text, server.item_namespace)
-    const item = { text, scale: scales.get(key.slice(0, endOfItemId(key))) }
+    // The canonical text makes the import's id independent of the spelling, and spares the server from parsing plain ids.
+    const { key, text: canonical } = prepareItem(text, server.item_namespace)
+    const item = { text: canonical, scale: scales.get(key.slice(0, endOfItemId(key))) }
     if (checked.size < REMEMBERED_ITEMS) checked.set(text, item)
     return item
   }

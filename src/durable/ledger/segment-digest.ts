@@ -1,5 +1,12 @@
 import { hashString } from '../../base/util/text-hash.js'
-import { folded, type LedgerEntry, type LedgerFilter, SEARCHED_FIELDS, searchTerms } from './entry.js'
+import {
+  folded,
+  type LedgerEntry,
+  type LedgerFilter,
+  type LedgerLine,
+  SEARCHED_FIELDS,
+  searchTerms,
+} from './entry.js'
 
 /**
  * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
@@ -16,6 +23,8 @@ const HASHES = 4
 export class SegmentDigest {
   private latestMs = Number.NEGATIVE_INFINITY
   private hasGaps = false
+  /** Consecutive lines often share a name, which then need not be hashed again. */
+  private previous: LedgerLine | undefined
   private readonly bits = new Uint32Array(FILTER_BITS / 32)
 
   add(entry: LedgerEntry): void {
@@ -25,7 +34,10 @@ export class SegmentDigest {
       return
     }
     // The terms of a loose search include the whole folded name, so they serve exact searches too.
-    for (const field of SEARCHED_FIELDS) for (const term of searchTerms(entry, field)) this.put(field, term)
+    for (const field of SEARCHED_FIELDS)
+      if (entry[field] !== this.previous?.[field])
+        for (const term of searchTerms(entry, field)) this.put(field, term)
+    this.previous = entry
   }
 
   /** Returns false only if no entry in the file can match. */
@@ -48,10 +60,13 @@ export class SegmentDigest {
   }
 }
 
-function* bitsOf(field: string, name: string): Iterable<number> {
+function bitsOf(field: string, name: string): number[] {
   const text = `${field} ${name}`
   const first = hashString(0, text)
   // An odd step is coprime to the filter size, so it can reach every bit.
   const second = hashString(first, text) | 1
-  for (let count = 0; count < HASHES; count++) yield ((first + Math.imul(count, second)) >>> 0) % FILTER_BITS
+  const bits: number[] = []
+  for (let count = 0; count < HASHES; count++)
+    bits.push(((first + Math.imul(count, second)) >>> 0) % FILTER_BITS)
+  return bits
 }
