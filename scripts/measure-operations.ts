@@ -35,13 +35,15 @@ const runNode = (words: string[], env = process.env) => promisify(execFile)(proc
 async function measure(title: string, work: () => Promise<unknown>): Promise<void> {
   const delays = monitorEventLoopDelay({ resolution: 1 })
   const startMs = performance.now()
+  const before = process.cpuUsage()
   delays.enable()
   await work()
   delays.disable()
   const ms = (nanoseconds: number) => `${(nanoseconds / 1e6).toFixed(1)} ms`
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+  const { system, user } = process.cpuUsage(before)
   console.log(
-    `${title}: ${seconds} s; event loop delay p99 ${ms(delays.percentile(99))}, longest ${ms(delays.max)}`,
+    `${title}: ${seconds} s, ${((system + user) / 1e6).toFixed(1)} s of the server's CPU; event loop delay p99 ${ms(delays.percentile(99))}, longest ${ms(delays.max)}`,
   )
 }
 

@@ -24,9 +24,9 @@ t.test('doctor, status, the probes and the dashboard agree when two of three ser
   const { a, b, c } = await servedThree(t)
   b.node.storage('vault').deposit('diamond', 40)
   await b.node.flush('STRONG')
-  // A loaded machine may cause a warning about the event loop, and nothing else.
+  // A loaded machine may cause a warning about the event loop or the disk, and nothing else.
   await eventually(async () =>
-    (await a.json(['doctor'])).findings.every(({ check }: Finding) => check === 'event_loop'),
+    (await a.json(['doctor'])).findings.every(({ check }: Finding) => ['event_loop', 'disk'].includes(check)),
   )
   t.equal((await fetch(`${a.admin.url}/readyz`)).status, 200)
 

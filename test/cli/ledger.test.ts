@@ -56,7 +56,7 @@ t.test('ledger: of a running server, followed, and of one that has stopped', asy
   t.match(await silo(bad), { exitCode: 64, stderr: /by:/ })
   t.match(await silo(['storage', 'withdraw', 'vault', 'minecraft:diamond', '999', ...here]), { exitCode: 77 })
   const shown = await silo(['ledger', ...here])
-  t.match(shown, { exitCode: 0, stderr: '' })
+  t.match(shown, { exitCode: 0, stderr: /^this is the ledger of this server alone/ })
   t.match(shown.stdout.trim().split('\n'), [
     /^\S+Z {2}deposit +vault +minecraft:diamond +100 +player:steve +durable$/,
     /withdraw +vault +minecraft:diamond +30 +operator +durable$/,
