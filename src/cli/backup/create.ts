@@ -55,7 +55,7 @@ export async function createBackup(
     await writeManifest(disk, target, manifest)
     return manifest
   } catch (error) {
-    await emptyDirectory(target, [])
+    await emptyDirectory(target, ['lost+found'])
     throw error
   }
 }
