@@ -24,6 +24,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/items.js'),
   typeof import('../../docs/examples/joining.js'),
   typeof import('../../docs/examples/money.js'),
+  typeof import('../../docs/examples/operable.js'),
   typeof import('../../docs/examples/persistence.js'),
   typeof import('../../docs/examples/provider.js'),
   typeof import('../../docs/examples/quickstart.js'),
@@ -78,6 +79,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'joining.ts': [/^mine-1 sees 100n$/m, /^refused: used-up$/m],
   'money.ts': [/^balance: 12.30$/m, /^lost: 0n$/m],
+  'operable.ts': [/^alive: ok$/m],
   'persistence.ts': [
     /^at first: none$/m,
     /^mine-1 has \{ vault: 'The vault' \} from the cluster$/m,

@@ -112,9 +112,17 @@ function isPublicMember(node: ts.Declaration): boolean {
 
 t.test('every type that a public signature mentions can be imported, and has a docstring', async (t) => {
   // The declarations of the build hold the same signatures, without the bodies, and take a quarter of the time.
-  const entries = ['index', 'testing', 'redis', 'nats', 'postgres', 'sqlite', 'mariadb', 'chaos'].map(
-    (name) => join(ROOT, `dist/src/${name}.d.ts`),
-  )
+  const entries = [
+    'index',
+    'admin',
+    'testing',
+    'redis',
+    'nats',
+    'postgres',
+    'sqlite',
+    'mariadb',
+    'chaos',
+  ].map((name) => join(ROOT, `dist/src/${name}.d.ts`))
   const { config } = ts.readConfigFile(join(ROOT, 'tsconfig.json'), ts.sys.readFile)
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, ROOT)
   const program = ts.createProgram(entries, options)

@@ -27,7 +27,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   testing: ['base', 'platform', 'virtual', 'node'],
   admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
   terminal: ['base', 'platform'],
-  chaos: ['base', 'items', 'audit', 'platform', 'node', 'terminal'],
+  chaos: ['base', 'items', 'audit', 'platform', 'node', 'admin', 'terminal'],
   cli: ['base', 'durable', 'mesh', 'platform', 'node', 'admin', 'terminal', 'chaos'],
   simulation: [
     'base',
@@ -119,7 +119,13 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   'better-sqlite3': /^backends\/sql\/sqlite\//,
   '@nats-io/jetstream': /^backends\/nats\//,
   '@nats-io/transport-node': /^backends\/nats\//,
-  '@valibot/to-json-schema': /^admin\//,
+  '@valibot/to-json-schema': /^(admin|cli)\//,
+  'prom-client': /^admin\/http\//,
+  'fastest-levenshtein': /^admin\//,
+  'jsonc-parser': /^cli\//,
+  'csv-parse/sync': /^cli\/inventory\//,
+  'csv-stringify/sync': /^cli\/inventory\//,
+  '@bomb.sh/tab/commander': /^cli\//,
   commander: /^cli\//,
   pino: /^terminal\//,
   '@resvg/resvg-js': /^chaos\/report\//,
@@ -174,6 +180,7 @@ const MAY_TOUCH: readonly { readonly where: RegExp; readonly what: string; reado
 /** What others import; they may import anything. */
 const ENTRIES = [
   'index.ts',
+  'admin.ts',
   'testing.ts',
   'redis.ts',
   'nats.ts',

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
 import * as adminErrors from '../../src/admin/errors.js'
+import * as admin from '../../src/admin.js'
 import * as baseErrors from '../../src/base/model/errors.js'
 import * as chaos from '../../src/chaos.js'
 import * as cliErrors from '../../src/cli/errors.js'
@@ -180,6 +181,7 @@ t.test('what a user can import is a list that somebody has agreed to', async (t)
   const list: string[] = []
   for (const [entry, module, prefix] of [
     ['index.ts', surface, ''],
+    ['admin.ts', admin, 'admin: '],
     ['testing.ts', testing, 'testing: '],
     ['redis.ts', redis, 'redis: '],
     ['nats.ts', nats, 'nats: '],

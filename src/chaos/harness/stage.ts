@@ -38,6 +38,8 @@ export interface Cast {
 export interface StageOptions {
   /** Whether to keep the directory with the data and the witness logs. */
   readonly keep?: boolean
+  /** Whether the servers keep a ledger. */
+  readonly ledger?: boolean
   /** How long the clients work. */
   readonly seconds: number
   readonly seed: number
@@ -99,6 +101,7 @@ export class Stage {
         originMs,
         advertise: Links.advertised(serverId),
         seed: options.seed,
+        ledger: options.ledger ?? false,
         isClone: name !== serverId,
       },
       ways: () => {

@@ -29,6 +29,7 @@ export interface StartParams {
   /** Whether tiers begin at three servers, with at most three voters, so that a small mesh has edges. */
   readonly hasTiers?: boolean
   readonly isClone?: boolean
+  readonly ledger?: boolean
   readonly seed: number
   /** This start founds the strong group of the mesh. */
   readonly found: boolean

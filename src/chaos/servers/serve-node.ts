@@ -167,6 +167,7 @@ async function startNode(
       ? { backend }
       : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
+    ...(params.ledger && { ledger: {} }),
     ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,
     logger: await createLogger(processContext(), 'error', 'text'),
