@@ -34,6 +34,7 @@ import {
 import { MemoryJournal } from '../journal/memory-journal.js'
 import { openJournal } from '../journal/open-journal.js'
 import { Ledger } from '../ledger/ledger.js'
+import { RequestLog } from '../requests/request-log.js'
 import { SubscriberLog } from '../subscribers/subscriber-log.js'
 import { Committer, type EncodedDelta } from './committer.js'
 import { findMove, MOVED_FILE, type Move } from './copied-directory.js'
@@ -86,6 +87,7 @@ export class DurableState {
   readonly raftDisk = new RaftDisk()
   readonly checkpoints: CheckpointLog
   readonly subscribers = new SubscriberLog()
+  readonly requests: RequestLog = new RequestLog(this)
   ledger: Ledger | undefined // Undefined if the node keeps no ledger.
   private journal: Journal | undefined
   private current: Incarnation | undefined
@@ -286,7 +288,7 @@ export class DurableState {
   private async recover(): Promise<void> {
     const replay = new Replay(
       this.partitions,
-      [this.raftDisk, this.checkpoints, this.subscribers],
+      [this.raftDisk, this.checkpoints, this.subscribers, this.requests],
       this.config.dataDir,
     )
     const events: JournalEvents = {
@@ -437,7 +439,7 @@ export class DurableState {
         incarnation: () => this.incarnation,
         runningTime: this.runningTime,
         unnumberedWrites: () => this.committer.held.records(),
-        others: [this.raftDisk, this.checkpoints, this.subscribers],
+        others: [this.raftDisk, this.checkpoints, this.subscribers, this.requests],
         soon: (task) => this.environment.scheduler.soon(task),
       })
       this.config.logger.info({ bytes: this.lastSnapshotBytes }, 'snapshot written')

@@ -35,7 +35,7 @@ export class Replay {
 
   constructor(
     private readonly partitions: Partitions,
-    /** The handlers for records of the Raft group, checkpoints and subscribers. */
+    /** The handlers for records of the Raft group, checkpoints, subscribers and requests. */
     private readonly others: readonly RecordTaker[],
     /** The data directory, for error messages. */
     private readonly directory = '',

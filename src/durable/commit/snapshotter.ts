@@ -28,7 +28,7 @@ export interface SnapshotSource {
    * skipped.
    */
   readonly unnumberedWrites: () => readonly Iterable<UnnumberedWrites>[]
-  /** The journal's other contents: the Raft group, checkpoints and subscribers. */
+  /** The journal's other contents: the Raft group, checkpoints, subscribers and requests. */
   readonly others: readonly {
     /* Captures the records at the time of the call. */ records(): Iterable<Uint8Array>
   }[]
