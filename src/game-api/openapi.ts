@@ -1,0 +1,103 @@
+import { toJsonSchema } from '@valibot/to-json-schema'
+import * as v from 'valibot'
+import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
+import { itemInput, itemOutput } from './item-json.js'
+import { OPERATIONS } from './operations.js'
+import { problemSchema } from './problem.js'
+import { requestSchema } from './request-runner.js'
+import { ROUTES, type Route } from './routes.js'
+
+const failure = v.object({ error: problemSchema })
+const SHARED = { Item: itemInput, ItemResult: itemOutput, Failure: failure }
+const reference = (name: string) => ({ $ref: `#/components/schemas/${name}` })
+
+/** The OpenAPI 3.1 document of the game API. */
+export function gameOpenApi(): object {
+  const operations = [...OPERATIONS]
+  const request = jsonSchema(requestSchema, 'input')
+  const list = (suffix: string, ...others: string[]) => ({
+    type: 'array',
+    maxItems: MAX_REQUEST_OPERATIONS,
+    items: { anyOf: [...operations.map(([name]) => name + suffix), ...others].map(reference) },
+  })
+  const schemas = {
+    Request: { ...request, properties: { ...request.properties, operations: list('') } },
+    Answer: {
+      type: 'object',
+      properties: {
+        results: list('.result', 'Failure'),
+        reached: {
+          type: 'boolean',
+          description: 'Whether the writes reached the level of the request in time.',
+        },
+      },
+      required: ['results'],
+    },
+    ...Object.fromEntries(
+      Object.entries(SHARED).map(([name, schema]) => [name, jsonSchema(schema, 'input')]),
+    ),
+    ...Object.fromEntries(
+      operations.flatMap(([name, { input, kind, output, summary }]) => {
+        const schema = jsonSchema(v.strictObject({ op: v.literal(name), ...input }), 'input')
+        return [
+          [name, { description: summary, 'x-kind': kind, ...schema }],
+          [`${name}.result`, jsonSchema(v.object(output), 'output')],
+        ]
+      }),
+    ),
+  }
+  const paths = Object.entries(ROUTES).map(([name, route]) => [
+    route.path,
+    { [route.method.toLowerCase()]: describeRoute(name, route) },
+  ])
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'silo-mesh game API',
+      version: '1',
+      description:
+        'Later releases only add routes, operations and fields, so a client must ignore unknown fields.',
+    },
+    security: [{ token: [] }],
+    paths: Object.fromEntries(paths),
+    components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
+  }
+}
+
+function describeRoute(name: string, { method, output, query, streams, summary }: Route): object {
+  const json = (schema: object) => ({ 'application/json': { schema } })
+  const answer = output ? jsonSchema(output, 'output') : reference('Answer')
+  return {
+    operationId: name,
+    summary,
+    parameters: Object.entries(query.entries).map(([field, schema]) => ({
+      name: field,
+      in: 'query',
+      required: schema.type !== 'exact_optional',
+      schema: jsonSchema(schema, 'input'),
+    })),
+    ...(method === 'POST' && { requestBody: { required: true, content: json(reference('Request')) } }),
+    responses: {
+      200: {
+        description: 'Done',
+        content: streams ? { 'text/event-stream': { schema: answer } } : json(answer),
+      },
+      '4XX': { description: 'Refused. Nothing was applied.', content: json(reference('Failure')) },
+      '5XX': {
+        description: 'Interrupted. Repeat the request unchanged.',
+        content: json(reference('Failure')),
+      },
+    },
+  }
+}
+
+function jsonSchema(schema: v.GenericSchema, typeMode: 'input' | 'output') {
+  const { $schema: _dialect, ...embedded } = toJsonSchema(schema, {
+    typeMode,
+    overrideSchema: ({ valibotSchema }) => {
+      const shared = Object.entries(SHARED).find(([, each]) => each === valibotSchema && each !== schema)
+      return shared && reference(shared[0])
+    },
+  })
+  return embedded
+}

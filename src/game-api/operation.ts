@@ -1,0 +1,91 @@
+import * as v from 'valibot'
+import type { Storage } from '../items/storage/storage.js'
+import type { MeshNode } from '../node/mesh-node.js'
+import type { NodeCore } from '../node/node-core.js'
+import type { TransferBudgets } from './operations/containers.js'
+import type { RemoteLocks } from './remote-locks.js'
+
+/** What the operations work on. */
+export interface Services {
+  readonly node: MeshNode
+  readonly core: NodeCore
+  readonly locks: RemoteLocks
+  readonly budgets: TransferBudgets
+  /** Returns the storage that an operation names. @throws InvalidArgumentError, WorldNotHostedError */
+  storage(place: { readonly storage: string; readonly world?: string }): Storage
+}
+
+type Fields = v.ObjectEntries
+type Input<In extends Fields> = v.InferOutput<v.StrictObjectSchema<In, undefined>>
+type Output<Out extends Fields> = Readonly<v.InferOutput<v.ObjectSchema<Out, undefined>>>
+
+interface Description<In extends Fields, Out extends Fields> {
+  readonly summary: string
+  readonly input: In
+  readonly output: Out
+}
+
+/** An operation that is safe to repeat. It is never journalled, and runs again in a repeated request. */
+interface Repeatable<In extends Fields, Out extends Fields> extends Description<In, Out> {
+  /** Set if repeating it would undo later writes, which therefore may not follow it in the same request. */
+  readonly endsWrites?: true
+  run(input: Input<In>, services: Services): Output<Out> | Promise<Output<Out>>
+}
+
+/** A synchronous write to one partition, whose outcome is journalled atomically with it. */
+interface Write<In extends Fields, Out extends Fields> extends Description<In, Out> {
+  /** The world whose partition `run` writes to, or undefined for the shared one. It is called before `run`. */
+  world(input: Input<In>, services: Services): string | undefined
+  /** Waits for rights, and calls `write` in the turn in which the wait ends. `waitedMs` of the timeout are used up. */
+  borrow?(input: Input<In>, services: Services, waitedMs: number, write: () => void): Promise<void>
+  run(input: Input<In>, services: Services): Output<Out>
+}
+
+/** A change of checkpoint marks. Marks bypass the queues of the partitions, so it runs once earlier writes are durable. */
+interface Marking<In extends Fields, Out extends Fields> extends Description<In, Out> {
+  run(input: Input<In>, services: Services): Output<Out>
+}
+
+/** A change in the strong store, which cannot share an append with this server's journal and so runs at most once. */
+interface Strong<In extends Fields, Out extends Fields> extends Description<In, Out> {
+  run(input: Input<In>, services: Services): Promise<Output<Out>>
+}
+
+type Compiled<Kind extends string, Definition> = Definition & {
+  readonly kind: Kind
+  /** Checks the operation's fields, including `op`. */
+  readonly schema: v.GenericSchema<unknown, Input<Fields>>
+}
+
+/**
+ * One operation of the game API. This is its only description: requests are checked by it, the runner learns from its
+ * kind how to make it take effect once, and the OpenAPI document is made from it.
+ */
+export type Operation =
+  | Compiled<'repeatable', Repeatable<Fields, Fields>>
+  | Compiled<'write', Write<Fields, Fields>>
+  | Compiled<'marking', Marking<Fields, Fields>>
+  | Compiled<'strong', Strong<Fields, Fields>>
+
+export function repeatable<In extends Fields, Out extends Fields>(
+  definition: Repeatable<In, Out>,
+): Operation {
+  return compile('repeatable', definition)
+}
+
+export function write<In extends Fields, Out extends Fields>(definition: Write<In, Out>): Operation {
+  return compile('write', definition)
+}
+
+export function marking<In extends Fields, Out extends Fields>(definition: Marking<In, Out>): Operation {
+  return compile('marking', definition)
+}
+
+export function strong<In extends Fields, Out extends Fields>(definition: Strong<In, Out>): Operation {
+  return compile('strong', definition)
+}
+
+function compile(kind: Operation['kind'], definition: Description<Fields, Fields>): Operation {
+  const schema = v.strictObject({ op: v.string(), ...definition.input })
+  return { ...definition, kind, schema } as unknown as Operation
+}

@@ -1,0 +1,17 @@
+import type { Operation } from './operation.js'
+import { checkpointOperations } from './operations/checkpoints.js'
+import { containerOperations } from './operations/containers.js'
+import { providerOperations } from './operations/provider.js'
+import { storageOperations } from './operations/storage.js'
+import { structureOperations } from './operations/structure.js'
+
+/** Every operation of the game API, by the name that a request gives as `op`. Names and fields are only ever added. */
+export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
+  Object.entries({
+    ...storageOperations,
+    ...checkpointOperations,
+    ...providerOperations,
+    ...structureOperations,
+    ...containerOperations,
+  }),
+)

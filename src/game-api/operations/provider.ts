@@ -1,0 +1,129 @@
+import * as v from 'valibot'
+import { checkKey } from '../../base/model/checks.js'
+import type { SyncEventType } from '../../base/model/event.js'
+import { checkWorldId } from '../../base/model/names.js'
+import { SharedCounters } from '../../items/counters/shared-counters.js'
+import { DEFAULT_BATCH_SIZE } from '../../node/provider/mesh-sync-provider.js'
+import {
+  base64,
+  integer,
+  MAX_GAME_WAIT_MS,
+  quantity,
+  readLevel,
+  text,
+  timeoutMs,
+  toBase64,
+  whole,
+  wholeOf,
+} from '../fields.js'
+import { repeatable, strong, write } from '../operation.js'
+
+const draft = v.strictObject({
+  type: v.string(),
+  entityType: v.string(),
+  entityId: v.string(),
+  payload: v.exactOptional(base64, ''),
+})
+
+const holding = {
+  key: v.string(),
+  holder: v.pipe(
+    v.string(),
+    v.nonEmpty(),
+    v.maxLength(128),
+    v.description('A random string that the game chooses anew for each acquisition.'),
+  ),
+}
+const leaseMs = v.exactOptional(integer(100, MAX_GAME_WAIT_MS), 10_000)
+const counter = { key: v.string(), delta: whole }
+const shared = () => undefined
+
+/** The operations of the `SyncProvider` contract. */
+export const providerOperations = {
+  'events.publish': write({
+    summary:
+      'Publishes events in order, to all servers or to the hosts of a world. If one is refused, none is.',
+    input: { events: v.pipe(v.array(draft), v.maxLength(DEFAULT_BATCH_SIZE)), world: text },
+    output: { eventIds: v.array(v.string()) },
+    world: ({ world }) => (world === undefined ? undefined : checkWorldId(world)),
+    run({ events, world }, { core, node }) {
+      // A generation that filled up halfway would separate the first events from the outcome.
+      if (events.length > 1) for (const { own } of core.partitions()) own.seal()
+      const drafts = events.map(({ payload, type, ...entity }) => ({
+        ...entity,
+        type: type as SyncEventType,
+        payload: Buffer.from(payload, 'base64'),
+        ...(world !== undefined && { world }),
+      }))
+      return { eventIds: node.events.publishAll(drafts).map(({ event }) => event.eventId) }
+    },
+  }),
+
+  'counters.add': write({
+    summary: 'Adds to a counter without coordination, and returns the sum that this server sees.',
+    input: counter,
+    output: { value: quantity },
+    world: shared,
+    run({ delta, key }, { core }) {
+      const counters = new SharedCounters(core.durableState.partitions.shared, core)
+      const name = checkKey(key, 'counter key').normalize('NFC')
+      return { value: String(counters.add(name, BigInt(wholeOf(delta, 'delta'))).value) }
+    },
+  }),
+
+  'strongCounters.add': strong({
+    summary: 'Adds to a linearizable counter, which is separate from the other counter with that key.',
+    input: { ...counter, timeoutMs },
+    output: { value: quantity },
+    async run({ delta, key, timeoutMs }, { node }) {
+      const options = { level: 'STRONG', timeoutMs } as const
+      return { value: String(await node.provider.incrementCounter(key, wholeOf(delta, 'delta'), options)) }
+    },
+  }),
+
+  'state.get': repeatable({
+    summary: 'Returns a shared value, as fresh as the level says. An absent value has no field.',
+    input: { key: v.string(), level: readLevel, timeoutMs },
+    output: { value: v.optional(base64) },
+    async run({ key, ...options }, { node }) {
+      const value = await node.provider.getState(key, options)
+      return { value: value && toBase64(value) }
+    },
+  }),
+
+  'state.set': write({
+    summary: 'Sets a shared value, or removes it if none is given. The last writer wins.',
+    input: { key: v.string(), value: v.exactOptional(base64), timeToLiveMs: v.exactOptional(v.number()) },
+    output: {},
+    world: shared,
+    run({ key, value, ...options }, { node }) {
+      node.state.set(key, value === undefined ? undefined : Buffer.from(value, 'base64'), options)
+      return {}
+    },
+  }),
+
+  'locks.acquire': repeatable({
+    summary:
+      'Waits for a mesh-wide lock, and holds it for leaseMs. A repeat by the same holder joins the first call.',
+    input: { ...holding, leaseMs, timeoutMs },
+    output: { fencingToken: quantity },
+    run: async (input, { locks }) => ({ fencingToken: String(await locks.acquire(input)) }),
+  }),
+
+  'locks.renew': repeatable({
+    summary: 'Holds the lock for leaseMs from now. It fails with LOCK_LOST if the lock is no longer held.',
+    input: { ...holding, leaseMs },
+    output: {},
+    run(input, { locks }) {
+      locks.renew(input)
+      return {}
+    },
+  }),
+
+  'locks.release': repeatable({
+    summary: 'Releases a lock, and tells whether it was held without interruption until now.',
+    input: holding,
+    output: { held: v.boolean() },
+    run: async (input, { locks }) => ({ held: await locks.release(input) }),
+  }),
+}

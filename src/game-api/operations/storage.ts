@@ -1,0 +1,260 @@
+import * as v from 'valibot'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
+import type { BatchWrite } from '../../items/storage/batch.js'
+import type { OperationOptions } from '../../items/withdrawals/withdraw-options.js'
+import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { caller, flag, pageSize, quantity, readLevel, text, timeoutMs, whole, wholeOf } from '../fields.js'
+import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
+import { repeatable, type Services, write } from '../operation.js'
+
+const place = { storage: v.string(), world: text }
+const move = { ...place, item: itemInput, amount: whole, ...caller }
+const moved = { amount: quantity }
+const texts = v.exactOptional(v.array(v.string()))
+
+const batchWrite = v.strictObject({
+  item: itemInput,
+  deposit: v.exactOptional(whole),
+  withdraw: v.exactOptional(whole),
+  storage: text,
+})
+
+export const capacityOutput = v.object({
+  items: v.optional(quantity),
+  kinds: v.optional(v.number()),
+  perKind: v.optional(quantity),
+})
+
+export const compensationOutput = v.object({
+  id: v.string(),
+  storage: v.string(),
+  item: itemOutput,
+  amount: quantity,
+  by: v.optional(v.string()),
+  scope: v.optional(v.unknown()),
+})
+
+const world = (input: Parameters<Services['storage']>[0], { storage }: Services) => storage(input).world
+
+/** The operations on a storage, and on the compensations of its provisional withdrawals. */
+export const storageOperations = {
+  deposit: write({
+    summary: 'Adds items, whatever the capacity of the storage.',
+    input: move,
+    output: moved,
+    world,
+    run(input, { node, storage }) {
+      const amount = wholeOf(input.amount)
+      storage(input).deposit(readItem(input.item, node), amount, callerOf(input))
+      return { amount: String(amount) }
+    },
+  }),
+
+  insert: write({
+    summary: 'Adds as many of the items as fit. The game keeps the rest.',
+    input: move,
+    output: moved,
+    world,
+    run(input, { node, storage }) {
+      const receipt = storage(input).insert(
+        readItem(input.item, node),
+        wholeOf(input.amount),
+        callerOf(input),
+      )
+      return { amount: String(receipt.amount) }
+    },
+  }),
+
+  take: write({
+    summary:
+      'Takes what there is, up to the amount, and borrows the rights for at most timeoutMs. It is final.',
+    input: { ...move, timeoutMs },
+    output: moved,
+    world,
+    borrow(input, { node, storage }, waitedMs, take) {
+      const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
+      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
+      return storage(input).withRights({ writes, acceptsFewer: true }, leftMs, take)
+    },
+    run(input, { node, storage }) {
+      const taken = storage(input).takeHeld(
+        readItem(input.item, node),
+        wholeOf(input.amount),
+        callerOf(input),
+      )
+      return { amount: String(taken.amount) }
+    },
+  }),
+
+  tryWithdraw: write({
+    summary:
+      'Takes the whole amount if this server holds the rights. Otherwise it takes 0, and fetches them.',
+    input: move,
+    output: moved,
+    world,
+    run(input, { node, storage }) {
+      const amount = wholeOf(input.amount)
+      const taken = storage(input).tryWithdraw(readItem(input.item, node), amount, callerOf(input))
+      return { amount: taken ? String(amount) : '0' }
+    },
+  }),
+
+  withdraw: write({
+    summary: 'Takes visible items even without the rights. Such a provisional withdrawal may be compensated.',
+    input: move,
+    output: { ...moved, kind: v.picklist(['backed', 'provisional']), id: v.optional(v.string()) },
+    world,
+    run(input, { node, storage }) {
+      const item = readItem(input.item, node)
+      const { amount, id, kind } = storage(input).withdrawNow(item, wholeOf(input.amount), callerOf(input))
+      return { amount: String(amount), kind, id }
+    },
+  }),
+
+  batch: write({
+    summary: 'Applies all of the writes or none, and borrows the rights for at most timeoutMs.',
+    input: { ...place, writes: v.array(batchWrite), ...caller, timeoutMs },
+    output: {},
+    world,
+    borrow(input, { node, storage }, waitedMs, apply) {
+      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
+      return storage(input).withRights(
+        { writes: writesOf(input.writes, node), acceptsFewer: false },
+        leftMs,
+        apply,
+      )
+    },
+    run(input, { node, storage }) {
+      storage(input).batch(writesOf(input.writes, node), callerOf(input))
+      return {}
+    },
+  }),
+
+  requestRights: repeatable({
+    summary: 'Starts to fetch the rights to items, so that a later withdrawal need not wait.',
+    input: { ...place, item: itemInput, amount: whole },
+    output: {},
+    run(input, { node, storage }) {
+      storage(input).requestRights(readItem(input.item, node), wholeOf(input.amount))
+      return {}
+    },
+  }),
+
+  quantity: repeatable({
+    summary: 'Returns how many of an item there are, as fresh as the level says.',
+    input: { ...place, item: itemInput, level: readLevel, timeoutMs },
+    output: { quantity },
+    run(input, { node, storage }) {
+      const item = readItem(input.item, node)
+      if (input.level === 'LOCAL') return { quantity: String(storage(input).quantity(item)) }
+      const reading = storage(input).read(item, { level: input.level, timeoutMs: input.timeoutMs })
+      return reading.then((found) => ({ quantity: String(found) }))
+    },
+  }),
+
+  totals: repeatable({
+    summary: 'Returns the number of items and kinds in a storage, its capacity and its free space.',
+    input: place,
+    output: {
+      items: quantity,
+      kinds: v.number(),
+      capacity: v.optional(capacityOutput),
+      free: v.object({ items: v.optional(quantity), kinds: v.optional(v.number()) }),
+    },
+    run(input, { storage }) {
+      const { capacity, free, items, kinds } = storage(input).totals()
+      return {
+        items: String(items),
+        kinds,
+        capacity: capacity && describeCapacity(capacity),
+        free: { items: free.items?.toString(), kinds: free.kinds },
+      }
+    },
+  }),
+
+  list: repeatable({
+    summary: 'Returns a page of the items that match a search or a filter.',
+    input: {
+      ...place,
+      search: text,
+      prefix: text,
+      items: texts,
+      has: texts,
+      sort: v.exactOptional(v.picklist(['key', 'quantity'])),
+      reverse: flag,
+      limit: pageSize,
+      after: text,
+      before: text,
+    },
+    output: {
+      entries: v.array(v.object({ item: itemOutput, quantity, available: quantity })),
+      total: v.number(),
+      offset: v.number(),
+      next: v.optional(v.string()),
+      previous: v.optional(v.string()),
+    },
+    async run(input, { node, storage }) {
+      const { storage: _storage, world: _world, ...query } = input
+      const page = await storage(input).list(query)
+      const entries = page.entries.map((entry) => ({
+        item: writeItem(entry.item, node, entry.text),
+        quantity: String(entry.quantity),
+        available: String(entry.available),
+      }))
+      return { ...page, entries }
+    },
+  }),
+
+  'withdrawals.compensations': repeatable({
+    summary: 'Lists the oldest compensated withdrawals that the game has not acknowledged.',
+    input: { limit: pageSize },
+    output: { entries: v.array(compensationOutput) },
+    run({ limit }, { node }) {
+      const oldest = node.withdrawals.compensations().slice(0, limit)
+      return { entries: oldest.map((each) => describeCompensation(each, node)) }
+    },
+  }),
+
+  'withdrawals.acknowledge': write({
+    summary: 'Ends a compensation. If the answer is true, the game takes the items back from the player.',
+    input: { id: v.string() },
+    output: { acknowledged: v.boolean() },
+    world({ id }, { core }) {
+      for (const partition of core.partitions()) {
+        const open = core.settlements.of(partition).unacknowledged()
+        if (open.some((each) => each.id === id)) return worldOfPartition(partition.name)
+      }
+      return undefined
+    },
+    run: ({ id }, { node }) => ({ acknowledged: node.withdrawals.acknowledge(id) }),
+  }),
+}
+
+export function describeCapacity(capacity: { items?: bigint; kinds?: number; perKind?: bigint }) {
+  return { items: capacity.items?.toString(), kinds: capacity.kinds, perKind: capacity.perKind?.toString() }
+}
+
+export function describeCompensation(
+  { amount, by, id, item, scope, storage }: WithdrawalCase,
+  node: MeshNode,
+): v.InferOutput<typeof compensationOutput> {
+  return { id, storage, item: writeItem(item, node), amount: String(amount), by, scope }
+}
+
+/** Picks the attribution out of an operation. The library treats an undefined option as an absent one. */
+export function callerOf({ by, scope }: OperationOptions): OperationOptions {
+  return { by, scope } as OperationOptions
+}
+
+function writesOf(writes: readonly v.InferOutput<typeof batchWrite>[], node: MeshNode): BatchWrite[] {
+  return writes.map(
+    ({ deposit, item, withdraw, ...other }) =>
+      ({
+        ...other,
+        item: readItem(item, node),
+        ...(deposit !== undefined && { deposit: wholeOf(deposit, 'deposit') }),
+        ...(withdraw !== undefined && { withdraw: wholeOf(withdraw, 'withdraw') }),
+      }) as BatchWrite,
+  )
+}

@@ -1,0 +1,159 @@
+import * as v from 'valibot'
+import type { MeshNode } from '../../node/mesh-node.js'
+import type { StrongOptions } from '../../structure/group/strong-store.js'
+import type { StorageDefinition } from '../../structure/registry/storages.js'
+import { flag, pageSize, position, text, timeoutMs, whole, wholeOf } from '../fields.js'
+import { type Operation, repeatable, strong } from '../operation.js'
+import { capacityOutput, describeCapacity } from './storage.js'
+
+type Fields = v.ObjectEntries
+
+/** The calls that anchors, both kinds of transfers and storage definitions have in common. They check their fields. */
+interface Collection {
+  create(content: object, options: StrongOptions): Promise<object>
+  update(id: string, changes: object, options: StrongOptions): Promise<object>
+  delete(id: string, options: StrongOptions): Promise<void>
+  get(id: string, options: StrongOptions): Promise<object | undefined>
+  list(filter: object): Promise<{ readonly entries: readonly object[]; readonly next: string | undefined }>
+}
+
+interface EntityKind {
+  /** The prefix of its operations, which is also the name of its collection on a node. */
+  readonly name: 'anchors' | 'transfers' | 'containerTransfers' | 'storages'
+  readonly noun: string
+  /** The fields that only `create` takes. */
+  readonly fixed: Fields
+  /** The fields that `update` takes too, where all of them are optional. */
+  readonly changeable: Fields
+  readonly filter?: Fields
+  readonly deletion?: Fields
+  /** Output fields that differ from those of the input. */
+  readonly output?: Fields
+  readonly collection?: (node: MeshNode) => Collection
+}
+
+const metadata = v.exactOptional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])))
+const patterns = v.array(v.string())
+const pace = { rate: v.exactOptional(v.number()), enabled: flag }
+const limit = v.exactOptional(whole)
+const capacity = v.strictObject({ items: limit, kinds: v.exactOptional(v.number()), perKind: limit })
+
+const KINDS: readonly EntityKind[] = [
+  {
+    name: 'anchors',
+    noun: 'an anchor',
+    fixed: { id: text },
+    changeable: { storage: v.string(), ownWorld: flag, world: v.string(), position, metadata },
+    filter: { world: text, storage: text, position: v.exactOptional(position) },
+    deletion: { cascade: flag },
+  },
+  {
+    name: 'transfers',
+    noun: 'a transfer between two anchors',
+    fixed: { id: text, from: v.string(), to: v.string() },
+    changeable: { items: patterns, ...pace, metadata },
+    filter: { anchor: text },
+  },
+  {
+    name: 'containerTransfers',
+    noun: 'a transfer between a container and an anchor',
+    fixed: { id: text, anchor: v.string(), world: v.string(), position },
+    changeable: {
+      direction: v.picklist(['input', 'output']),
+      filter: v.exactOptional(v.picklist(['whitelist', 'blacklist'])),
+      items: v.exactOptional(patterns),
+      ...pace,
+      metadata,
+    },
+    filter: { anchor: text },
+  },
+  {
+    name: 'storages',
+    noun: 'the definition of a storage',
+    fixed: { id: v.string(), world: text },
+    changeable: { capacity: v.exactOptional(capacity), metadata },
+    output: { capacity: v.optional(capacityOutput) },
+    collection: storageDefinitions,
+  },
+]
+
+/** The operations on anchors, transfers and storage definitions: the same five for each. */
+export const structureOperations = Object.fromEntries(KINDS.flatMap(operationsOf))
+
+function operationsOf(kind: EntityKind): [string, Operation][] {
+  const { changeable, deletion, filter, fixed, name, noun } = kind
+  const { collection = (node) => node[name] as Collection } = kind
+  const id = v.string()
+  const expectedVersion = v.exactOptional(v.number())
+  const authorship = { createdBy: id, createdAtMs: v.number(), updatedBy: id, updatedAtMs: v.number() }
+  const fields: Fields = { ...fixed, ...changeable, ...kind.output, id, version: v.number(), ...authorship }
+  const entity = v.object(fields) as v.GenericSchema<object>
+  const changes: Record<never, never> = v.partial(v.object(changeable)).entries
+  const operations = {
+    create: strong({
+      summary: `Creates ${noun}. With the same id and content, a second call changes nothing.`,
+      input: { ...fixed, ...changeable, timeoutMs },
+      output: { entity },
+      run: async ({ timeoutMs, ...content }, { node }) => ({
+        entity: await collection(node).create(content, { timeoutMs }),
+      }),
+    }),
+    update: strong({
+      summary: `Changes the given fields of ${noun}.`,
+      input: { id, ...changes, expectedVersion, timeoutMs },
+      output: { entity },
+      async run({ id, expectedVersion, timeoutMs, ...content }, { node }) {
+        const options = { timeoutMs, ...(expectedVersion !== undefined && { expectedVersion }) }
+        return { entity: await collection(node).update(id, content, options) }
+      },
+    }),
+    delete: strong({
+      summary: `Deletes ${noun}.`,
+      input: { id, ...deletion, expectedVersion, timeoutMs },
+      output: {},
+      async run({ id, ...options }, { node }) {
+        await collection(node).delete(id, options)
+        return {}
+      },
+    }),
+    get: repeatable({
+      summary: `Reads ${noun}. If there is none, the answer has no entity.`,
+      input: { id, linearizable: flag, timeoutMs },
+      output: { entity: v.optional(entity) },
+      run: async ({ id, ...options }, { node }) => ({ entity: await collection(node).get(id, options) }),
+    }),
+    list: repeatable({
+      summary: `Returns a page, each entry of which is ${noun}.`,
+      input: { ...filter, limit: pageSize, after: text, linearizable: flag, timeoutMs },
+      output: { entries: v.array(entity), next: v.optional(v.string()) },
+      async run(query, { node }) {
+        const { entries, next } = await collection(node).list(query)
+        return { entries: [...entries], next }
+      },
+    }),
+  }
+  return Object.entries(operations).map(([verb, operation]) => [`${name}.${verb}`, operation])
+}
+
+/** Storage definitions, with their limits converted from and to JSON. */
+function storageDefinitions({ storages }: MeshNode): Collection {
+  const read = <Content extends { readonly capacity?: v.InferOutput<typeof capacity> }>(content: Content) => {
+    const { capacity: given, ...others } = content
+    if (given === undefined) return others
+    const limits = Object.entries(given).map(([name, value]) => [name, wholeOf(value, `capacity.${name}`)])
+    return { ...others, capacity: Object.fromEntries(limits) }
+  }
+  const describe = (found: StorageDefinition) => ({
+    ...found,
+    capacity: found.capacity && describeCapacity(found.capacity),
+  })
+  return {
+    create: async (content, options) =>
+      describe(await storages.create(read(content) as { id: string }, options)),
+    update: async (id, changes, options) => describe(await storages.update(id, read(changes), options)),
+    delete: (id, options) => storages.delete(id, options),
+    get: (id, options) => storages.get(id, options).then((found) => found && describe(found)),
+    list: (filter) =>
+      storages.list(filter).then((page) => ({ ...page, entries: page.entries.map(describe) })),
+  }
+}

@@ -1,0 +1,263 @@
+import * as v from 'valibot'
+import {
+  DiskFullError,
+  InvalidArgumentError,
+  JournalFailedError,
+  NotRunningError,
+  OutcomeUnknownError,
+  SiloMeshError,
+} from '../base/model/errors.js'
+import { contentHash } from '../base/util/content-hash.js'
+import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
+import type { JournalledRequest } from '../durable/requests/journalled-request.js'
+import { MAX_CLIENT_NAME_LENGTH, MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
+import type { Partition } from '../state/partition/partition.js'
+import { check, integer, level, timeoutMs } from './fields.js'
+import type { Operation, Services } from './operation.js'
+import { OPERATIONS } from './operations.js'
+import { problemOf, Refusal } from './problem.js'
+
+/** Once the answer to a request has this many characters, its remaining operations are refused. */
+export const MAX_ANSWER_LENGTH = 8 * 1024 * 1024
+
+export const clientName = v.pipe(
+  v.string(),
+  v.maxLength(MAX_CLIENT_NAME_LENGTH),
+  v.regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, 'letters, digits and _ . - expected'),
+)
+
+export const requestSchema = v.strictObject({
+  client: v.exactOptional(clientName),
+  sequence: v.exactOptional(integer(1, Number.MAX_SAFE_INTEGER)),
+  operations: v.array(v.unknown()),
+  level: v.exactOptional(level),
+  timeoutMs,
+})
+
+type GameRequest = v.InferOutput<typeof requestSchema>
+type Input = v.InferOutput<Operation['schema']>
+type OfKind<Kind> = Extract<Operation, { kind: Kind }>
+
+/** Runs the requests of games: those of one client in turn, and each of them once however often it is sent. */
+export class RequestRunner {
+  /** The end of each client's queue, while it has requests in progress. */
+  private readonly queues = new Map<string, Promise<unknown>>()
+
+  constructor(private readonly services: Services) {}
+
+  /** The number of a client's last request, or 0. It waits for a request that is still in progress. */
+  lastSequence(client: string): Promise<number> {
+    return this.inTurn(
+      client,
+      async () => this.services.core.durableState.requests.last(client)?.sequence ?? 0,
+    )
+  }
+
+  /**
+   * Returns the answer to the body of a request, as JSON, once its writes are durable.
+   * @throws InvalidArgumentError, Refusal: nothing was applied.
+   * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError: a repeat resumes the request.
+   */
+  async answer(body: Uint8Array, parsed: unknown): Promise<string> {
+    const request = check(requestSchema, parsed)
+    const { client, operations, sequence } = request
+    if (operations.length > MAX_REQUEST_OPERATIONS)
+      throw new Refusal(
+        'TOO_LARGE',
+        `${operations.length} operations, and a request may have ${MAX_REQUEST_OPERATIONS}; send several requests`,
+      )
+    if (client === undefined && sequence === undefined) return new Attempt(this.services, request).run()
+    if (client === undefined || sequence === undefined)
+      throw new InvalidArgumentError('client and sequence: give both, or neither if the request only reads')
+    const id = { client, sequence, digest: contentHash(body) }
+    return this.inTurn(client, () => {
+      const { requests } = this.services.core.durableState
+      const { digest, sequence: last } = requests.last(client) ?? { digest: '', sequence: 0 }
+      const next = `the next request of ${client} is number ${last + 1}`
+      if (sequence > last + 1)
+        throw new Refusal('SEQUENCE_GAP', `this server does not know request ${sequence - 1}; ${next}`)
+      if (sequence < last || (sequence === last && digest !== id.digest))
+        throw new Refusal('SEQUENCE_REUSED', `number ${sequence} was used for another request; ${next}`)
+      return new Attempt(this.services, request, requests.open(id), sequence === last).run()
+    })
+  }
+
+  private inTurn<Result>(client: string, task: () => Promise<Result>): Promise<Result> {
+    const result = (this.queues.get(client) ?? Promise.resolve()).then(task)
+    const leave = () => {
+      if (this.queues.get(client) === end) this.queues.delete(client)
+    }
+    const end: Promise<void> = result.then(leave, leave)
+    this.queues.set(client, end)
+    return result
+  }
+}
+
+/** One pass over the operations of a request. It skips those whose outcome an earlier attempt has recorded. */
+class Attempt {
+  private readonly written = new Set<Partition>()
+  private answerLength = 0
+  private mayWrite = true
+  /** The timeouts of a request's borrowing run together, so that a split stalls a client once and not for each take. */
+  private borrowedMs = 0
+
+  constructor(
+    private readonly services: Services,
+    private readonly request: GameRequest,
+    /** Undefined for a request without an id, which may not write. */
+    private readonly journal?: JournalledRequest,
+    private readonly isRepeat = false,
+  ) {}
+
+  async run(): Promise<string> {
+    const outcomes: string[] = []
+    for (const [index, entry] of this.request.operations.entries()) {
+      const step = this.journal?.outcomeOf(index) ?? this.step(index, entry)
+      const outcome = typeof step === 'string' ? step : await step
+      outcomes.push(outcome)
+      this.answerLength += outcome.length
+    }
+    await this.journal?.durable()
+    const reached = this.request.level === undefined ? '' : `,"reached":${await this.reachLevel()}`
+    return `{"results":[${outcomes.join(',')}]${reached}}`
+  }
+
+  private step(index: number, entry: unknown): string | Promise<string> {
+    const name = (entry as { readonly op?: unknown } | null)?.op
+    const operation = OPERATIONS.get(name as string)
+    // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
+    const refuse = (error: unknown) =>
+      operation?.kind === 'repeatable' ? this.failure(index, error) : this.refused(index, error)
+    try {
+      if (!operation)
+        throw new InvalidArgumentError(
+          typeof name === 'string'
+            ? `op: there is no operation ${name}`
+            : 'op: the name of an operation is required',
+        )
+      const { op: _op, ...input } = check(operation.schema, entry)
+      const outcome = this.perform(index, operation, input)
+      return typeof outcome === 'string' ? outcome : outcome.catch(refuse)
+    } catch (error) {
+      return refuse(error)
+    }
+  }
+
+  private perform(index: number, operation: Operation, input: Input): string | Promise<string> {
+    const { journal, services } = this
+    if (this.answerLength > MAX_ANSWER_LENGTH)
+      throw new Refusal('TOO_LARGE', 'the answer is full; send this operation in another request')
+    if (operation.kind === 'repeatable') {
+      if (operation.endsWrites) this.mayWrite = false
+      const output = operation.run(input, services)
+      return output instanceof Promise ? output.then(JSON.stringify) : JSON.stringify(output)
+    }
+    if (!journal) throw new InvalidArgumentError('a request that writes needs a client and a sequence')
+    if (!this.mayWrite)
+      throw new InvalidArgumentError(
+        'a write cannot follow checkpoints.reconcile; send it in the next request',
+      )
+    if (operation.kind === 'marking') return this.mark(index, operation, input, journal)
+    if (operation.kind === 'strong') return this.changeStrongly(index, operation, input, journal)
+    if (operation.borrow) return this.borrowAndWrite(index, operation, input, journal)
+    return this.write(index, operation, input, journal)
+  }
+
+  private write(index: number, operation: OfKind<'write'>, input: Input, journal: JournalledRequest): string {
+    const world = operation.world(input, this.services)
+    const outcome = JSON.stringify(operation.run(input, this.services))
+    const partition = this.services.core.partition(
+      world === undefined ? SHARED_PARTITION : partitionOfWorld(world),
+    )
+    journal.record(index, outcome, partition)
+    if (partition) this.written.add(partition)
+    return outcome
+  }
+
+  private async borrowAndWrite(
+    index: number,
+    operation: OfKind<'write'>,
+    input: Input,
+    journal: JournalledRequest,
+  ): Promise<string> {
+    const { clock } = this.services.core.environment
+    const startedMs = clock.monotonicMs()
+    await operation.borrow!(input, this.services, this.borrowedMs, () => {
+      this.borrowedMs += clock.monotonicMs() - startedMs
+      this.write(index, operation, input, journal)
+    })
+    return journal.outcomeOf(index)!
+  }
+
+  /** A mark whose outcome is lost in a crash is harmless: no later write has survived, and the repeat makes a new one. */
+  private async mark(
+    index: number,
+    operation: OfKind<'marking'>,
+    input: Input,
+    journal: JournalledRequest,
+  ): Promise<string> {
+    await journal.writesDurable()
+    const outcome = JSON.stringify(operation.run(input, this.services))
+    journal.record(index, outcome)
+    journal.append()
+    return outcome
+  }
+
+  /** Journals that the outcome is unknown before the change begins, so that a repeat after a crash cannot make it twice. */
+  private async changeStrongly(
+    index: number,
+    operation: OfKind<'strong'>,
+    input: Input,
+    journal: JournalledRequest,
+  ): Promise<string> {
+    const interrupted = new OutcomeUnknownError(
+      'the node was interrupted during this change; read whether it happened',
+    )
+    await journal.writesDurable()
+    journal.record(index, this.describe(index, interrupted))
+    await journal.durable()
+    const outcome = await operation
+      .run(input, this.services)
+      .then(JSON.stringify, (error: unknown) => this.describe(index, error))
+    journal.record(index, outcome)
+    journal.append()
+    return outcome
+  }
+
+  /** Records why a write was refused. If it has an outcome already, only the journal has failed, and so does the request. */
+  private refused(index: number, error: unknown): string {
+    if (this.journal?.outcomeOf(index) !== undefined) throw error
+    const outcome = this.failure(index, error)
+    this.journal?.record(index, outcome)
+    return outcome
+  }
+
+  /** A node that cannot write at all fails the whole request, which the client repeats once the node is back. */
+  private failure(index: number, error: unknown): string {
+    if (
+      error instanceof NotRunningError ||
+      error instanceof DiskFullError ||
+      error instanceof JournalFailedError
+    )
+      throw error
+    return this.describe(index, error)
+  }
+
+  private describe(index: number, error: unknown): string {
+    if (!(error instanceof SiloMeshError))
+      this.services.core.config.logger.error({ error }, 'an operation of the game API failed')
+    return JSON.stringify({ error: { ...problemOf(error), index } })
+  }
+
+  /** Whether the request's writes reach its level in time. Either way they remain. */
+  private async reachLevel(): Promise<boolean> {
+    const { core } = this.services
+    const { level, timeoutMs } = this.request
+    const partitions = this.isRepeat ? [...core.partitions()] : [...this.written]
+    const replicates = level === 'QUORUM' || level === 'STRONG'
+    // Writes from before a restart have no group to wait for until they have been numbered.
+    if (replicates && this.isRepeat && core.durableState.committer.held.isWaiting) return false
+    const waits = partitions.map((partition) => core.reached(core.groupOf(partition), level!, { timeoutMs }))
+    return (await Promise.allSettled(waits)).every(({ status }) => status === 'fulfilled')
+  }
+}

@@ -1,0 +1,380 @@
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { request as httpRequest } from 'node:http'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import t from 'tap'
+import * as v from 'valibot'
+import { MAX_GAME_BODY_BYTES, MAX_GAME_REQUESTS } from '../../src/game-api/http-server.js'
+import { gameOpenApi } from '../../src/game-api/openapi.js'
+import { OPERATIONS } from '../../src/game-api/operations.js'
+import { serveGameApi } from '../../src/game-api.js'
+import { MeshNode } from '../../src/index.js'
+import { ROOT } from '../project.js'
+
+type Json = ReturnType<typeof JSON.parse>
+
+const dataDir = mkdtempSync(join(tmpdir(), 'silo-game-api-'))
+const node = await MeshNode.start({
+  serverId: 'a',
+  clusterId: 'test',
+  secret: new Uint8Array(32),
+  dataDir,
+  found: true,
+})
+const api = await serveGameApi(node, { port: 0 })
+const authorization = `Bearer ${readFileSync(api.tokenFile, 'utf8').trim()}`
+t.teardown(async () => {
+  await node.stop()
+  rmSync(dataDir, { recursive: true })
+})
+
+async function call(
+  path: string,
+  body?: string | Buffer,
+  headers: Record<string, string> = { authorization },
+) {
+  const request = httpRequest(api.url + path, {
+    method: body === undefined ? 'GET' : 'POST',
+    headers,
+    agent: false,
+  })
+  // The server may answer and close before it has read a refused body.
+  const [response] = await once(request.on('error', () => undefined).end(body), 'response')
+  return { status: response.statusCode as number, body: (await json(response)) as Json }
+}
+
+let sequence = 0
+const used = new Set<string>()
+
+/** Runs operations, and checks each result against the schema that the OpenAPI document gives for it. */
+async function run(...operations: Json[]): Promise<Json[]> {
+  const { body } = await call(
+    '/v1/operations',
+    JSON.stringify({ client: 'test', sequence: ++sequence, operations }),
+  )
+  for (const [index, result] of body.results.entries()) {
+    if (result.error) continue
+    used.add(operations[index].op)
+    v.parse(v.strictObject(OPERATIONS.get(operations[index].op)!.output), result)
+  }
+  return body.results
+}
+
+t.test('requests without the token, or from a web page, are refused', async (t) => {
+  const deposit =
+    '{"client":"x","sequence":1,"operations":[{"op":"deposit","storage":"s","item":"a","amount":1}]}'
+  const cases = [
+    [{}, 401, 'UNAUTHENTICATED'],
+    [{ authorization: 'Bearer wrong' }, 401, 'UNAUTHENTICATED'],
+    [{ authorization, origin: 'http://page.test' }, 403, 'FOREIGN_ORIGIN'],
+    [{ authorization, host: 'page.test:80' }, 403, 'FOREIGN_ORIGIN'],
+    [{ authorization, host: '127.0.0.1.page.test' }, 403, 'FOREIGN_ORIGIN'],
+  ] as const
+  for (const [headers, status, code] of cases)
+    t.match(await call('/v1/operations', deposit, headers), { status, body: { error: { code } } })
+  t.equal(node.storage('s').quantity('a'), 0n)
+  t.match(await call('/v1/client?name=x'), { status: 200, body: { sequence: 0, serverId: 'a' } })
+  if (process.platform !== 'win32')
+    t.equal(statSync(api.tokenFile).mode & 0o077, 0, 'only the owner reads the token')
+})
+
+t.test('a malformed or oversized request is refused as a whole', async (t) => {
+  const post = (body: string | Buffer, headers = {}) =>
+    call('/v1/operations', body, { authorization, ...headers })
+  const refused = (status: number, message: RegExp) => ({ status, body: { error: { message } } })
+  t.match(await post('{"operations":'), refused(400, /not JSON/))
+  t.match(await post(Buffer.from('{"operations":["\xe9"]}', 'latin1')), refused(400, /not UTF-8/))
+  t.match(await post('{}'), refused(400, /operations: this field is required/))
+  t.match(await post('{"operations":[],"clinet":"x"}'), refused(400, /clinet: there is no such field/))
+  t.match(await post('{"operations":[],"client":"x"}'), refused(400, /give both/))
+  t.match(await post(JSON.stringify({ operations: Array(4_097).fill({}) })), refused(413, /4096/))
+  const large = Buffer.alloc(MAX_GAME_BODY_BYTES + 1, ' ')
+  t.match(await post(large, { connection: 'keep-alive' }), refused(413, /bytes/))
+  t.match(
+    await post(large, { connection: 'keep-alive', 'transfer-encoding': 'chunked' }),
+    refused(413, /bytes/),
+  )
+  t.match(await call('/v1/members'), refused(404, /POST \/v1\/operations/))
+  t.match(await call('/v1/events?waitMs=soon'), refused(400, /waitMs/))
+  t.match(await post('\uFEFF{"operations":[]}'), { status: 200 })
+})
+
+t.test('one bad entry fails alone, and says which it is', async (t) => {
+  const deposit = (amount: unknown, more = {}) => ({
+    op: 'deposit',
+    storage: 'bad',
+    item: 'coal',
+    amount,
+    ...more,
+  })
+  const bad = [
+    [deposit(1.5), /amount: 1.5 is not whole/],
+    [deposit(2 ** 53), /send it as a string/],
+    [deposit('1e3'), /digits/],
+    [deposit(-1), /not positive/],
+    [deposit(1, { scope: 'world' }), /scope: /],
+    [deposit(1, { item: 'coal{' }), /item/],
+    [deposit(1, { item: { id: 'coal', components: { a: { $bytes: 1 } } } }), /\$bytes is no type/],
+    [
+      deposit(1, {
+        item: { id: 'coal', components: JSON.parse(`${'{"a":'.repeat(600)}1${'}'.repeat(600)}`) },
+      }),
+      /deeper/,
+    ],
+    [deposit(1, { world: 'moon' }), /moon/],
+    [{ op: 'members.retire' }, /no operation members.retire/],
+    [null, /op: /],
+  ] as const
+  const results = await run(deposit(1), ...bad.map(([operation]) => operation), deposit('9007199254740993'))
+  for (const [place, [, message]] of bad.entries())
+    t.match(results[place + 1], { error: { index: place + 1, message, indeterminate: false } })
+  t.equal(node.storage('bad').quantity('coal'), 9007199254740994n)
+  const lua =
+    '{"client":"lua","sequence":1.0,"operations":[{"op":"deposit","storage":"lua","amount":64.0,"item":{"id":"a:b","components":null}}]}'
+  t.same((await call('/v1/operations', lua)).body, { results: [{ amount: '64' }] })
+})
+
+t.test('an item in an answer is the same item in a request', async (t) => {
+  const items = [
+    'stone',
+    'Anomaly_Core',
+    'rust:"Metal Pipe"{a:1}',
+    'a{b:5b,c:5s,d:5L,e:0.1f,f:5.0,g:0.5,h:true,i:[B;1b],j:[I;2],k:[L;9007199254740993L],l:[],m:{},n:-0.0f,o:NaNd}',
+    'a{"$byte":5}',
+    'a{"$$x":{"$":1},"__proto__":{a:1},big:123456789012345678901234567890}',
+    'a{"silo:bytes":"not base64"}',
+    `book{pages:["${'Größe ✨ '.repeat(500)}"]}`,
+    { id: 'opaque', bytes: Buffer.from([0, 255, 7]).toString('base64') },
+  ]
+  await run(...items.map((item) => ({ op: 'deposit', storage: 'items', item, amount: 1 })))
+  const [{ entries }] = await run({ op: 'list', storage: 'items' })
+  const listed = entries.map((entry: Json) => entry.item)
+  t.equal(listed.length, items.length)
+  t.match(
+    listed.find(({ id }: Json) => id === 'minecraft:opaque'),
+    { bytes: 'AP8H', components: undefined },
+  )
+  t.ok(listed.some(({ id }: Json) => id === 'minecraft:Anomaly_Core'))
+  await run(
+    ...listed.map(({ key: _key, ...item }: Json) => ({ op: 'deposit', storage: 'copy', item, amount: 1 })),
+  )
+  t.same((await run({ op: 'list', storage: 'copy' }))[0].entries, entries)
+})
+
+t.test('storages, with a capacity, batches and pages', async (t) => {
+  const at = (op: string, more = {}) => ({ op, storage: 'chest', ...more })
+  const coal = (op: string, amount: number) => at(op, { item: 'coal', amount })
+  const [created] = await run({
+    op: 'storages.create',
+    id: 'chest',
+    capacity: { items: '100' },
+    timeoutMs: 60_000,
+  })
+  t.same(created.entity.capacity, { items: '100' })
+  const recipe = (withdraw: number) =>
+    at('batch', {
+      writes: [
+        { item: 'coal', withdraw },
+        { item: 'coal_block', deposit: 1 },
+      ],
+    })
+  t.match(
+    await run(
+      coal('insert', 130),
+      coal('tryWithdraw', 101),
+      coal('tryWithdraw', 1),
+      coal('withdraw', 1),
+      recipe(99),
+      recipe(9),
+    ),
+    [
+      { amount: '100' },
+      { amount: '0' },
+      { amount: '1' },
+      { kind: 'backed' },
+      { error: { code: 'INSUFFICIENT_RIGHTS' } },
+      { error: undefined },
+    ],
+  )
+  const [totals, page] = await run(at('totals'), at('list', { search: 'COAL', sort: 'quantity', limit: 1 }))
+  t.same(totals, { items: '90', kinds: 2, capacity: { items: '100' }, free: { items: '10' } })
+  t.match(page, { total: 2, entries: [{ item: { id: 'minecraft:coal' }, quantity: '89', available: '89' }] })
+  t.match(
+    await run(
+      at('list', { sort: 'quantity', after: page.next }),
+      coal('requestRights', 5),
+      coal('take', 500),
+      at('quantity', { item: 'coal', level: 'STRONG' }),
+    ),
+    [{ offset: 1, entries: [{ quantity: '1' }] }, {}, { amount: '89' }, { quantity: '0' }],
+  )
+  const id = 'chest'
+  t.match(
+    await run(
+      { op: 'storages.update', id, capacity: {} },
+      { op: 'storages.get', id },
+      { op: 'storages.list' },
+      { op: 'storages.delete', id },
+    ),
+    [{ entity: { capacity: undefined } }, { entity: { id } }, { entries: [{ id }] }, { error: undefined }],
+  )
+})
+
+t.test('anchors and both kinds of transfers', async (t) => {
+  const place = (y: number) => ({ world: 'overworld', position: { x: 0, y, z: 0 } })
+  const create = async (kind: string, content: object) =>
+    (await run({ op: `${kind}.create`, ...content }))[0].entity.id
+  const from = await create('anchors', { storage: 'mine', ...place(1) })
+  const to = await create('anchors', { storage: 'shop', ...place(2) })
+  const transfer = await create('transfers', { from, to, items: ['gold'] })
+  const input = await create('containerTransfers', {
+    anchor: from,
+    ...place(3),
+    direction: 'input',
+    items: ['*_ore'],
+    rate: 50,
+  })
+  const output = await create('containerTransfers', { anchor: from, ...place(4), direction: 'output' })
+  const stacks = [
+    { item: 'dirt', amount: 9 },
+    { item: 'iron_ore', amount: 40 },
+    { item: 'gold_ore', amount: 40 },
+  ]
+  t.match(
+    await run(
+      { op: 'containerTransfers.offer', id: input, stacks },
+      { op: 'containerTransfers.fetch', id: output, amount: 3 },
+      { op: 'containerTransfers.fetch', id: input, amount: 3 },
+    ),
+    [
+      { amounts: ['0', '40', '10'] },
+      { item: { id: /_ore$/ }, amount: '3' },
+      { error: { message: /is an input/ } },
+    ],
+  )
+  t.equal(node.storage('mine').totals().items, 47n)
+  for (const [kind, id] of [
+    ['containerTransfers', input],
+    ['transfers', transfer],
+    ['anchors', to],
+  ]) {
+    const verbs = [
+      ['update', { metadata: { a: 1 } }],
+      ['get'],
+      ['delete', { expectedVersion: 1 }],
+      ['delete'],
+      ['get'],
+    ] as const
+    const results = await run(
+      { op: `${kind}.list` },
+      ...verbs.map(([verb, more]) => ({ op: `${kind}.${verb}`, id, ...more })),
+    )
+    const changed = { entity: { id, metadata: { a: 1 } } }
+    t.ok(results[0].entries.some((entry: Json) => entry.id === id))
+    t.match(results.slice(1, 4), [changed, changed, { error: { code: 'CONFLICT' } }], kind)
+    t.same(results.slice(4), [{}, {}])
+  }
+})
+
+t.test('counters, state, locks and checkpoints', async (t) => {
+  const add = (op: string, delta: number) => ({ op: `${op}.add`, key: 'n', delta })
+  const get = { op: 'state.get', key: 'motd' }
+  t.same(
+    await run(
+      add('counters', 5),
+      add('counters', -7),
+      add('strongCounters', 1),
+      { op: 'state.set', key: 'motd', value: 'aGk=' },
+      get,
+      { op: 'state.set', key: 'motd' },
+      get,
+    ),
+    [{ value: '5' }, { value: '-2' }, { value: '1' }, {}, { value: 'aGk=' }, {}, {}],
+  )
+  const locks = ['acquire', 'renew', 'release'].map((verb) => ({
+    op: `locks.${verb}`,
+    key: 'k',
+    holder: 'h',
+  }))
+  t.match(await run(...locks), [{ fencingToken: /^\d+$/ }, { error: undefined }, { held: true }])
+  const scope = { world: 'overworld' }
+  const [{ mark }] = await run(
+    { op: 'checkpoints.begin', scope },
+    { op: 'deposit', storage: 'saved', item: 'a', amount: 2, scope },
+  )
+  t.same(
+    await run(
+      { op: 'checkpoints.commit', mark },
+      { op: 'withdrawals.compensations' },
+      { op: 'withdrawals.acknowledge', id: 'none' },
+      { op: 'checkpoints.reconcile', scope, mark },
+    ),
+    [{}, { entries: [] }, { acknowledged: false }, { operations: 1, undone: 1, corrections: [] }],
+  )
+})
+
+t.test('events come by long poll, and as a stream that resumes at its last id', async (t) => {
+  const { cursor } = (await call('/v1/events?types=custom:sale')).body
+  const polling = call(`/v1/events?types=custom:sale&cursor=${cursor}`)
+  const [{ eventIds }] = await run({
+    op: 'events.publish',
+    events: [{ type: 'custom:sale', entityType: 'shop', entityId: '1', payload: 'NDI=' }],
+  })
+  t.match((await polling).body.events, [{ eventId: eventIds[0], payload: 'NDI=', origin: 'a' }])
+  const headers = { authorization, 'last-event-id': cursor }
+  const [stream] = await once(
+    httpRequest(`${api.url}/v1/events/stream?types=custom:sale`, { headers }).end(),
+    'response',
+  )
+  t.equal(stream.headers['content-type'], 'text/event-stream')
+  let text = ''
+  for await (const chunk of stream) {
+    text += chunk
+    if (text.includes('\nid: ')) break
+  }
+  t.match(text, new RegExp(`^data: {"eventId":"${eventIds[0]}".*\n\nid: \\S+`))
+})
+
+t.test('a client that never reads can occupy only so much, and only while it is connected', async (t) => {
+  const { cursor } = (await call('/v1/events?types=custom:never')).body
+  const socket = connect(Number(new URL(api.url).port), '127.0.0.1')
+  const poll = `GET /v1/events?types=custom:never&waitMs=60000&cursor=${cursor} HTTP/1.1\r\nHost: localhost\r\nAuthorization: ${authorization}\r\n\r\n`
+  socket.write(poll.repeat(MAX_GAME_REQUESTS))
+  const until = async (status: number) => {
+    for (;;) {
+      const answer = await call('/v1/client?name=x')
+      if (answer.status === status) return answer.body
+      await sleep(10)
+    }
+  }
+  t.match(await until(503), { error: { code: 'OVERLOADED', retryable: true } })
+  socket.destroy()
+  t.match(await until(200), { sequence: 0 })
+})
+
+t.test('the options are checked before anything listens', async (t) => {
+  await t.rejects(serveGameApi(node, { port: 0, host: '0.0.0.0' }), {
+    code: 'CONFIG_INVALID',
+    message: /allowRemote/,
+  })
+  await t.rejects(serveGameApi(node, { port: Number(new URL(api.url).port) }), { code: 'ADDRESS_IN_USE' })
+  const tokenFile = join(dataDir, 'other.token')
+  writeFileSync(tokenFile, 'short\n')
+  await t.rejects(serveGameApi(node, { port: 0, tokenFile }), { message: /16 to 512/ })
+  writeFileSync(tokenFile, '\uFEFFa-token-saved-on-windows\r\n')
+  await using other = await serveGameApi(node, { port: 0, tokenFile, allowRemote: true })
+  const headers = { authorization: 'Bearer a-token-saved-on-windows', host: 'sidecar:7420' }
+  const [response] = await once(httpRequest(`${other.url}/v1/client?name=x`, { headers }).end(), 'response')
+  t.equal(response.statusCode, 200)
+})
+
+t.test('every operation was run, and is in the OpenAPI document and the reference', async (t) => {
+  t.same([...used].sort(), [...OPERATIONS.keys()].sort())
+  const path = join(ROOT, 'docs/reference/game-api.openapi.json')
+  if (process.env.UPDATE_TABLES) writeFileSync(path, `${JSON.stringify(gameOpenApi(), null, 2)}\n`)
+  t.same(JSON.parse(readFileSync(path, 'utf8')), JSON.parse(JSON.stringify(gameOpenApi())))
+})

@@ -1,0 +1,259 @@
+import t from 'tap'
+import { Replay } from '../../src/durable/commit/replay.js'
+import { MAX_REQUEST_CLIENTS, RequestLog } from '../../src/durable/requests/request-log.js'
+import { RequestRunner } from '../../src/game-api/request-runner.js'
+import { createServices } from '../../src/game-api/serve.js'
+import { coreOf } from '../../src/node/internals.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+
+type Json = ReturnType<typeof JSON.parse>
+
+/** Sends requests to a node in virtual time, without HTTP. */
+function gameOf(mesh: TestMesh, node: MeshNode) {
+  const runner = new RequestRunner(createServices(node))
+  const begin = async (request: object) =>
+    JSON.parse(await runner.answer(Buffer.from(JSON.stringify(request)), request)).results as Json[]
+  return { runner, begin, send: (request: object) => mesh.passUntil(begin(request)) }
+}
+
+const move = (op: string, item: string, amount: number, more = {}) => ({
+  op,
+  storage: 'vault',
+  item,
+  amount,
+  ...more,
+})
+const request = (sequence: number, ...operations: object[]) => ({ client: 'game', sequence, operations })
+const WORLDS = { worlds: ['nether'] }
+
+t.test('a repeat returns the same outcomes, writes nothing, and reads again', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const { send } = gameOf(mesh, node)
+  const first = request(1, move('deposit', 'coal', 10), move('take', 'coal', 4), {
+    op: 'quantity',
+    storage: 'vault',
+    item: 'coal',
+  })
+  t.same(await send(first), [{ amount: '10' }, { amount: '4' }, { quantity: '6' }])
+  node.storage('vault').deposit('coal', 100)
+  t.same(await send(first), [{ amount: '10' }, { amount: '4' }, { quantity: '106' }])
+})
+
+t.test('a number is refused if it was used for other content, or skips one', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const { runner, send } = gameOf(mesh, node)
+  const deposit = move('deposit', 'coal', 1)
+  await send(request(1, deposit))
+  await send(request(2, deposit))
+  await t.rejects(send(request(2, deposit, deposit)), { code: 'SEQUENCE_REUSED', message: /number 3/ })
+  await t.rejects(send(request(1, deposit)), { code: 'SEQUENCE_REUSED' })
+  await t.rejects(send(request(4, deposit)), { code: 'SEQUENCE_GAP' })
+  t.match(await send({ operations: [deposit] }), [{ error: { message: /needs a client and a sequence/ } }])
+  t.equal(node.storage('vault').quantity('coal'), 2n)
+  t.equal(await runner.lastSequence('game'), 2)
+  t.equal(await runner.lastSequence('other'), 0)
+})
+
+t.test('a repeat that arrives while the first attempt waits for rights takes nothing more', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  await mesh.passUntil(a.storage('vault').deposit('coal', 100).reached('STRONG'))
+  const { begin } = gameOf(mesh, b)
+  const taking = request(1, move('take', 'coal', 30))
+  const answers = await mesh.passUntil(Promise.all([begin(taking), begin(taking)]))
+  t.same(answers, [[{ amount: '30' }], [{ amount: '30' }]])
+  t.equal(b.storage('vault').quantity('coal'), 70n)
+})
+
+t.test('during a split the takes of one request share their timeout', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  await mesh.passUntil(a.storage('vault').deposit('coal', 100).reached('STRONG'))
+  mesh.cut('a', 'b')
+  const takes = Array.from({ length: 20 }, () => move('take', 'coal', 1, { timeoutMs: 200 }))
+  const answer = await mesh.passUntil(gameOf(mesh, b).begin(request(1, ...takes)), { timeoutMs: 600 })
+  t.same(answer, Array(20).fill({ amount: '0' }))
+})
+
+t.test('a node that loses power at any moment of a request applies each operation once', async (t) => {
+  const scope = { world: 'overworld' }
+  const operations = [
+    move('withdraw', 'gold', 5),
+    move('deposit', 'gold', 5, { scope }),
+    move('deposit', 'quartz', 7, { world: 'nether', scope }),
+    { op: 'checkpoints.begin', scope },
+    move('deposit', 'quartz', 11, { world: 'nether', scope }),
+    move('take', 'coal', 30, { scope }),
+    { op: 'counters.add', key: 'sales', delta: 1 },
+    { op: 'strongCounters.add', key: 'tickets', delta: 1 },
+    move('deposit', 'gold', 13, { scope }),
+  ]
+  const progress = new Set<string>()
+  const strongOutcomes = new Set<string>()
+  for (let crashAtMs = 0, isAnswered = false; !isAnswered; crashAtMs += 0.25 + crashAtMs / 12) {
+    await using mesh = new TestMesh({ seed: 7 })
+    const a = await mesh.start('a', WORLDS)
+    let b = await mesh.start('b', WORLDS)
+    await mesh.pass(5_000)
+    await mesh.passUntil(a.storage('vault').deposit('coal', 100).reached('STRONG'))
+    await mesh.passUntil(b.provider.incrementCounter('tickets', 0, { level: 'STRONG', timeoutMs: 30_000 }))
+    await gameOf(mesh, b).send(request(1, { op: 'checkpoints.begin', scope }))
+    const second = request(2, ...operations)
+    void gameOf(mesh, b)
+      .begin(second)
+      .then(() => (isAnswered = true))
+    await mesh.pass(crashAtMs)
+    mesh.crash('b', { losePower: true })
+    b = await mesh.start('b', WORLDS)
+    await mesh.pass(10_000)
+    const content = () =>
+      [
+        b.storage('vault').quantity('gold'),
+        b.storage('vault', { world: 'nether' }).quantity('quartz'),
+        b.storage('vault').quantity('coal'),
+      ].join()
+    progress.add(content())
+
+    const { send } = gameOf(mesh, b)
+    const results = await send(second)
+    const tickets = await mesh.passUntil(b.provider.incrementCounter('tickets', 0, { level: 'STRONG' }))
+    const strong = results[7].error?.code ?? results[7].value
+    strongOutcomes.add(strong)
+    const found = [results[0].error?.code, results[5], results[6], content()]
+    t.same(found, ['INSUFFICIENT_QUANTITY', { amount: '30' }, { value: '1' }, '18,18,70'], `${crashAtMs} ms`)
+    if (tickets !== 1n && !(tickets === 0n && strong === 'OUTCOME_UNKNOWN'))
+      t.fail(`${tickets} tickets, ${strong}`)
+    // The mark has to lie exactly between the operations before it and those after it.
+    await send(request(3, { op: 'checkpoints.reconcile', scope, mark: results[3].mark }))
+    if (content() !== '5,7,100') t.fail(`after the undo: ${content()}`)
+  }
+  t.ok(progress.size >= 4, `crashes found these states: ${[...progress].join(' ')}`)
+  t.same([...strongOutcomes].sort(), ['1', 'OUTCOME_UNKNOWN'])
+})
+
+t.test('a write that a snapshot does not hold has no outcome in it', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const { durableState } = coreOf(node)
+  const restored = () => {
+    const log = new RequestLog(durableState)
+    const replay = new Replay(durableState.partitions, [log])
+    for (const record of durableState.requests.records()) replay.take(record)
+    return log.open(log.last('game')!)
+  }
+  const { begin, send } = gameOf(mesh, node)
+  await send(request(1, move('deposit', 'coal', 1)))
+  const second = begin(request(2, move('deposit', 'coal', 2)))
+  while (node.storage('vault').quantity('coal') === 1n) await Promise.resolve()
+  t.same([restored().id.sequence, restored().outcomeOf(0)], [1, '{"amount":"1"}'])
+  await mesh.passUntil(second)
+  t.same([restored().id.sequence, restored().outcomeOf(0)], [2, '{"amount":"2"}'])
+})
+
+t.test('a list of refusals that is larger than one record survives a restart', async (t) => {
+  await using mesh = new TestMesh()
+  const long = request(1, ...Array(4_095).fill({ op: 'é'.repeat(700) }), move('deposit', 'coal', 1))
+  const first = await gameOf(mesh, await mesh.start('a')).send(long)
+  mesh.crash('a', { losePower: true })
+  const node = await mesh.start('a')
+  t.equal(JSON.stringify(await gameOf(mesh, node).send(long)), JSON.stringify(first))
+  t.equal(node.storage('vault').quantity('coal'), 1n)
+})
+
+t.test('a client that was forgotten is told so, before and after a restart', async (t) => {
+  await using mesh = new TestMesh()
+  const before = gameOf(mesh, await mesh.start('a'))
+  await before.send(request(1))
+  await before.send(request(2))
+  for (let other = 0; other < MAX_REQUEST_CLIENTS; other++)
+    await before.send({ ...request(1), client: `c${other}` })
+  await t.rejects(before.send(request(2)), { code: 'SEQUENCE_GAP' })
+  mesh.crash('a')
+  const after = gameOf(mesh, await mesh.start('a'))
+  await t.rejects(after.send(request(2)), { code: 'SEQUENCE_GAP' })
+  t.equal(await after.runner.lastSequence('c0'), 1)
+})
+
+t.test('a repeated reconciliation cannot undo writes of its own request', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const { send } = gameOf(mesh, node)
+  const scope = { player: 'steve' }
+  const [{ mark }] = await send(
+    request(1, { op: 'checkpoints.begin', scope }, move('deposit', 'coal', 9, { scope, by: 'hand' })),
+  )
+  node.storage('vault').tryWithdraw('coal', 4)
+  const loading = request(
+    2,
+    { op: 'checkpoints.reconcile', scope, mark },
+    move('deposit', 'coal', 1, { scope }),
+  )
+  const correction = { by: 'hand', item: { id: 'minecraft:coal' }, amount: '-4' }
+  for (const attempt of ['first', 'repeat'])
+    t.match(
+      await send(loading),
+      [{ corrections: [correction] }, { error: { message: /cannot follow/ } }],
+      attempt,
+    )
+  t.equal(node.storage('vault').quantity('coal'), 0n)
+})
+
+t.test('a compensation is listed until it is acknowledged, and that answer is repeated', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  await mesh.passUntil(a.storage('vault').deposit('coal', 10).reached('STRONG'))
+  mesh.cut('a', 'b')
+  a.storage('vault').tryWithdraw('coal', 10)
+  const { send } = gameOf(mesh, b)
+  const [{ id, kind }] = await send(request(1, move('withdraw', 'coal', 10, { by: 'steve' })))
+  t.equal(kind, 'provisional')
+  mesh.heal()
+  await mesh.passUntil(new Promise((resolve) => b.on('compensated', resolve)))
+  const list = { op: 'withdrawals.compensations' }
+  const handling = request(2, list, { op: 'withdrawals.acknowledge', id })
+  t.match(await send(handling), [{ entries: [{ id, by: 'steve', amount: '10' }] }, { acknowledged: true }])
+  mesh.crash('b', { losePower: true })
+  t.same(await gameOf(mesh, await mesh.start('b')).send(handling), [{ entries: [] }, { acknowledged: true }])
+})
+
+t.test('the answer says whether the writes reached the level', async (t) => {
+  await using mesh = new TestMesh()
+  const [, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  const { runner } = gameOf(mesh, b)
+  const reached = async (sequence: number) => {
+    const body = { ...request(sequence, move('deposit', 'coal', 1)), level: 'QUORUM', timeoutMs: 10_000 }
+    return JSON.parse(await mesh.passUntil(runner.answer(Buffer.from(JSON.stringify(body)), body))).reached
+  }
+  t.equal(await reached(1), true)
+  mesh.cut('a', 'b')
+  t.equal(await reached(2), false)
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.equal(await reached(2), true, 'a repeat waits again')
+  t.equal(b.storage('vault').quantity('coal'), 2n)
+})
+
+t.test('a lock passes on when its lease runs out, with a higher token', async (t) => {
+  await using mesh = new TestMesh()
+  const { begin, send } = gameOf(mesh, await mesh.start('a'))
+  const lock = (op: string, holder: string, more = {}) => ({
+    operations: [{ op: `locks.${op}`, key: 'shop', holder, ...more }],
+  })
+  const [first] = await send(lock('acquire', 'one', { leaseMs: 1_000 }))
+  t.same(await send(lock('acquire', 'one', { leaseMs: 1_000 })), [first], 'a repeat gets the same token')
+  t.match(await send(lock('acquire', 'two', { timeoutMs: 700 })), [{ error: { code: 'LOCK_TIMEOUT' } }])
+  t.same(await send(lock('renew', 'one', { leaseMs: 1_000 })), [{}])
+  t.match(await send(lock('acquire', 'two', { timeoutMs: 700 })), [{ error: { code: 'LOCK_TIMEOUT' } }])
+  const [second] = await mesh.passUntil(begin(lock('acquire', 'two')))
+  t.ok(BigInt(second.fencingToken) > BigInt(first.fencingToken))
+  t.match(await send(lock('renew', 'one')), [{ error: { code: 'LOCK_LOST' } }])
+  t.same(await send(lock('release', 'one')), [{ held: false }])
+  t.same(await send(lock('release', 'two')), [{ held: true }])
+})
