@@ -1,0 +1,19 @@
+package silomesh;
+
+/**
+ * The unit that a game saves and loads atomically.
+ *
+ * @param kind "world" or "player"
+ * @param id the name of the world or the player
+ */
+public record Scope(String kind, String id) {
+    /** A world, with its chests and machines. */
+    public static Scope world(String id) {
+        return new Scope("world", id);
+    }
+
+    /** A player, with the inventory. */
+    public static Scope player(String id) {
+        return new Scope("player", id);
+    }
+}

@@ -1,0 +1,159 @@
+package silomesh;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A named collection of items that the servers share. An instance is immutable and may be kept. Calls take effect in the
+ * order in which they were made, and a write is durable when its future completes.
+ */
+public final class Storage {
+    /** A take that waits for rights delays the calls behind it, so it gives up sooner than the node would by default. */
+    private static final String BORROWING = "\"timeoutMs\":1000,";
+
+    /**
+     * One kind on a page.
+     *
+     * @param item the kind
+     * @param quantity how many there are
+     * @param available how many this server can take without borrowing rights
+     */
+    public record Entry(Item item, long quantity, long available) {}
+
+    /**
+     * A page of a storage.
+     *
+     * @param entries the kinds on this page
+     * @param total how many kinds match on all pages
+     * @param next the cursor of the following page, or null on the last
+     */
+    public record Page(List<Entry> entries, long total, String next) {}
+
+    /**
+     * What a storage holds.
+     *
+     * @param items the number of items of all kinds
+     * @param kinds the number of kinds
+     * @param freeItems how many more items fit, or {@link Long#MAX_VALUE} without a limit
+     */
+    public record Totals(long items, long kinds, long freeItems) {}
+
+    /**
+     * One step of a batch.
+     *
+     * @param item the kind
+     * @param amount how many to deposit, or to withdraw if it is negative
+     */
+    public record Change(Item item, long amount) {}
+
+    private final SiloMeshClient client;
+    private final String id;
+    private final String world;
+    private final Scope scope;
+    private final String by;
+    /** The fields that all writes share, already encoded and followed by the closing brace. */
+    private final String attribution;
+
+    Storage(SiloMeshClient client, String id, String world, Scope scope, String by) {
+        this.client = client;
+        this.id = id;
+        this.world = world;
+        this.scope = scope;
+        this.by = by;
+        this.attribution = Json.write(Json.fields("storage", id, "world", world, "scope", scope, "by", by)).substring(1);
+    }
+
+    /** This storage with writes that belong to a save, and are undone if the game goes back to an earlier one. */
+    public Storage in(Scope scope) {
+        return new Storage(client, id, world, scope, by);
+    }
+
+    /** This storage with writes that name an actor, for the ledger and for corrections. */
+    public Storage by(String actor) {
+        return new Storage(client, id, world, scope, actor);
+    }
+
+    /** Adds items whatever the capacity, and returns their number. */
+    public CompletableFuture<Long> deposit(Item item, long amount) {
+        return move("deposit", "", item, amount);
+    }
+
+    /** Adds as many items as fit, and returns how many that was. The game keeps the rest. */
+    public CompletableFuture<Long> insert(Item item, long most) {
+        return move("insert", "", item, most);
+    }
+
+    /** Takes what there is up to a limit, and returns how many. It waits up to a second for rights from other servers. */
+    public CompletableFuture<Long> take(Item item, long most) {
+        return move("take", BORROWING, item, most);
+    }
+
+    /** Takes the whole amount if this server holds the rights. Otherwise it returns 0, and the node fetches them. */
+    public CompletableFuture<Long> tryWithdraw(Item item, long amount) {
+        return move("tryWithdraw", "", item, amount);
+    }
+
+    /** Applies up to 256 changes atomically, or fails with {@code INSUFFICIENT_RIGHTS}. */
+    public CompletableFuture<Void> batch(List<Change> changes) {
+        List<Map<String, Object>> writes = changes.stream()
+                .map(change -> Json.fields(
+                        "item", change.item(),
+                        change.amount() < 0 ? "withdraw" : "deposit", Long.toString(Math.abs(change.amount()))))
+                .toList();
+        String fields = BORROWING + "\"writes\":" + Json.write(writes);
+        return client.enqueue("{\"op\":\"batch\"," + fields + "," + attribution, result -> null);
+    }
+
+    /** Starts to fetch the rights to items, for example when a player opens the chest. */
+    public CompletableFuture<Void> requestRights(Item item, long most) {
+        return client.enqueue(read("requestRights", "item", item, "amount", Long.toString(most)), result -> null);
+    }
+
+    /** Returns how many of an item this server sees. */
+    public CompletableFuture<Long> quantity(Item item) {
+        return client.enqueue(read("quantity", "item", item), result -> Json.quantity(result, "quantity"));
+    }
+
+    /** Returns what the storage holds, and its free space. */
+    public CompletableFuture<Totals> totals() {
+        return client.enqueue(read("totals"), result -> {
+            Map<String, Object> free = Json.object(result.get("free"));
+            long freeItems = free.containsKey("items") ? Json.quantity(free, "items") : Long.MAX_VALUE;
+            return new Totals(Json.quantity(result, "items"), (Long) result.get("kinds"), freeItems);
+        });
+    }
+
+    /**
+     * Returns a page of the storage, the largest quantity first.
+     *
+     * @param search a part of the id or the custom name, or null for everything
+     * @param limit the size of the page, at most 256
+     * @param after the {@code next} of the previous page, or null for the first
+     */
+    public CompletableFuture<Page> list(String search, int limit, String after) {
+        String operation = read("list", "search", search, "sort", "quantity", "limit", limit, "after", after);
+        return client.enqueue(operation, result -> {
+            List<Entry> entries = Json.objects(result.get("entries")).stream()
+                    .map(entry -> new Entry(
+                            Item.fromJson(entry.get("item")),
+                            Json.quantity(entry, "quantity"),
+                            Json.quantity(entry, "available")))
+                    .toList();
+            return new Page(entries, (Long) result.get("total"), (String) result.get("next"));
+        });
+    }
+
+    /** Writes the JSON directly, because a tick may make thousands of these calls on the game's thread. */
+    private CompletableFuture<Long> move(String name, String options, Item item, long amount) {
+        String operation = "{\"op\":\"" + name + "\",\"item\":" + item.json() + ",\"amount\":" + Json.quantity(amount)
+                + "," + options + attribution;
+        return client.enqueue(operation, result -> Json.quantity(result, "amount"));
+    }
+
+    private String read(String name, Object... fields) {
+        Map<String, Object> operation = Json.fields("op", name, "storage", id, "world", world);
+        operation.putAll(Json.fields(fields));
+        return Json.write(operation);
+    }
+}
