@@ -1,0 +1,34 @@
+-- Luanti grants HTTP only to the top level of init.lua, and the handle must not leak to other mods.
+local http = minetest.request_http_api()
+if not http then
+	error("silo_mesh needs HTTP: add `secure.http_mods = silo_mesh` to minetest.conf", 0)
+end
+
+local function setting(name, default)
+	return minetest.settings:get("silo_mesh." .. name) or default
+end
+
+-- Mod security lets a mod read files only in the world and in the mods.
+local token_path = minetest.get_worldpath() .. "/game-api.token"
+local token_file = io.open(token_path)
+if not token_file then
+	error("silo_mesh needs the node's token: start it with --game-api-token-file " .. token_path, 0)
+end
+local token = token_file:read("*a"):match("[!-~]+") or ""
+token_file:close()
+
+local mod = {
+	url = setting("url", "http://127.0.0.1:7420"):gsub("/+$", ""),
+	storage = setting("storage", "vault"),
+	name = setting("client", "luanti"),
+}
+
+local function load_part(name, ...)
+	return assert(loadfile(minetest.get_modpath("silo_mesh") .. "/" .. name .. ".lua"))(mod, ...)
+end
+
+mod.client = load_part("client", http, token)
+mod.items = load_part("items")
+mod.exchange = load_part("exchange")
+mod.window = load_part("window")
+load_part("nodes")
