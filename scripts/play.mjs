@@ -1,6 +1,6 @@
 /**
- * Runs the play in integrations/minecraft. That package has its own dependencies (about 560 MB), so this installs them
- * on first use, and again when its lock file changes.
+ * Runs one of the plays. That of integrations/minecraft has its own dependencies (about 560 MB), so this installs them
+ * on first use, and again when its lock file changes. The others use the game API, and need Luanti or a JDK.
  *
  * Exit code 0 when every item was found once, 1 when not, 2 when the play could not be run, and 64 for wrong usage.
  */
@@ -11,6 +11,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const USAGE = `usage: npm run play -- [options]
+  --game NAME       minecraft (default), luanti or java
   --json            end with one line of JSON; the story goes to standard error
   --clicks N        how many clicks the bots make, at least 20 (default 300)
   --no-checkpoints  save players in the obvious way, to see a crash double their items
@@ -22,23 +23,29 @@ const options = readOptions()
 const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
 if (!existsSync(compiler) || !existsSync(join(root, 'dist', 'src', 'index.js'))) fail(2, 'run `npm ci` first')
 
-const lock = readFileSync(join(integration, 'package-lock.json'), 'utf8')
-const installedLock = join(integration, 'node_modules', '.installed-lock')
-if (!existsSync(installedLock) || readFileSync(installedLock, 'utf8') !== lock) {
-  console.error('installing flying-squid and mineflayer into integrations/minecraft (about 560 MB, once)')
-  run('npm', ['ci', '--loglevel=error'], process.platform === 'win32')
-  // Linked here, because a `file:` dependency would copy this package's own dependencies into the other lock file.
-  symlinkSync(root, join(integration, 'node_modules', 'silo-mesh'), 'junction')
-  writeFileSync(installedLock, lock)
-}
-run(process.execPath, [compiler], false)
-
 try {
-  const { play } = await import(pathToFileURL(join(integration, 'dist', 'play', 'play.js')).href)
+  const file =
+    options.game === 'minecraft' ? buildMinecraft() : join(root, 'dist', 'scripts', 'sidecar-play.js')
+  const { play } = await import(pathToFileURL(file).href)
   // mineflayer leaves timers running.
   process.exit((await play(options)) ? 0 : 1)
 } catch (error) {
   fail(2, `the play could not be finished: ${error.message}`)
+}
+
+/** Returns the path of the compiled play. */
+function buildMinecraft() {
+  const lock = readFileSync(join(integration, 'package-lock.json'), 'utf8')
+  const installedLock = join(integration, 'node_modules', '.installed-lock')
+  if (!existsSync(installedLock) || readFileSync(installedLock, 'utf8') !== lock) {
+    console.error('installing flying-squid and mineflayer into integrations/minecraft (about 560 MB, once)')
+    run('npm', ['ci', '--loglevel=error'], process.platform === 'win32')
+    // Linked here, because a `file:` dependency would copy this package's own dependencies into the other lock file.
+    symlinkSync(root, join(integration, 'node_modules', 'silo-mesh'), 'junction')
+    writeFileSync(installedLock, lock)
+  }
+  run(process.execPath, [compiler], false)
+  return join(integration, 'dist', 'play', 'play.js')
 }
 
 function readOptions() {
@@ -46,6 +53,7 @@ function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
+        game: { type: 'string', default: 'minecraft' },
         json: flag,
         'no-checkpoints': flag,
         stay: flag,
@@ -60,7 +68,11 @@ function readOptions() {
     const clicks = Number(values.clicks)
     if (!Number.isSafeInteger(clicks) || clicks < 20)
       throw new Error('--clicks must be a whole number of 20 or more')
-    return { clicks, checkpoints: !values['no-checkpoints'], stay: values.stay, json: values.json }
+    const { game } = values
+    if (!['minecraft', 'luanti', 'java'].includes(game))
+      throw new Error('--game must be minecraft, luanti or java')
+    if (values.stay && game !== 'minecraft') throw new Error('--stay works only with --game minecraft')
+    return { game, clicks, checkpoints: !values['no-checkpoints'], stay: values.stay, json: values.json }
   } catch (error) {
     return fail(64, `${error.message}\n${USAGE}`)
   }

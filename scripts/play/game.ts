@@ -1,0 +1,39 @@
+import type { Counts, Sidecar } from './sidecar.js'
+
+/** What a game process prints. */
+export interface GameMessage {
+  /** What it owned at its very first start. It says so whenever it has started. */
+  readonly kit?: Counts
+  /** A move out of the storage, or into it. */
+  readonly moved?: number
+  readonly fed?: number
+  /** After the file `finish` has appeared in its directory: whether nothing is on its way. */
+  readonly idle?: boolean
+  /** After the file `report` has appeared: what it owns, less its debts. */
+  readonly held?: Counts
+  /** Items that corrections took from a save that lacked them. */
+  readonly debts?: number
+}
+
+/** A third party to the play, which reports like a game and adds to the verdict. */
+export interface Extra {
+  /** Grows while the games use what this party watches. */
+  progress(): number
+  finish(): Promise<{
+    readonly kit: Counts
+    readonly held: Counts
+    readonly passed: boolean
+    readonly facts: object
+  }>
+  close(): Promise<void>
+}
+
+/** What distinguishes the plays. */
+export interface Game {
+  readonly title: string
+  /** Whether the games take everything out of the storage before the count. */
+  readonly emptiesStorage: boolean
+  /** Prepares the directory of the game beside a node, and returns its command line. */
+  install(sidecar: Sidecar, checkpoints: boolean): Promise<readonly string[]>
+  extra?(founder: Sidecar, address: string): Promise<Extra>
+}

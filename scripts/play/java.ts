@@ -1,0 +1,82 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { MeshNode } from '../../src/index.js'
+import type { Extra, Game } from './game.js'
+import { buildJava } from './java-build.js'
+import type { Sidecar } from './sidecar.js'
+
+const DIAMOND = 'minecraft:diamond'
+const DIAMONDS = 500
+
+/** Java game loops that contend for a lock, beside a server that embeds its node. */
+export function java(directory: string): Game {
+  const classPath = buildJava(directory, ['example', 'play'])
+  return {
+    title: 'Java games',
+    emptiesStorage: false,
+    install: async ({ directory: home, url }, checkpoints) => [
+      'java',
+      '-cp',
+      classPath,
+      'Game',
+      url,
+      home,
+      String(checkpoints),
+    ],
+    extra: startNodeGame,
+  }
+}
+
+async function startNodeGame(founder: Sidecar, address: string): Promise<Extra> {
+  const directory = dirname(founder.directory)
+  const node = await MeshNode.start({
+    clusterId: 'play',
+    serverId: 'arena',
+    secretFile: join(founder.dataDir, 'mesh.key'),
+    dataDir: join(directory, 'arena'),
+    peers: [address],
+  })
+  await node.ready
+  const vault = node.storage('vault')
+  let diamonds = DIAMONDS
+  let taken = 0
+  const ticks = setInterval(() => {
+    if (Math.random() < 0.5 && diamonds >= 3) diamonds -= Number(vault.deposit(DIAMOND, 3).amount)
+    else if (vault.tryWithdraw(DIAMOND, 4)) {
+      diamonds += 4
+      taken += 4
+    }
+  }, 50)
+  const lockLog = join(directory, 'lock.log')
+  writeFileSync(lockLog, '')
+  const judge = () => judgeLock(readFileSync(lockLog, 'utf8'))
+  return {
+    progress: () => judge().turns,
+    async finish() {
+      clearInterval(ticks)
+      await node.flush('STRONG', { timeoutMs: 120_000 })
+      const lock = judge()
+      const passed = taken > 0 && lock.holders === 2 && lock.overlaps === 0
+      return { kit: { [DIAMOND]: DIAMONDS }, held: { [DIAMOND]: diamonds }, passed, facts: { lock } }
+    },
+    close() {
+      clearInterval(ticks)
+      return node.stop()
+    },
+  }
+}
+
+/** Each holder must have a higher token than the one before, and must leave before the next one enters. */
+function judgeLock(log: string): { turns: number; holders: number; overlaps: number } {
+  const holders = new Set<string>()
+  let [newest, turns, overlaps] = [0, 0, 0]
+  for (const line of log.split('\n').slice(0, -1)) {
+    const [what, text, holder] = line.split(' ')
+    const token = Number(text)
+    if (what === 'enter' ? token <= newest : token !== newest) overlaps += 1
+    if (what === 'enter') turns += 1
+    newest = Math.max(newest, token)
+    holders.add(holder!)
+  }
+  return { turns, holders: holders.size, overlaps }
+}

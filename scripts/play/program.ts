@@ -1,0 +1,51 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+
+/** Returns the first of the commands that is installed. @throws an error that says how to install it */
+export function findProgram(commands: readonly string[], remedy: string): string {
+  const found = commands.find((command) => spawnSync(command, ['--version']).error === undefined)
+  if (found === undefined) throw new Error(`${commands[0]} is not installed; ${remedy}`)
+  return found
+}
+
+/** A program that can be killed and started again. It reports in lines of JSON, and its other output goes to a log. */
+export class Program<Message> {
+  /** Set if the program has ended without being killed. */
+  failure: Error | undefined
+  private child: ChildProcess | undefined
+
+  constructor(
+    readonly name: string,
+    private readonly log: string,
+    private readonly onMessage: (message: Message) => void,
+  ) {}
+
+  start([command, ...args]: readonly string[], input = ''): void {
+    const log = openSync(this.log, 'a')
+    // Luanti would send its requests to a proxy that the environment names.
+    const env = { ...process.env, no_proxy: '127.0.0.1' }
+    const child = spawn(command!, args, { stdio: ['pipe', 'pipe', log], env })
+    closeSync(log)
+    this.child = child
+    const killAtExit = () => child.kill('SIGKILL')
+    process.once('exit', killAtExit)
+    child.once('exit', (code) => {
+      process.off('exit', killAtExit)
+      if (this.child !== child) return
+      this.child = undefined
+      this.failure = new Error(`${this.name} has ended with code ${code}`)
+    })
+    child.stdin!.on('error', () => undefined).end(input)
+    createInterface(child.stdout!).on('line', (line) => {
+      if (line.startsWith('{') && line.endsWith('}')) this.onMessage(JSON.parse(line))
+    })
+  }
+
+  async kill(): Promise<void> {
+    const { child } = this
+    this.child = undefined
+    if (child?.kill('SIGKILL')) await once(child, 'exit')
+  }
+}
