@@ -9,14 +9,26 @@ export const MAX_SCOPES_OF_OPERATION = 8
 /** The maximum length of a scope's key, in UTF-16 code units. */
 export const MAX_SCOPE_LENGTH = 7 + 128
 
+const worldKey = rememberingLast((id) => `world:${checkWorldId(id)}`)
+const playerKey = rememberingLast((id) => `player:${checkPlayerId(id)}`)
+
+/** Consecutive operations mostly name one scope. A reused key needs no check, and maps need not hash it again. */
+function rememberingLast(keyOf: (id: string) => string): (id: string) => string {
+  let last: { readonly id: string; readonly key: string } | undefined
+  return (id) => {
+    if (last === undefined || last.id !== id) last = { id, key: keyOf(id) }
+    return last.key
+  }
+}
+
 /**
  * The key of a scope: `world:…` or `player:…`.
  * @throws InvalidArgumentError
  */
 export function scopeKey(scope: CheckpointScope): string {
   if (typeof scope === 'object' && scope !== null && Object.keys(scope).length === 1) {
-    if ('world' in scope) return `world:${checkWorldId(scope.world)}`
-    if ('player' in scope) return `player:${checkPlayerId(scope.player)}`
+    if ('world' in scope) return worldKey(scope.world)
+    if ('player' in scope) return playerKey(scope.player)
   }
   throw new InvalidArgumentError("scope: { world: 'overworld' } or { player: 'steve' } expected")
 }
@@ -26,7 +38,8 @@ export function scopeKey(scope: CheckpointScope): string {
  * @throws InvalidArgumentError
  */
 export function scopeKeys(scopes: CheckpointScope | readonly CheckpointScope[]): readonly string[] {
-  const all = Array.isArray(scopes) ? (scopes as readonly CheckpointScope[]) : [scopes as CheckpointScope]
+  if (!Array.isArray(scopes)) return [scopeKey(scopes as CheckpointScope)]
+  const all = scopes as readonly CheckpointScope[]
   if (all.length === 0 || all.length > MAX_SCOPES_OF_OPERATION)
     throw new InvalidArgumentError(`scope: 1 to ${MAX_SCOPES_OF_OPERATION} scopes expected`)
   return [...new Set(all.map(scopeKey))]

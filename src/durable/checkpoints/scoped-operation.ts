@@ -1,4 +1,4 @@
-import { encodeMessage } from '../../base/codec/encode.js'
+import { CborWriter } from '../../base/codec/cbor-writer.js'
 import { expectArray, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
@@ -14,6 +14,9 @@ import { MAX_SCOPE_LENGTH, MAX_SCOPES_OF_OPERATION } from './scope.js'
 
 /** The maximum length of an operation's `id`, `by` and `operationId`. */
 const MAX_NAME_LENGTH = 128
+const CBOR_NULL = Uint8Array.of(0xf6)
+/** A busy game writes thousands of these records in a tick. */
+const writer = new CborWriter()
 
 /** What an operation did to one item of a storage. */
 export interface ScopedChange {
@@ -66,28 +69,42 @@ export function isUndone(operation: ScopedOperation): boolean {
  * memory.
  */
 export function encodeOperation(operation: ScopedOperation, undone: Quantity): Uint8Array {
-  const { by, changes, id, isWithdrawal, madeAtMs, number, operationId, partition, scopes } = operation
-  const tuple: WireTuple = [
-    MessageType.scopedOperation,
-    number,
-    id,
-    madeAtMs,
-    scopes,
-    by ?? null,
-    operationId ?? null,
-    isWithdrawal,
-    partition,
-    operation.storage,
-    changes.map(({ deposited, item, storage, withdrawn }) => [
-      storage,
-      item,
-      wireQuantity(deposited),
-      wireQuantity(withdrawn),
-    ]),
-    wireQuantity(undone),
-    ...(operation.isCompensation ? [true] : []),
-  ]
-  return encodeMessage(tuple, MAX_PARTED_BYTES)
+  const { by, changes, isCompensation, operationId, scopes } = operation
+  writer.begin()
+  writer.array(isCompensation ? 13 : 12)
+  writer.uint(MessageType.scopedOperation)
+  writer.uint(operation.number)
+  writer.text(operation.id)
+  writer.integer(operation.madeAtMs)
+  writer.array(scopes.length)
+  for (const scope of scopes) writer.text(scope)
+  writeName(by)
+  writeName(operationId)
+  writer.boolean(operation.isWithdrawal)
+  writer.text(operation.partition)
+  writer.text(operation.storage)
+  writer.array(changes.length)
+  for (const { deposited, item, storage, withdrawn } of changes) {
+    writer.array(4)
+    writer.text(storage)
+    writer.text(item)
+    writeQuantity(deposited)
+    writeQuantity(withdrawn)
+  }
+  writeQuantity(undone)
+  if (isCompensation) writer.boolean(true)
+  return writer.finishPooled(MAX_PARTED_BYTES)
+}
+
+function writeName(name: string | undefined): void {
+  if (name === undefined) writer.encoded(CBOR_NULL)
+  else writer.text(name)
+}
+
+function writeQuantity(quantity: Quantity): void {
+  const value = wireQuantity(quantity)
+  if (typeof value === 'number') writer.integer(value)
+  else writer.byteString(value as Uint8Array)
 }
 
 /** @throws FrameError */

@@ -62,7 +62,8 @@ export class ScopedWrites {
   noted(writes: readonly OwnWrite[], caller: Caller | undefined): readonly OwnWrite[] {
     if (caller?.scope === undefined) return writes
     const note = this.note(writes, caller, this.log.admit(caller.scope))
-    return note ? writes.map((write, index) => (index === 0 ? { ...write, note } : write)) : writes
+    // A spread that is followed by a new field is several times slower in V8.
+    return note ? writes.with(0, { note, ...writes[0]! }) : writes
   }
 
   /**
@@ -78,10 +79,11 @@ export class ScopedWrites {
   ): AlsoWrite | undefined {
     if (caller?.scope === undefined) return record
     const scopes = this.log.admit(caller.scope)
-    return () => ({
-      ...(record?.() ?? { entry }),
-      note: this.note([{ entry, withdrawn }], caller, scopes, withdrawalId),
-    })
+    return () => {
+      const recorded = record?.()
+      const note = this.note([{ entry, withdrawn }], caller, scopes, withdrawalId)
+      return recorded ? { ...recorded, note } : { entry, note }
+    }
   }
 
   /**
