@@ -24,6 +24,8 @@ export interface SidecarPlayOptions {
 }
 
 const CUT_MS = 3_000
+/** Turns at the lock before the first fault. A short play does not wait for more, since each fault costs a lease. */
+const LEAST_TURNS = 8
 const PATIENCE_MS = 120_000
 
 /** Returns whether every item was found exactly once. */
@@ -160,7 +162,10 @@ class Stage {
       return () => server.taken > taken && server.fed + server.taken >= goal
     })
     const { extra } = this
-    const turns = (extra?.progress() ?? 0) + (share * this.options.clicks) / 10
+    const turns = Math.max(
+      LEAST_TURNS,
+      (extra?.progress() ?? 0) + Math.floor((share * this.options.clicks) / 10),
+    )
     if (extra) goals.push(() => extra.progress() >= turns)
     const patienceMs = PATIENCE_MS + this.options.clicks * 1_000
     await this.until('the games to move items', () => goals.every((isReached) => isReached()), patienceMs)

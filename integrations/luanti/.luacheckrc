@@ -2,5 +2,6 @@ std = "lua51"
 max_line_length = 120
 read_globals = { "ItemStack", "minetest", "vector" }
 
--- The play stands in for a player's client, and so intercepts the formspecs.
+-- The play and the test stand in for a player's client, and so intercept the formspecs.
 files["play"] = { globals = { "minetest.show_formspec" } }
+files["test"] = files["play"]

@@ -5,6 +5,7 @@ import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
 import { churn } from './churn.js'
 import { databases } from './databases.js'
+import { gameApi } from './game-api.js'
 import { listing } from './listing.js'
 import { local } from './local.js'
 import { previous } from './previous.js'
@@ -24,6 +25,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['listing', listing],
   ['churn', churn],
   ['databases', databases],
+  ['game-api', gameApi],
   ['local', local],
   ['previous', previous],
   ['propagation', propagation],

@@ -34,6 +34,6 @@ export interface Game {
   /** Whether the games take everything out of the storage before the count. */
   readonly emptiesStorage: boolean
   /** Prepares the directory of the game beside a node, and returns its command line. */
-  install(sidecar: Sidecar, checkpoints: boolean): Promise<readonly string[]>
+  install(node: Pick<Sidecar, 'directory' | 'url'>, checkpoints: boolean): Promise<readonly string[]>
   extra?(founder: Sidecar, address: string): Promise<Extra>
 }

@@ -8,8 +8,8 @@ import { ROOT } from './sidecar.js'
 
 const SERVERS = ['luantiserver', 'minetestserver', '/usr/games/luantiserver', '/usr/games/minetestserver']
 
-/** Headless Luanti servers with the mod, and a second mod that plays. */
-export function luanti(): Game {
+/** Headless Luanti servers with the mod, and a second mod that plays or tests it. */
+export function luanti(driver: 'play' | 'test' = 'play'): Game {
   const server = findProgram(SERVERS, 'on Debian or Ubuntu, run `apt-get install minetest-server`')
   const source = join(ROOT, 'integrations', 'luanti')
   return {
@@ -17,7 +17,7 @@ export function luanti(): Game {
     emptiesStorage: true,
     async install({ directory: world, url }, checkpoints) {
       await cp(join(source, 'silo_mesh'), join(world, 'worldmods', 'silo_mesh'), { recursive: true })
-      await cp(join(source, 'play'), join(world, 'worldmods', 'silo_mesh_play'), { recursive: true })
+      await cp(join(source, driver), join(world, 'worldmods', driver), { recursive: true })
       // An empty game within the world, so that the play depends on no installed one.
       await mkdir(join(world, 'game', 'mods'), { recursive: true })
       await writeFile(join(world, 'game', 'game.conf'), 'title = Play\n')

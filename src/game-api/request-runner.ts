@@ -135,7 +135,7 @@ class Attempt {
             ? `op: there is no operation ${name}`
             : 'op: the name of an operation is required',
         )
-      const { op: _op, ...input } = check(operation.schema, entry)
+      const input = check(operation.schema, entry)
       const outcome = this.perform(index, operation, input)
       return typeof outcome === 'string' ? outcome : outcome.catch(refuse)
     } catch (error) {
@@ -149,7 +149,7 @@ class Attempt {
       throw new Refusal('TOO_LARGE', 'the answer is full; send this operation in another request')
     if (operation.kind === 'repeatable') {
       if (operation.endsWrites) this.mayWrite = false
-      const output = operation.run(input, services)
+      const output = operation.run(fieldsOf(input), services)
       return output instanceof Promise ? output.then(JSON.stringify) : JSON.stringify(output)
     }
     if (!journal) throw new InvalidArgumentError('a request that writes needs a client and a sequence')
@@ -217,7 +217,7 @@ class Attempt {
     journal.record(index, this.describe(index, interrupted))
     await journal.durable()
     const outcome = await operation
-      .run(input, this.services)
+      .run(fieldsOf(input), this.services)
       .then(JSON.stringify, (error: unknown) => this.describe(index, error))
     journal.record(index, outcome)
     journal.append()
@@ -260,4 +260,9 @@ class Attempt {
     const waits = partitions.map((partition) => core.reached(core.groupOf(partition), level!, { timeoutMs }))
     return (await Promise.allSettled(waits)).every(({ status }) => status === 'fulfilled')
   }
+}
+
+/** Drops `op`, for the operations that pass their fields on as options. Writes, which are many, skip this copy. */
+function fieldsOf({ op: _op, ...fields }: Input): Input {
+  return fields
 }

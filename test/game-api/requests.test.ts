@@ -103,6 +103,9 @@ t.test('a node that loses power at any moment of a request applies each operatio
     await mesh.passUntil(a.storage('vault').deposit('coal', 100).reached('STRONG'))
     await mesh.passUntil(b.provider.incrementCounter('tickets', 0, { level: 'STRONG', timeoutMs: 30_000 }))
     await gameOf(mesh, b).send(request(1, { op: 'checkpoints.begin', scope }))
+    // While a group commit is in flight, a record that is appended directly overtakes the writes before it.
+    b.storage('other').deposit('dirt', 1)
+    await mesh.pass(0.05)
     const second = request(2, ...operations)
     void gameOf(mesh, b)
       .begin(second)

@@ -40,7 +40,9 @@ public final class SharedChest implements SaveSession.Handler<Map<String, Long>>
         });
     }
 
-    /** The items leave the inventory at once, so that the player cannot use them twice, and what does not fit returns. */
+    /**
+     * The items leave the inventory at once, so that the player cannot use them twice, and what does not fit returns.
+     */
     public CompletableFuture<Long> put(String key, long most) {
         return session.run(() -> {
             long offered = Math.min(most, inventory.getOrDefault(key, 0L));

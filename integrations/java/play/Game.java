@@ -107,7 +107,8 @@ public final class Game {
         }
         String line = what + " " + lock.fencingToken() + " " + directory.getFileName() + "\n";
         try {
-            Files.writeString(directory.resolveSibling("lock.log"), line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+            Files.writeString(
+                    directory.resolveSibling("lock.log"), line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         } catch (IOException failure) {
             throw new UncheckedIOException(failure);
         }

@@ -92,6 +92,10 @@ minetest.register_globalstep(function()
 	if is_sending then
 		return
 	end
+	if trouble and not reads[1] then
+		-- Nodes keep their items while the connection is in trouble, so something else has to notice its end.
+		client.call({ op = "totals", storage = mod.storage })
+	end
 	local calls, texts, bytes = {}, {}, 0
 	for _, queue in ipairs({ writes, marks, reads }) do
 		while queue[1] and #calls < MOST_OPERATIONS and bytes < MOST_BYTES do

@@ -96,7 +96,8 @@ export const providerOperations = {
     input: { key: v.string(), value: v.exactOptional(base64), timeToLiveMs: v.exactOptional(v.number()) },
     output: {},
     world: shared,
-    run({ key, value, ...options }, { node }) {
+    run({ key, timeToLiveMs, value }, { node }) {
+      const options = timeToLiveMs === undefined ? {} : { timeToLiveMs }
       node.state.set(key, value === undefined ? undefined : Buffer.from(value, 'base64'), options)
       return {}
     },

@@ -8,8 +8,8 @@ import java.util.Objects;
 /**
  * A kind of item. Keep the instances that a machine uses on every tick, since each is encoded only once.
  *
- * <p>The node decides which spellings mean the same kind. Two items that it has returned are equal exactly if they are of
- * one kind, whereas an item that the game has made equals only one that was made in the same way.
+ * <p>The node decides which spellings mean the same kind. Two items that it has returned are equal exactly if they are
+ * of one kind, whereas an item that the game has made equals only one that was made in the same way.
  */
 public final class Item {
     private final Map<String, Object> fields;

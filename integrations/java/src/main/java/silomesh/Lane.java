@@ -15,8 +15,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * An ordered queue of calls under one client name. Its thread sends one request at a time, and repeats that request with
- * the same number and bytes until the node answers, so every call takes effect once.
+ * An ordered queue of calls under one client name. Its thread sends one request at a time, and repeats that request
+ * with the same number and bytes until the node answers, so every call takes effect once.
  */
 final class Lane {
     /** The node's limits on a request. */

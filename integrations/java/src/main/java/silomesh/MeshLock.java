@@ -102,7 +102,8 @@ public final class MeshLock {
     }
 
     private Map<String, Object> call(String name, Long leaseMs, Long timeoutMs) throws IOException {
-        Object operation = Json.fields("op", name, "key", key, "holder", holder, "leaseMs", leaseMs, "timeoutMs", timeoutMs);
+        Object operation =
+                Json.fields("op", name, "key", key, "holder", holder, "leaseMs", leaseMs, "timeoutMs", timeoutMs);
         byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
         Map<String, Object> result = Json.objects(transport.post(body).get("results")).get(0);
         if (result.containsKey("error")) {

@@ -10,8 +10,8 @@ import java.util.function.Supplier;
 
 /**
  * Keeps a saved world or player consistent with the storages, so that a crash of the game neither doubles nor loses an
- * item. It writes a checkpoint mark into each save, and when a save is loaded it has the node undo what followed the mark.
- * A mark is valid only on the server that made it.
+ * item. It writes a checkpoint mark into each save, and when a save is loaded it has the node undo what followed the
+ * mark. A mark is valid only on the server that made it.
  *
  * <p>Use a session only on the game's thread.
  *
@@ -79,8 +79,8 @@ public final class SaveSession<S> {
     }
 
     /**
-     * Loads the save, reconciles the storages with it, and writes a first save. The game must not use the state before the
-     * future completes, or if it fails.
+     * Loads the save, reconciles the storages with it, and writes a first save. The game must not use the state before
+     * the future completes, or if it fails.
      */
     public static <S> CompletableFuture<SaveSession<S>> open(SiloMeshClient client, Scope scope, Handler<S> handler) {
         SaveSession<S> session = new SaveSession<>(client, scope, handler);
@@ -96,9 +96,9 @@ public final class SaveSession<S> {
     }
 
     /**
-     * Runs an operation between the live state and a storage, so that no save falls between its two halves. It must change
-     * the live state only within the supplier or in stages of the future that it returns. While a save waits for its mark,
-     * the supplier is called a tick or two later.
+     * Runs an operation between the live state and a storage, so that no save falls between its two halves. It must
+     * change the live state only within the supplier or in stages of the future that it returns. While a save waits for
+     * its mark, the supplier is called a tick or two later.
      */
     public <T> CompletableFuture<T> run(Supplier<CompletableFuture<T>> operation) {
         CompletableFuture<Void> turn = new CompletableFuture<>();
@@ -116,8 +116,8 @@ public final class SaveSession<S> {
     }
 
     /**
-     * Saves the state once the running operations have ended. After an operation with an unknown outcome it fails, since
-     * the live state may be wrong: open the session again, which goes back to the last save.
+     * Saves the state once the running operations have ended. After an operation with an unknown outcome it fails,
+     * since the live state may be wrong: open the session again, which goes back to the last save.
      */
     public CompletableFuture<Void> save() {
         if (nextSave != null) {
@@ -145,7 +145,8 @@ public final class SaveSession<S> {
     }
 
     private CompletableFuture<Void> load(Save<S> save) {
-        return client.call("checkpoints.reconcile", Json.fields("scope", scope, "mark", save.mark())).thenAccept(result -> {
+        Map<String, Object> loaded = Json.fields("scope", scope, "mark", save.mark());
+        return client.call("checkpoints.reconcile", loaded).thenAccept(result -> {
             handler.apply(save.state());
             for (Map<String, Object> each : Json.objects(result.get("corrections"))) {
                 Item item = Item.fromJson(each.get("item"));

@@ -86,7 +86,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return Threads.offThread("connect", game, () -> {
             ServerIdentity node = greet();
             if (identity != null
-                    && !(node.serverId().equals(identity.serverId()) && node.clusterId().equals(identity.clusterId()))) {
+                    && !node.equals(new ServerIdentity(identity.serverId(), identity.clusterId(), "", 0))) {
                 String message = "the node is " + node.serverId() + " of " + node.clusterId() + ", not " + identity;
                 throw SiloMeshException.refused("CONFIG_INVALID", message);
             }
@@ -216,10 +216,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     /**
-     * Like {@link #executeAtomic}, for an operation that needs the fencing token or several round trips. The lock is held
-     * until the operation's future completes. Locks are not reentrant.
+     * Like {@link #executeAtomic}, for an operation that needs the fencing token or several round trips. The lock is
+     * held until the operation's future completes. Locks are not reentrant.
      */
-    public <T> CompletableFuture<T> withLock(String key, Duration timeout, Function<MeshLock, CompletableFuture<T>> operation) {
+    public <T> CompletableFuture<T> withLock(
+            String key, Duration timeout, Function<MeshLock, CompletableFuture<T>> operation) {
         Connection current = connection;
         if (current == null) {
             return CompletableFuture.failedFuture(notConnected());
@@ -248,7 +249,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     @Override
     public CompletableFuture<byte[]> getState(String key) {
         return call("state.get", Map.of("key", key))
-                .thenApply(result -> result.get("value") instanceof String value ? Base64.getDecoder().decode(value) : null);
+                .thenApply(result -> (String) result.get("value"))
+                .thenApply(value -> value == null ? null : Base64.getDecoder().decode(value));
     }
 
     @Override
@@ -260,7 +262,9 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     <T> CompletableFuture<T> enqueue(String operation, Function<Map<String, Object>, T> decode) {
         Connection current = connection;
-        return current == null ? CompletableFuture.failedFuture(notConnected()) : current.main().enqueue(operation, decode);
+        return current == null
+                ? CompletableFuture.failedFuture(notConnected())
+                : current.main().enqueue(operation, decode);
     }
 
     Executor game() {
@@ -284,7 +288,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         T value = result.join();
         if (!wasHeld) {
-            throw new SiloMeshException("LOCK_LOST", "the lock may have been lost while the operation ran", false, true);
+            throw new SiloMeshException(
+                    "LOCK_LOST", "the lock may have been lost while the operation ran", false, true);
         }
         return value;
     }

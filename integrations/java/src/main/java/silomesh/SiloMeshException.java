@@ -35,7 +35,9 @@ public final class SiloMeshException extends RuntimeException {
                 Boolean.TRUE.equals(error.get("indeterminate")));
     }
 
-    /** Whether the failure of a future, which may be wrapped or null, is one after which the call may have taken effect. */
+    /**
+     * Whether the failure of a future, which may be wrapped or null, is one after which the call may have taken effect.
+     */
     public static boolean isIndeterminate(Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
         return cause instanceof SiloMeshException known && known.indeterminate;

@@ -5,11 +5,13 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A named collection of items that the servers share. An instance is immutable and may be kept. Calls take effect in the
- * order in which they were made, and a write is durable when its future completes.
+ * A named collection of items that the servers share. An instance is immutable and may be kept. Calls take effect in
+ * the order in which they were made, and a write is durable when its future completes.
  */
 public final class Storage {
-    /** A take that waits for rights delays the calls behind it, so it gives up sooner than the node would by default. */
+    /**
+     * A take that waits for rights delays the calls behind it, so it gives up sooner than the node would by default.
+     */
     private static final String BORROWING = "\"timeoutMs\":1000,";
 
     /**
@@ -61,7 +63,8 @@ public final class Storage {
         this.world = world;
         this.scope = scope;
         this.by = by;
-        this.attribution = Json.write(Json.fields("storage", id, "world", world, "scope", scope, "by", by)).substring(1);
+        this.attribution =
+                Json.write(Json.fields("storage", id, "world", world, "scope", scope, "by", by)).substring(1);
     }
 
     /** This storage with writes that belong to a save, and are undone if the game goes back to an earlier one. */
@@ -84,7 +87,9 @@ public final class Storage {
         return move("insert", "", item, most);
     }
 
-    /** Takes what there is up to a limit, and returns how many. It waits up to a second for rights from other servers. */
+    /**
+     * Takes what there is up to a limit, and returns how many. It waits up to a second for rights from other servers.
+     */
     public CompletableFuture<Long> take(Item item, long most) {
         return move("take", BORROWING, item, most);
     }

@@ -31,8 +31,8 @@ public final class Subscription implements AutoCloseable {
     }
 
     /**
-     * The place after the events that the listener has handled, or null before the node's first answer. Save it with the
-     * data that the events change, and pass it to {@link SiloMeshClient#listen} after a restart.
+     * The place after the events that the listener has handled, or null before the node's first answer. Save it with
+     * the data that the events change, and pass it to {@link SiloMeshClient#listen} after a restart.
      */
     public String cursor() {
         return cursor;

@@ -9,7 +9,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** An executor whose tasks the game runs on its own thread. Unlike a game's scheduler, it also works during shutdown. */
+/**
+ * An executor whose tasks the game runs on its own thread. Unlike a game's scheduler, it also works during shutdown.
+ */
 public final class TickExecutor implements Executor {
     private static final long LOOK_EVERY_MS = 10;
 
@@ -33,7 +35,9 @@ public final class TickExecutor implements Executor {
         }
     }
 
-    /** Blocks and runs tasks until the future completes. It is meant for start-up and shutdown, when there are no ticks. */
+    /**
+     * Blocks and runs tasks until the future completes. It is meant for start-up and shutdown, when there are no ticks.
+     */
     public <T> T await(CompletableFuture<T> future, Duration timeout)
             throws ExecutionException, InterruptedException, TimeoutException {
         long endNanos = System.nanoTime() + timeout.toNanos();

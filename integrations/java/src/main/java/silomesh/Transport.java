@@ -34,7 +34,8 @@ final class Transport {
 
     Map<String, Object> get(String path, Map<String, Object> query) throws IOException {
         String encoded = query.entrySet().stream()
-                .map(field -> field.getKey() + "=" + URLEncoder.encode(field.getValue().toString(), StandardCharsets.UTF_8))
+                .map(field -> field.getKey() + "="
+                        + URLEncoder.encode(field.getValue().toString(), StandardCharsets.UTF_8))
                 .collect(Collectors.joining("&"));
         return answerOf(open(path + "?" + encoded));
     }
