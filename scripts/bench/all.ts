@@ -6,6 +6,7 @@ import type { Benchmark } from './benchmark.js'
 import { churn } from './churn.js'
 import { crowd } from './crowd.js'
 import { databases } from './databases.js'
+import { gameApi } from './game-api.js'
 import { listing } from './listing.js'
 import { local } from './local.js'
 import { network } from './network.js'
@@ -29,6 +30,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['churn', churn],
   ['crowd', crowd],
   ['databases', databases],
+  ['game-api', gameApi],
   ['local', local],
   ['network', network],
   ['previous', previous],
