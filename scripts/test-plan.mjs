@@ -34,6 +34,7 @@ export const SLOW = [
   'cli/',
   'docs/examples',
   'durable/journal/real-disk',
+  'game-api/clients',
   'platform/odd-file-systems',
   'process/',
   // A browser.

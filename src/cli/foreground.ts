@@ -2,6 +2,7 @@ import { type AdminServer, serveAdmin } from '../admin/serve-admin.js'
 import { ConfigError, LinkRefusedError, type RefusalReason } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import { whenAborted } from '../base/util/abort.js'
+import type { GameApiOptions } from '../game-api/serve.js'
 import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
@@ -16,6 +17,7 @@ export interface ForegroundOptions {
   readonly logger: Logger
   /** Whether the server is joining for the first time, in which case a permanent refusal ends the command. */
   readonly isFirstEntry: boolean
+  readonly gameApi?: GameApiOptions | undefined
   readonly onStarted: (node: MeshNode, admin: AdminServer) => void
 }
 
@@ -40,6 +42,8 @@ export async function runInForeground(context: CommandContext, options: Foregrou
     })
     let admin: AdminServer | undefined
     try {
+      // The game API closes with the node.
+      if (options.gameApi) await (await import('../game-api/serve.js')).serveGameApi(node, options.gameApi)
       const asked = new AbortController()
       const stop = AbortSignal.any([signal, asked.signal])
       admin = await serveAdmin(node, { http: config.http, onStop: () => asked.abort('silo-mesh stop') })

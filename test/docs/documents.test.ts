@@ -110,10 +110,10 @@ const ARCHITECTURE = read('docs/internals/architecture.md')
 t.test('the table of folders is the one that test/layout checks', async (t) => {
   const shown = Object.fromEntries(
     rowsOf(ARCHITECTURE)
-      .filter((row) => row.length === 3 && /^`[a-z]+`$/.test(row[0]!))
+      .filter((row) => row.length === 3 && /^`[a-z-]+`$/.test(row[0]!))
       .map(([folder, , below]) => [
         folder!.slice(1, -1),
-        [...below!.matchAll(/`([a-z]+)`/g)].map(([, name]) => name!).sort(),
+        [...below!.matchAll(/`([a-z-]+)`/g)].map(([, name]) => name!).sort(),
       ]),
   )
   t.same(shown, arrows())
@@ -136,7 +136,7 @@ function arrows(): Record<string, string[]> {
     ) {
       for (const property of node.initializer.properties as ts.NodeArray<ts.PropertyAssignment>) {
         const list = property.initializer as ts.ArrayLiteralExpression
-        table[property.name.getText()] = list.elements
+        table[property.name.getText().replaceAll("'", '')] = list.elements
           .map((element) => (element as ts.StringLiteral).text)
           .sort()
       }

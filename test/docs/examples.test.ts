@@ -21,6 +21,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/chest.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
+  typeof import('../../docs/examples/game-api.js'),
   typeof import('../../docs/examples/items.js'),
   typeof import('../../docs/examples/joining.js'),
   typeof import('../../docs/examples/money.js'),
@@ -70,6 +71,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],
   'events.ts': [/^STORAGE_DEPOSIT on mine 5n minecraft:diamond now 5n$/m, /^sold for 42$/m],
+  'game-api.ts': [/^repeat \{"results":\[\{"amount":"64"\}\]\}$/m, /^stored 64n$/m],
   'items.ts': [
     /^2n$/m,
     /^minecraft:diamond_sword\[damage=5\]$/m,

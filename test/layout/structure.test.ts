@@ -26,9 +26,10 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   persistence: ['base', 'structure', 'platform', 'node'],
   testing: ['base', 'platform', 'virtual', 'node'],
   admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
+  'game-api': ['base', 'state', 'structure', 'durable', 'items', 'node'],
   terminal: ['base', 'platform'],
   chaos: ['base', 'items', 'audit', 'platform', 'node', 'admin', 'terminal'],
-  cli: ['base', 'durable', 'mesh', 'platform', 'node', 'admin', 'terminal', 'chaos'],
+  cli: ['base', 'durable', 'mesh', 'platform', 'node', 'admin', 'game-api', 'terminal', 'chaos'],
   simulation: [
     'base',
     'state',
@@ -59,15 +60,20 @@ const BUILT_INS: Readonly<
     names: /^(crc32|(de|in)flateRawSync)$/,
     why: 'a function of its argument',
   },
-  'node:buffer': { where: /^base\/codec\//, names: /^(isUtf8|Buffer)$/, why: 'functions of their arguments' },
-  'node:path': { where: /^(cli|chaos)\//, names: /./, why: 'functions of their arguments' },
+  'node:buffer': {
+    where: /^(base\/codec|game-api)\//,
+    names: /^(isUtf8|Buffer)$/,
+    why: 'functions of their arguments',
+  },
+  'node:path': { where: /^(cli|chaos|game-api)\//, names: /./, why: 'functions of their arguments' },
   'node:url': {
     where: /^(cli|chaos)\//,
     names: /^(fileURLToPath|pathToFileURL)$/,
     why: 'functions of their arguments',
   },
   'node:crypto': {
-    where: /^(mesh\/link\/proof|base\/util\/content-hash|backends\/redis\/redis-client)\.ts$/,
+    where:
+      /^(mesh\/link\/proof|base\/util\/content-hash|backends\/redis\/redis-client|game-api\/http-server)\.ts$/,
     names: /^(createHmac|timingSafeEqual|hash)$/,
     why: 'functions of their arguments, no randomness',
   },
@@ -92,7 +98,11 @@ const BUILT_INS: Readonly<
     why: 'the driver has no way to end a connection that is frozen',
   },
   'node:assert/strict': { where: /^testing\//, names: /./, why: 'compares values and throws' },
-  'node:http': { where: /^admin\//, names: /^STATUS_CODES$/, why: 'a table' },
+  'node:http': {
+    where: /^(admin\/|game-api\/http-server\.ts$)/,
+    names: /^(STATUS_CODES|createServer|IncomingMessage|Server|ServerResponse)$/,
+    why: 'a table, and the listener for games',
+  },
   'node:async_hooks': {
     where: /^structure\/group\/locks\.ts$/,
     names: /^AsyncLocalStorage$/,
@@ -106,7 +116,7 @@ const BUILT_INS: Readonly<
 }
 
 const PACKAGES: Readonly<Record<string, RegExp>> = {
-  valibot: /^(node|admin|cli)\//,
+  valibot: /^(node|admin|cli|game-api)\//,
   'cbor-x': /^base\/codec\//,
   // v5 hashes; v7 gets its time and its random bytes.
   uuid: /^(structure\/registry\/sync-events|base\/util\/uuid)\.ts$/,
@@ -119,7 +129,7 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   'better-sqlite3': /^backends\/sql\/sqlite\//,
   '@nats-io/jetstream': /^backends\/nats\//,
   '@nats-io/transport-node': /^backends\/nats\//,
-  '@valibot/to-json-schema': /^(admin|cli)\//,
+  '@valibot/to-json-schema': /^(admin\/|cli\/|game-api\/openapi\.ts$)/,
   'prom-client': /^admin\/http\//,
   'fastest-levenshtein': /^admin\//,
   'jsonc-parser': /^cli\//,
@@ -182,6 +192,7 @@ const ENTRIES = [
   'index.ts',
   'admin.ts',
   'testing.ts',
+  'game-api.ts',
   'redis.ts',
   'nats.ts',
   'postgres.ts',

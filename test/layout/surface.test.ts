@@ -7,6 +7,7 @@ import * as admin from '../../src/admin.js'
 import * as baseErrors from '../../src/base/model/errors.js'
 import * as chaos from '../../src/chaos.js'
 import * as cliErrors from '../../src/cli/errors.js'
+import * as gameApi from '../../src/game-api.js'
 import * as surface from '../../src/index.js'
 import * as mariadb from '../../src/mariadb.js'
 import * as nats from '../../src/nats.js'
@@ -189,6 +190,7 @@ t.test('what a user can import is a list that somebody has agreed to', async (t)
     ['mariadb.ts', mariadb, 'mariadb: '],
     ['postgres.ts', postgres, 'postgres: '],
     ['chaos.ts', chaos, 'chaos: '],
+    ['game-api.ts', gameApi, 'game-api: '],
   ] as const) {
     const names = exportsOf(entry)
     t.notOk(

@@ -34,10 +34,21 @@ export class CborWriter {
 
   /** A copy of what has been written. @throws InvalidArgumentError above `maxBytes` */
   finish(maxBytes = MAX_MESSAGE_BYTES): Uint8Array {
-    if (this.length > maxBytes) {
-      throw new InvalidArgumentError(`message of ${this.length} bytes exceeds ${maxBytes}`)
-    }
+    this.requireAtMost(maxBytes)
     return Uint8Array.prototype.slice.call(this.bytes, 0, this.length)
+  }
+
+  /** Like `finish`, but much cheaper for a small message. The copy pins a shared pool, so it must not be kept long. */
+  finishPooled(maxBytes: number): Uint8Array {
+    this.requireAtMost(maxBytes)
+    const copy = Buffer.allocUnsafe(this.length)
+    this.bytes.copy(copy, 0, 0, this.length)
+    return copy
+  }
+
+  private requireAtMost(maxBytes: number): void {
+    if (this.length > maxBytes)
+      throw new InvalidArgumentError(`message of ${this.length} bytes exceeds ${maxBytes}`)
   }
 
   /** The elements follow. */

@@ -89,4 +89,6 @@ export const MessageType = {
   checkpoints: 77,
   /** Journal only: how far a subscriber with a name has come; without more than the name, that it is forgotten. */
   subscriber: 78,
+  /** Journal only: the outcomes of some operations in a request to the game API. */
+  requestPart: 80,
 } as const

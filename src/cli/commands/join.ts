@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import type { AdminServer } from '../../admin/serve-admin.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { decodeText } from '../../base/util/decode-text.js'
+import type { GameApiOptions } from '../../game-api/serve.js'
 import { MAX_TOKEN_LENGTH } from '../../node/api/token.js'
 import { PASSWORD_VARIABLE } from '../../node/config/backend-settings.js'
 import type { MeshNode } from '../../node/mesh-node.js'
@@ -25,6 +26,9 @@ interface JoinOptions extends CommonOptions, SwarmFlags {
   readonly http?: string
   readonly logLevel?: LogLevel
   readonly logFormat?: LogFormat
+  readonly gameApi?: string
+  readonly gameApiTokenFile?: string
+  readonly gameApiAllowRemote?: boolean
 }
 
 const HELP = `
@@ -66,6 +70,9 @@ export function addJoin(program: Command, context: CommandContext): void {
 function addRunOptions(command: Command): Command {
   return command
     .option('--http <host:port>', 'serve /livez, /readyz, /metrics and the dashboard there')
+    .option('--game-api <host:port>', 'serve games in other languages, like 127.0.0.1:7420')
+    .option('--game-api-token-file <path>', 'their token (default: game-api.token in the data directory)')
+    .option('--game-api-allow-remote', 'allow an address other than loopback, although there is no TLS')
     .addOption(
       new Option(
         '--log-level <level>',
@@ -88,6 +95,15 @@ function choiceIn<Choice extends string>(
   return choice
 }
 
+/** @throws UsageError */
+function gameApiOf(options: JoinOptions): GameApiOptions | undefined {
+  const { gameApi, gameApiAllowRemote: allowRemote = false, gameApiTokenFile: tokenFile } = options
+  if (gameApi !== undefined)
+    return { ...parseHostAndPort(gameApi, '--game-api'), allowRemote, ...(tokenFile && { tokenFile }) }
+  if (allowRemote || tokenFile) throw new UsageError('give --game-api too, like --game-api 127.0.0.1:7420')
+  return undefined
+}
+
 async function join(
   context: CommandContext,
   argument: string | undefined,
@@ -102,6 +118,7 @@ async function join(
   )
   // A wrong flag must not spend the token.
   if (options.http !== undefined) parseHostAndPort(options.http, '--http')
+  const gameApi = gameApiOf(options)
   const token = await readToken(context, argument, options)
   const home = token === undefined ? await returnHome(context, options) : await enter(context, token, options)
   const settings = await loadSettings(context, home.dataDir, options)
@@ -127,7 +144,7 @@ async function join(
         process_id: process.pid,
       })
   }
-  await runInForeground(context, { ...home, config: settings.config, logger, onStarted })
+  await runInForeground(context, { ...home, config: settings.config, logger, onStarted, gameApi })
   await portKept
 }
 

@@ -24,7 +24,7 @@ import {
 import { Withdrawal } from '../withdrawals/withdrawal.js'
 import type { MadeWithdrawal, WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { type Amount, countOf } from './amounts.js'
-import type { BatchOptions, BatchPlace, BatchWrite } from './batch.js'
+import { type BatchOptions, type BatchPlace, type BatchWrite, rightsNeeded } from './batch.js'
 import { Batches } from './batches.js'
 import { type DrainOptions, type DrainResult, drain } from './drain.js'
 import { IdempotentCalls, type NamedCall, withdrawCall } from './idempotent-calls.js'
@@ -547,6 +547,25 @@ export class Storage {
   requireWritable({ scope }: OperationOptions): void {
     this.#host.requireWritable()
     if (scope !== undefined) this.#parts.checkpoints.admit(scope)
+  }
+
+  /**
+   * @internal Borrows the rights that the writes need, and calls `write` in the very turn in which they are here or out
+   * of reach. A caller that journals a note with its write cannot use `take`, which resolves a turn later.
+   */
+  withRights(
+    wanted: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
+    timeoutMs: number,
+    write: () => void,
+  ): Promise<void> {
+    const items = rightsNeeded(this.#place, wanted.writes)
+    return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, { timeoutMs }, write)
+  }
+
+  /** @internal The write of `take`, for use within `withRights`. */
+  takeHeld(item: string | ItemKey, most: number | bigint, options: OperationOptions): Withdrawal {
+    checkOperationOptions('take', options)
+    return this.#takeHeld(this.#lookup.key(item), checkAmount(most), options)
   }
 
   /** @internal The node saw an entry of this storage change. */

@@ -25,6 +25,7 @@ type LinkMessage = Exclude<
   | 'scopedOperation'
   | 'checkpoints'
   | 'subscriber'
+  | 'requestPart'
 >
 
 /** Events that are messages are counted by their type. */

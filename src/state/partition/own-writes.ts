@@ -221,7 +221,7 @@ export class OwnWrites {
    */
   batch(writes: readonly OwnWrite[]): void {
     assertInvariant(writes.length <= MAX_BATCH_WRITES, 'D4', `a batch of ${writes.length} writes`)
-    this.requireGrantable(writes)
+    if (writes.some(({ granted }) => granted)) this.requireGrantable(writes)
     let bytes = 0
     for (const write of writes) bytes += additionBytes(write)
     const most = writes.length * MAX_COUNTER_BYTES + bytes
