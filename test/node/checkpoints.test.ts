@@ -178,6 +178,49 @@ t.test('rights that another server holds come back for the undo', async (t) => {
   t.equal(vaultOf(node).quantity(DIAMOND), 0n)
 })
 
+t.test('what a transfer has moved on is listed, and stays where it went', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a')
+  await mesh.start('b')
+  await mesh.pass(5_000)
+  const anchorOf = (storage: string, x: number) =>
+    mesh.passUntil(a.anchors.create({ storage, world: 'overworld', position: { x, y: 64, z: 0 } }))
+  const [from, to] = [await anchorOf('vault', 0), await anchorOf('smelter', 1)]
+  await mesh.passUntil(a.transfers.create({ from: from.id, to: to.id, items: [DIAMOND], rate: 1_000 }))
+  const { mark, node } = await crashAfter(mesh, a, (vault) => {
+    vault.deposit(DIAMOND, 10, { scope: STEVE })
+    vault.deposit(EMERALD, 5, { scope: STEVE })
+  })
+  await mesh.pass(20_000)
+  const { operations, remaining } = await undo(mesh, node, mark)
+  t.same(
+    operations.map(({ outcome }) => outcome),
+    ['items-gone', 'undone'],
+  )
+  t.match(remaining, { length: 1, 0: { item: DIAMOND, deposited: 10n } })
+  t.same([vaultOf(node).quantity(DIAMOND), node.storage('smelter').quantity(DIAMOND)], [0n, 10n])
+})
+
+t.test('rights that a retired server held come back for the undo once it is folded', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a')
+  const b = await mesh.start('b')
+  const c = await mesh.start('c')
+  await mesh.pass(5_000)
+  const { mark, node } = await crashAfter(mesh, a, (vault) => vault.deposit(DIAMOND, 100, { scope: STEVE }))
+  await mesh.passUntil((await mesh.passUntil(vaultOf(c).withdraw(DIAMOND, 60))).settled)
+  vaultOf(c).deposit(DIAMOND, 60)
+  await mesh.pass(1_000)
+  mesh.crash('c')
+  await mesh.pass(20_000)
+  await mesh.passUntil(b.members.retire(['c']))
+  await mesh.pass(60_000)
+  t.same(b.status().retiring, [])
+  t.same((await undo(mesh, node, mark)).remaining, [])
+  await mesh.pass(1_000)
+  t.same([vaultOf(node).quantity(DIAMOND), vaultOf(b).quantity(DIAMOND)], [0n, 0n])
+})
+
 t.test('a batch is undone whole or not at all', async (t) => {
   await using mesh = new TestMesh()
   const a = await mesh.start('a')

@@ -6,7 +6,7 @@ import { JournalFailedError, MeshNode } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../src/platform/run-file.js'
-import { converged, TestMesh, until } from './mesh.js'
+import { converged, RAFT, TestMesh, until } from './mesh.js'
 
 const PATIENT = { timeoutMs: 120_000 }
 const DIAMOND = 'minecraft:diamond'
@@ -243,6 +243,34 @@ t.test('a checkpoint of the running process survives its new incarnation', async
   const { remaining } = await b.checkpoints.reconcile({ scope, mark }, 'undo')
   t.same(remaining, [])
   await until(() => diamonds(a) === 0n)
+})
+
+t.test('a new incarnation does not report the anchors as deleted while it catches up', async (t) => {
+  const servers = new TestMesh(t)
+  const a = await servers.start('a', { found: true, raft: RAFT })
+  const options = { peers: [a.address], raft: RAFT }
+  const b = await servers.start('b', options)
+  const create = (x: number) =>
+    a.anchors.create({ storage: 'vault', world: 'w', position: { x, y: 0, z: 0 } })
+  const events: string[] = []
+  b.on('event', ({ type }) => type.startsWith('ANCHOR') && events.push(type))
+  await until(() => a.raft.view()?.role === 'leader')
+  await create(1)
+  await until(() => events.length === 1)
+  const { replica } = b.status()
+  const data = join(servers.directory, 'b')
+  await b.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
+  cpSync(data, `${data}-copy`, { recursive: true })
+  cutLinks(b, ['a'])
+  await until(() => a.status().links === 0)
+  const copy = await servers.start('b', { ...options, dataDir: `${data}-copy` })
+  await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
+  await copy.stop()
+  cutLinks(b, [])
+  await until(() => b.status().replica !== replica)
+  await create(2)
+  await until(() => events.length > 1)
+  t.same(events, ['ANCHOR_CREATED', 'ANCHOR_CREATED'])
 })
 
 /** A stopped server b with a checkpoint and a later deposit, and a copy of its directory. */

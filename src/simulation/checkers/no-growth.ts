@@ -32,7 +32,7 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   'Acknowledgements.byServer[]': 2,
   // Its member cell, a clock cell, and the fields of both.
   'CellTable.objects': 2,
-  'CellTable.objects[]': 16,
+  'CellTable.objects[]': 19,
 }
 /** Most entries for each server name until it is retired. A name known only from other servers counts for one day. */
 const FOR_A_NAME: Readonly<Record<string, number>> = {

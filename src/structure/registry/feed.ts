@@ -50,9 +50,11 @@ export class RegistryFeed {
   private stopWatching: (() => void) | undefined
   private deletion: { origin: string; atMs: number; revision: number } | undefined
   /**
-   * The revision at start-up. A member replays its log up to this point, and the replay is not reported as changes.
+   * A member replays its log up to this revision, and the replay is not reported as changes. That happens at start-up,
+   * and when a new incarnation begins with an empty store, whose entities have not been deleted.
    */
   private startRevision = 0
+  private reportedRevision = 0
   private stopped = false
 
   constructor(private readonly options: { readonly store: StrongStore; readonly logger: Logger }) {}
@@ -70,6 +72,7 @@ export class RegistryFeed {
   groupEnded(): void {
     const isBehind = this.options.store.revision < this.startRevision
     this.startRevision = 0
+    this.reportedRevision = 0
     if (isBehind && !this.stopped) this.compareWithStore()
   }
 
@@ -132,7 +135,9 @@ export class RegistryFeed {
   }
 
   private changed(change: StrongChange): void {
+    if (change.revision === 0) this.startRevision = Math.max(this.startRevision, this.reportedRevision)
     if (this.stopped || change.revision < this.startRevision) return
+    this.reportedRevision = change.revision
     if (change.kind === 'reset') this.compareWithStore()
     else for (const event of change.events) if (event.revision > this.startRevision) this.happened(event)
   }
