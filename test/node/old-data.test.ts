@@ -1,8 +1,10 @@
-import { chmodSync, cpSync, readdirSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { parseHeader } from '../../src/durable/journal/header.js'
+import { serveGameApi } from '../../src/game-api.js'
 import { ROOT } from '../project.js'
-import { converged, TestMesh, until } from './mesh.js'
+import { converged, RAFT, TestMesh, until } from './mesh.js'
 
 /**
  * Written by version 1 of the protocol: b had deposited 10, lost its disk but for the key, and deposited 5 as a new
@@ -62,6 +64,44 @@ t.test("an item that another server holds under today's key becomes one kind aga
   t.equal(c.storage('armoury').quantity(key), 7n)
   t.equal(d.storage('armoury').tryWithdraw(key, 5)?.kind, 'backed')
   for (const node of nodes) await until(() => node.storage('armoury').quantity(key) === 2n)
+})
+
+t.test('a segment of format 1 stays as it is, and new records go to one of format 2', async (t) => {
+  const mesh = new TestMesh(t)
+  copyOldData(mesh.directory)
+  const segment = (number: number) =>
+    readFileSync(join(mesh.directory, `c/journal-${String(number).padStart(16, '0')}.log`))
+  const before = segment(1)
+  const c = await mesh.start('c')
+  await c.storage('armoury').deposit('bow[damage=7]', 1).durable
+  await c.stop()
+  t.same(segment(1), before)
+  t.match(parseHeader('segment', segment(1)), { version: 1 })
+  t.match(parseHeader('segment', segment(2)), { version: 2 })
+  t.equal((await mesh.start('c')).storage('armoury').quantity('bow[damage=7]'), 3n)
+})
+
+/**
+ * Server e has an anchor. It deposited 100 under an operation id and 7 after a player's checkpoint, and a game's first
+ * request took 10.
+ */
+t.test('a journal of format 2 opens whole', async (t) => {
+  const mesh = new TestMesh(t)
+  copyOldData(mesh.directory)
+  const e = await mesh.start('e', { onlyCopy: true, raft: RAFT })
+  const vault = e.storage('vault')
+  t.equal(vault.quantity('diamond'), 97n)
+  vault.deposit('diamond', 100, { operationId: 'gift' })
+  t.equal(vault.quantity('diamond'), 97n, 'the operation id is remembered')
+  t.match((await e.anchors.list()).entries, { length: 1, 0: { position: { x: 1, y: 64, z: 2 } } })
+
+  const api = await serveGameApi(e, { port: 0 })
+  const headers = { authorization: `Bearer ${readFileSync(api.tokenFile, 'utf8').trim()}` }
+  t.match(await (await fetch(`${api.url}/v1/client?name=shop`, { headers })).json(), { sequence: 1 })
+
+  const mark = 'mark1:e:3r:bfd3b9ae21f0:player:steve'
+  await e.checkpoints.reconcile({ scope: { player: 'steve' }, mark }, 'undo')
+  t.equal(vault.quantity('diamond'), 90n)
 })
 
 /** Git keeps no modes. */
