@@ -9,7 +9,7 @@ type Line = Exclude<Entry, { type: 'gap' }>
 const LIMIT = 100
 const FIELDS = { by: 'Player', item: 'Item', storage: 'Storage' } as const
 const SHORTFALLS = {
-  unreachable: 'is not linked, so its lines are missing',
+  unreachable: 'cannot be reached, so its lines are missing',
   silent: 'did not answer, so its lines are missing',
   'no-ledger': 'keeps no ledger',
   truncated: 'has more lines than fit into its answer',

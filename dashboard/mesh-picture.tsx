@@ -20,7 +20,7 @@ function stateOf(one: Server, other: Server): LinkState {
   return reports.includes(true) ? 'open' : 'unknown'
 }
 
-export function MeshPicture({ overview: { leader, servers } }: { readonly overview: Overview }): JSX.Element {
+export function MeshPicture({ overview: { leader, servers, tier } }: { readonly overview: Overview }): JSX.Element {
   const placed = servers.map((server, index) => {
     const angle = (2 * Math.PI * index) / servers.length
     const reach = servers.length === 1 ? 0 : 1
@@ -34,10 +34,11 @@ export function MeshPicture({ overview: { leader, servers } }: { readonly overvi
     .flatMap((from, index) =>
       placed.slice(index + 1).map((to) => ({ from, to, state: stateOf(from.server, to.server) })),
     )
-    .filter(
-      ({ from, state, to }) =>
-        servers.length <= ALL_LINKS_UP_TO || state === 'cut' || from.server.self || to.server.self,
-    )
+    .filter(({ from, state, to }) => {
+      // Between tiers most links are missing by design.
+      if (tier !== 'flat') return state === 'open'
+      return servers.length <= ALL_LINKS_UP_TO || state === 'cut' || from.server.self || to.server.self
+    })
   const cut = links
     .filter(({ state }) => state === 'cut')
     .map(({ from, to }) => `${from.server.server_id} – ${to.server.server_id}`)
@@ -47,7 +48,7 @@ export function MeshPicture({ overview: { leader, servers } }: { readonly overvi
     ? `Split: ${names(false)} cannot reach ${names(true)}.`
     : cut.length > 0
       ? `No link: ${cut.slice(0, 6).join(', ')}${cut.length > 6 ? ' and more' : ''}. Other servers relay their writes.`
-      : 'All servers are linked.'
+      : tier === 'flat' ? 'All servers are linked.' : `All servers are reached through hubs. This server is ${tier === 'core' ? 'a hub' : 'an edge'}.`
   return (
     <>
       <svg id="mesh" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={summary}>

@@ -28,7 +28,7 @@ export interface InquiriesOptions {
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
-/** Asks linked servers for their clock or their ledger, and answers the same questions. */
+/** Asks other servers for their clock or their ledger, and answers the same questions. */
 export class Inquiries {
   /** The open questions of this server by id. Each ends with its answer or its timeout. */
   private readonly open = new Map<number, { server: string; end: (reply?: Reply) => void }>()

@@ -58,6 +58,7 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
     'warning members, warning garbage_collection',
   ],
   [{ status: { journal: 'full' } }, 'failure journal'],
+  [{ status: { crowdedOut: 'b has no link left' } }, 'failure links'],
   [{ status: { nameRefused: 'b' } }, 'failure identity'],
   [{ status: { strongStopped: 'defect' } }, 'failure strong_group'],
   [{ raft: { peers: voters('a', 'b', 'c') } }, 'warning strong_group'],

@@ -1,6 +1,8 @@
 import t, { type Test } from 'tap'
+import { judge } from '../../src/admin/health/verdict.js'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
+import { Monitor } from '../../src/node/status/monitor.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
 const SIZE = 10
@@ -55,6 +57,20 @@ t.test('the oldest servers become hubs, and edges use everything with two links'
   t.match(await mesh.passUntil(one.audit.mesh()), { outcome: 'balanced' })
   await mesh.passUntil(one.locks.executeAtomic('lot', () => void one.state.set('sold', new Uint8Array(1))))
   t.ok(await mesh.passUntil(other.locks.executeAtomic('lot', () => other.state.get('sold'))))
+})
+
+t.test('an edge is healthy with its two links, and searches the ledgers of other edges', async (t) => {
+  const { mesh, nodes } = await meshOf(t, () => ({ ledger: {} }))
+  const [one, other] = inTier(nodes, 'edge') as [MeshNode, MeshNode]
+  const monitor = new Monitor(coreOf(one))
+  other.storage('vault').deposit('diamond', 10, { by: 'steve' })
+  one.storage('vault').deposit('stone', 1)
+  await mesh.pass(15_000)
+  t.same(judge(monitor.facts()).findings, [])
+  monitor.stop()
+  const { entries, servers } = await mesh.passUntil(one.ledger.search({ by: 'steve' }))
+  t.match(entries, { length: 1, 0: { amount: 10n } })
+  t.same(new Set(servers.map(({ state }) => state)), new Set(['answered']))
 })
 
 t.test('an edge hears of a crash, a clean stop and a return of other edges', async (t) => {

@@ -65,6 +65,7 @@ function describeHealth(facts: HealthFacts) {
     serverId: status.serverId,
     clusterId: status.clusterId,
     leader: raft?.leader,
+    tier: status.tier,
     servers,
     diskFreeBytes: disk?.freeBytes,
     loopDelayMs,

@@ -55,6 +55,11 @@ export const CHECKS = {
       )
   },
 
+  *links({ status }) {
+    if (status.crowdedOut !== undefined)
+      yield failure(status.crowdedOut, 'See "Large meshes" in docs/operations/running.md.')
+  },
+
   *majority({ raft, servers }) {
     const writers = servers.filter(({ role }) => role !== 'observer')
     const away = new Set(servers.filter(isAway).map(({ serverId }) => serverId))
@@ -136,9 +141,9 @@ export const CHECKS = {
     for (const { outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
       yield warning(
-        `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and is not linked`,
+        `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`,
         status === 'alive'
-          ? `It runs, but rights need a direct link: let one of the two listen at an address that the other reaches.`
+          ? 'It runs, but version 0.1.0 needs a direct link for rights: upgrade it and the servers in between.'
           : `The rights return with ${serverId}, or pass to the others when it is retired.`,
       )
     }

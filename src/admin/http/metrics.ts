@@ -62,7 +62,7 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
     seconds(peer.clockOffsetMs),
   ),
   peer_unreachable_items: perPeer(
-    'Items whose rights the peer holds while it is not linked.',
+    'Items whose rights the peer holds while it cannot be reached.',
     (peer) => peer.outOfReach,
   ),
   writes_total: {

@@ -16,6 +16,7 @@ const health = {
   server_id: v.string(),
   cluster_id: v.string(),
   leader: nullableText,
+  tier: v.picklist(['flat', 'core', 'edge']),
   servers: v.array(
     v.object({
       server_id: v.string(),

@@ -33,7 +33,7 @@ type Entry = Given<'ledger'>
 type Gap = Extract<Entry, { type: 'gap' }>
 
 const SHORTFALLS = {
-  unreachable: 'did not answer: it is not linked with this server, so its lines are missing',
+  unreachable: 'did not answer: this server cannot reach it, so its lines are missing',
   silent: 'did not answer in time or runs an earlier version, so its lines are missing',
   'no-ledger': 'keeps no ledger',
   truncated: 'has older lines that did not fit into its answer: narrow the search',

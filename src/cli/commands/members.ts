@@ -113,8 +113,8 @@ async function members(context: CommandContext, options: CommonOptions): Promise
     ['server', 'status', 'linked', 'address', 'worlds', 'version', 'role', 'for', 'flaps'],
     rows,
   )
-  for (const { linked, reason, self, server_id, silent_ms, status } of all) {
-    if (self || (linked && status === 'alive')) continue
+  for (const { reason, self, server_id, silent_ms, status } of all) {
+    if (self || status === 'alive') continue
     const last = silent_ms === null ? '' : ` (last heartbeat ${describeSpan(silent_ms)} ago)`
     stdout.write(`${server_id}: ${reason}${last}\n`)
   }

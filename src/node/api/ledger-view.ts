@@ -72,10 +72,10 @@ export class LedgerView {
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       throw new InvalidArgumentError('ledger: timeoutMs is above 0')
     const query = { ...checkQuery(options, this.#itemNamespace), limit }
-    const { auditor, config, links, view } = this.#core
+    const { auditor, config, gossip, view } = this.#core
     const ask = async (serverId: string): Promise<ServerLedger> => {
       if (serverId === config.serverId) return this.#searchHere(query)
-      if (!links.links.has(serverId)) return { serverId, state: 'unreachable', entries: [] }
+      if (!gossip.linkTo(serverId)) return { serverId, state: 'unreachable', entries: [] }
       return askForLedger(auditor.inquiries, serverId, query, { timeoutMs, signal })
     }
     const ledgers = await Promise.all(view.knownServers().sort().map(ask))

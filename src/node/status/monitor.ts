@@ -3,7 +3,7 @@ import { type DiskSpace, diskSpace } from '../../platform/disk-space.js'
 import type { NodeCore } from '../node-core.js'
 import { type Census, takeCensus } from './census.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
-import { membersOf } from './member-status.js'
+import { type MemberStatus, membersOf } from './member-status.js'
 import { describeRaft, statusOf } from './status.js'
 import { WriteHistory } from './write-history.js'
 
@@ -86,10 +86,15 @@ export class Monitor {
         ...member,
         lag: lags.get(serverId),
         clockOffsetMs: linked ? this.clockOffsets.get(serverId) : undefined,
-        outOfReach: linked ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
+        outOfReach: this.canReach(member) ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
         linkedWith: self ? ownLinks : reported && [...reported],
       }
     })
+  }
+
+  /** A route outlasts its server until the failure detector notices, so only a live server counts. */
+  private canReach({ linked, self, serverId, status }: MemberStatus): boolean {
+    return linked || (!self && status === 'alive' && this.core.gossip.linkTo(serverId) !== undefined)
   }
 
   private async tick(): Promise<void> {
@@ -119,11 +124,11 @@ export class Monitor {
     const { config, environment } = this.core
     const others = membersOf(this.core).filter(({ self }) => !self)
     const linked = others.flatMap(({ linked, serverId }) => (linked ? [serverId] : []))
-    const unlinked = others.flatMap(({ linked, serverId }) => (linked ? [] : [serverId]))
+    const unreachable = others.flatMap((member) => (this.canReach(member) ? [] : [member.serverId]))
     this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
     this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
     const startMs = environment.clock.monotonicMs()
-    this.census = await takeCensus(this.core, new Set(unlinked), this.stopped.signal)
+    this.census = await takeCensus(this.core, new Set(unreachable), this.stopped.signal)
     this.censusMs = environment.clock.monotonicMs() - startMs
   }
 
