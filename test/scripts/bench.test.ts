@@ -117,7 +117,7 @@ t.test('a contender that loses an operation is found out', async (t) => {
 t.test('every benchmark describes itself and has a time of its own', async (t) => {
   t.ok(BENCHMARKS.size >= 3)
   for (const [name, { description, defaultSeconds }] of BENCHMARKS) {
-    t.match(name, /^[a-z]+$/)
+    t.match(name, /^[a-z-]+$/)
     t.ok(description.length > 0 && defaultSeconds > 0)
   }
 })
