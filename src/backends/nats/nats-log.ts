@@ -48,8 +48,10 @@ const OVERHEAD_PER_COMMAND_BYTES = 5
 export class NatsLog implements CommandLog {
   /** The message that was read last: reading goes on there. */
   private place: { readonly sequence: number; readonly batch: Batch } | undefined
-  /** The first message, and the index of the command before it. */
-  private beginning: { readonly sequence: number; readonly after: number } | undefined
+  /** The stamp of the first message, and the index of the command before it. */
+  private beginning: { readonly stamp: string; readonly after: number } | undefined
+  /** The stamp of the stream's last message when `place` and `end` were read. */
+  private lastStamp = ''
   /** The last message that this server knows, and the index of its last command. */
   private end: { readonly sequence: number; readonly last: number } | undefined
 
@@ -107,7 +109,14 @@ export class NatsLog implements CommandLog {
     const [{ state }, beginning] = await Promise.all([keys.info(), cells.last(subjects.firstCommand)])
     const [firstSequence, lastSequence] = [state.first_seq, state.last_seq]
     if (state.messages === 0) return { firstSequence, lastSequence, first: 1, last: 0 }
-    const after = await this.beginningAt(firstSequence)
+    // A stream that went back and grew again has other messages at the same sequences, but not with the same times.
+    const lastStamp = `${lastSequence} ${state.last_ts}`
+    if (lastStamp !== this.lastStamp) {
+      this.place = undefined
+      this.end = undefined
+      this.lastStamp = lastStamp
+    }
+    const after = await this.beginningAt(firstSequence, `${firstSequence} ${state.first_ts}`)
     const last = await this.lastAt(lastSequence)
     const cutBefore = beginning ? new TupleReader(decodeTuple(beginning.data), 'beginning').integer() : 0
     // Ignore a start marker beyond the end, which is left over from an earlier log.
@@ -115,9 +124,8 @@ export class NatsLog implements CommandLog {
     return { firstSequence, lastSequence, first, last }
   }
 
-  private async beginningAt(sequence: number): Promise<number> {
-    if (this.beginning?.sequence !== sequence)
-      this.beginning = { sequence, after: (await this.batch(sequence)).after }
+  private async beginningAt(sequence: number, stamp: string): Promise<number> {
+    if (this.beginning?.stamp !== stamp) this.beginning = { stamp, after: (await this.batch(sequence)).after }
     return this.beginning.after
   }
 

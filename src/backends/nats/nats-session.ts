@@ -31,7 +31,7 @@ const MAX_PART_BYTES = 512 * 1024
 
 /** The session of one server: two streams, and plain messages for what need not last. */
 export class NatsSession implements BackendSession {
-  identity = ''
+  readonly identity?: string
   readonly losesOnCrash: CrashLoss = 'latest'
   readonly cells: NatsCells
   readonly keys: NatsLog
@@ -49,6 +49,8 @@ export class NatsSession implements BackendSession {
       throw new BackendRefusedError(
         'the message size limit of NATS is too low: set max_payload to 1MB, which is its default',
       )
+    // A single server of NATS has a new id after each start. In a cluster each connection may lead to another one.
+    if (connection.info!.cluster === undefined) this.identity = connection.info!.server_id
     const subjects = new NatsSubjects(prefix, clusterId)
     this.subjects = subjects
     this.cellStream = new NatsStream(subjects.cellStream, client, manager)
@@ -74,13 +76,10 @@ export class NatsSession implements BackendSession {
   async open(): Promise<void> {
     const { connection, onNews, replicas, serverId } = this.options
     const shared = { num_replicas: replicas, allow_direct: true }
-    const { allCells, commands } = this.subjects
-    await this.cellStream.create({ ...shared, subjects: [allCells], max_msgs_per_subject: 1 })
+    const { allCells, commands, firstCommand } = this.subjects
+    await this.cellStream.create({ ...shared, subjects: [allCells], max_msgs_per_subject: 1 }, firstCommand)
     // Readers search the log by sequence, so nobody may delete a single message of it.
-    const { created } = await this.keyStream.create({ ...shared, subjects: [commands], deny_delete: true })
-    // A single server of NATS has a new id after each start. In a cluster each connection may lead to another one.
-    const { cluster, server_id } = connection.info!
-    this.identity = cluster === undefined ? `${created} ${server_id}` : created
+    await this.keyStream.create({ ...shared, subjects: [commands], deny_delete: true }, commands)
     this.hear(this.subjects.news())
     connection.subscribe(this.subjects.mailbox(serverId), {
       callback: (error, message) => {

@@ -6,16 +6,22 @@ import type {
   StreamConfig,
   StreamInfo,
 } from '@nats-io/jetstream'
+import { pauseMs } from '../sql/pause.js'
 
 /** Copied from the client's `JetStreamApiCodes`, because importing them would load the package for every user. */
 const WRONG_LAST_SEQUENCE = 10071
 const NAME_IN_USE = 10058
+/** The answer while another session is creating the same stream. */
+const SUBJECTS_IN_USE = 10065
 const DELETES_AT_ONCE = 256
+/** How often, and how far apart, a session looks for a stream that another one is still creating. */
+const CREATION_LOOKS = 40
+const CREATION_PAUSE_MS = 50
 
 /** One stream, with the few calls that the backend needs. Unless they say so, the leader of the stream answers them. */
 export class NatsStream {
-  /** When the stream was made. Another one under the same name begins again at 1. */
-  private created = ''
+  /** The highest sequence that the stream has reported to this session. */
+  private lastSequence = 0
 
   constructor(
     readonly name: string,
@@ -24,22 +30,42 @@ export class NatsStream {
   ) {}
 
   /**
-   * Creates the stream if it is missing. An existing stream keeps its settings, which an operator may have changed.
+   * Creates the stream if it is missing, and resolves when it takes messages. An existing stream keeps its settings,
+   * which an operator may have changed.
+   * @param subject one of the stream's subjects
    */
-  async create(config: Partial<StreamConfig>): Promise<StreamInfo> {
-    const info = await this.manager.streams.add({ ...config, name: this.name }).catch((error: unknown) => {
-      if (codeOf(error) !== NAME_IN_USE) throw error
-      return this.manager.streams.info(this.name)
+  async create(config: Partial<StreamConfig>, subject: string): Promise<StreamInfo> {
+    const added = await this.manager.streams.add({ ...config, name: this.name }).catch((error: unknown) => {
+      if (codeOf(error) !== NAME_IN_USE && codeOf(error) !== SUBJECTS_IN_USE) throw error
+      return error as Error
     })
-    this.created = info.created
-    return info
+    // NATS reports a stream that another session is creating before that stream is complete.
+    for (let look = 1; ; look++) {
+      try {
+        const info = await this.info()
+        if (info.state.last_seq === 0) await this.probe(subject)
+        return info
+      } catch (error) {
+        if (look === CREATION_LOOKS) throw added instanceof Error ? added : error
+        await pauseMs(CREATION_PAUSE_MS)
+      }
+    }
   }
 
+  /** Publishes under a condition that never holds. Only a working stream answers that with a refusal. */
+  private async probe(subject: string): Promise<void> {
+    await this.publishAfter(subject, new Uint8Array(0), { lastSequence: Number.MAX_SAFE_INTEGER })
+  }
+
+  /** Fails if the stream has gone back, since the session has cached messages by their sequence. */
   async info(subjects?: string): Promise<StreamInfo> {
+    const { lastSequence } = this
     const info = await this.manager.streams.info(this.name, {
       ...(subjects !== undefined && { subjects_filter: subjects }),
     })
-    if (info.created !== this.created) throw new Error(`the stream ${this.name} was removed and made again`)
+    if (info.state.last_seq < lastSequence)
+      throw new Error(`the stream ${this.name} has lost messages, or was removed and made again`)
+    this.lastSequence = Math.max(this.lastSequence, info.state.last_seq)
     return info
   }
 

@@ -27,8 +27,13 @@ export class PrivateNats {
   ) {}
 
   static async start(t: Test): Promise<PrivateNats> {
-    const nats = new PrivateNats(await freePort(), t.testdir())
-    t.teardown(() => nats.kill())
+    // Not `t.testdir()`, which tap removes while the server still writes to it.
+    const directory = await mkdtemp(join(tmpdir(), 'silo-mesh-nats-'))
+    const nats = new PrivateNats(await freePort(), directory)
+    t.teardown(async () => {
+      await nats.kill()
+      rmSync(directory, { recursive: true, force: true })
+    })
     await nats.start()
     return nats
   }

@@ -117,3 +117,45 @@ t.test('replaced pieces leave the stream, also behind one that never changes', {
   const { state } = await (await jetstreamManager(connection)).streams.info('silo-_test-cells')
   t.equal(state.messages, 3, 'two pieces and their table')
 })
+
+t.test('sessions that create the streams at the same time can all use them', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const backend = new NatsBackend({ url: `nats://${nats.address}` })
+  for (let round = 0; round < 60; round++) {
+    const stored = await Promise.all(
+      Array.from({ length: 8 }, async (_, server) => {
+        const who = { clusterId: `c${round}`, serverId: `s${server}`, onNews: () => undefined }
+        const session = await backend.connect(who)
+        await session.cells.positions('')
+        const count = await session.keys.append({ after: 0, commands: [Uint8Array.of(server)] })
+        await session.keys.read({ from: 1, maxBytes: 1 })
+        await session.close()
+        return count
+      }),
+    )
+    t.equal(stored.filter(Boolean).length, 1)
+  }
+})
+
+t.test('a session never answers from its copy of a stream that was made again', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const connection = await connect({ servers: nats.address })
+  t.teardown(() => connection.close())
+  const { streams } = await jetstreamManager(connection)
+  const sessionWith = async (...commands: number[]) => {
+    await streams.delete('silo-_test-keys').catch(() => undefined)
+    const who = { clusterId: 'test', serverId: 'a', onNews: () => undefined }
+    const session = await new NatsBackend({ url: `nats://${nats.address}` }).connect(who)
+    t.teardown(() => session.close())
+    for (const [after, command] of commands.entries())
+      await session.keys.append({ after, commands: [Uint8Array.of(command)] })
+    return session
+  }
+  const { keys } = await sessionWith(1)
+  const read = async () => (await keys.read({ from: 1, maxBytes: 100 })).commands.map((bytes) => bytes[0])
+  t.same(await read(), [1])
+  await sessionWith(2)
+  t.same(await read(), [2], 'the same sequence holds another message')
+  await sessionWith()
+  await t.rejects(read(), /has lost messages/)
+})
