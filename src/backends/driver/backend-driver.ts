@@ -76,8 +76,8 @@ export class BackendDriver implements Relay, StoreHost {
         else if (what === 'messages') this.tasks.receiving.ask()
         else this.cells.arrived(what)
       },
-      onUp: ({ identity }) => {
-        this.store?.up(identity)
+      onUp: ({ identity }, wasAway) => {
+        this.store?.up(identity, wasAway)
         this.cells.up()
         this.look()
       },
@@ -136,6 +136,11 @@ export class BackendDriver implements Relay, StoreHost {
   close(): void {
     this.store?.leave()
     this.store = undefined
+  }
+
+  /** Names the store whose strong keys this server uses now, if it uses this backend's. */
+  get logName(): string | undefined {
+    return this.store?.logName
   }
 
   get status(): RelayStatus {

@@ -13,6 +13,7 @@ const RECONNECT_MIN_MS = 100
 const RECONNECT_MAX_MS = 1_500
 /** A session that lasted this long resets the reconnection backoff. */
 const STEADY_MS = 5_000
+const MAX_WARNINGS = 16
 
 /** A call to the backend has failed, whatever the backend's own error was. */
 export class BackendCallError extends Error {}
@@ -27,7 +28,8 @@ export interface SessionKeeperOptions {
   readonly onNews: BackendConnectOptions['onNews']
   /** Whether this server may use the store. Rejects if not. */
   readonly admit: (session: BackendSession) => Promise<void>
-  readonly onUp: (session: BackendSession) => void
+  /** `wasAway`: an attempt to connect has failed since the last session. */
+  readonly onUp: (session: BackendSession, wasAway: boolean) => void
   readonly onDown: () => void
 }
 
@@ -42,6 +44,8 @@ export class SessionKeeper {
    * what the backend has lost until the others had continued without it.
    */
   private readonly calls = new Set<(error: Error) => void>()
+  /** The backend's latest warnings, which every new session repeats. */
+  private warned: readonly string[] = []
   private readonly stopping = new AbortController()
 
   constructor(private readonly options: SessionKeeperOptions) {
@@ -135,11 +139,13 @@ export class SessionKeeper {
           return
         }
         logger.info({ backend: backend.name }, 'the backend is there')
+        for (const warning of session.warnings ?? []) this.warnOnce(warning)
         this.session = session
         this.sinceMs = clock.monotonicMs()
+        const wasAway = this.isAway
         this.isAway = false
         this.problem = undefined
-        onUp(session)
+        onUp(session, wasAway)
         onTried?.()
         return
       } catch (error) {
@@ -152,6 +158,12 @@ export class SessionKeeper {
         onTried?.()
       }
     }
+  }
+
+  private warnOnce(warning: string): void {
+    if (this.warned.includes(warning)) return
+    this.warned = [...this.warned, warning].slice(-MAX_WARNINGS)
+    this.options.logger.warn({ backend: this.options.backend.name }, warning)
   }
 
   private pauseMs(): number {

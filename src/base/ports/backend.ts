@@ -42,16 +42,18 @@ export interface BackendSession {
   /** Carries messages between servers. */
   readonly messages: MessageStore
   /**
-   * Identifies the current run of the store, in 1 to `MAX_IDENTITY_LENGTH` characters that are the same for all
-   * servers. It must change after anything that may have lost acknowledged writes, such as a restart, a failover or
-   * a restore, and all calls on earlier sessions must then fail. Without it, servers notice a loss only when one of
-   * them has more strong keys than the store.
+   * A hint that identifies the current run of the store, in 1 to `MAX_IDENTITY_LENGTH` characters. It should be the same
+   * for all servers, and change with a restart, a failover or a restore. A server that finds a new one holds back its
+   * strong operations until the others have restored what the store may have lost. Fencing tokens do not depend on it,
+   * and a needless change only costs that pause.
    */
   readonly identity?: string
   /**
    * Which acknowledged writes the store would lose in a crash, as it is configured. Undefined if that is unknown.
    */
   readonly losesOnCrash?: CrashLoss
+  /** What an operator should know about this store or its settings. The node logs each text once. */
+  readonly warnings?: readonly string[]
   /** Closes the session. It is idempotent, and calls in progress may reject. */
   close(): Promise<void>
 }

@@ -49,7 +49,7 @@ export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign
   const connected = backends.map(({ status }) => status).filter((status) => status.connected)
   return {
     places: connected.map(({ name }) => name).filter((name) => PLACE_NAME.test(name)),
-    store: connected.find(({ store }) => store?.strongKeys?.open)?.store?.identity ?? '',
+    store: backends.find(({ logName }) => logName !== undefined)?.logName ?? '',
   }
 }
 

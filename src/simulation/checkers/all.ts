@@ -8,7 +8,7 @@ import { conservation } from './conservation.js'
 import { crossedOnce } from './crossed-once.js'
 import { definitionsThere } from './definitions-there.js'
 import { dotsUsedOnce } from './dots-used-once.js'
-import { epochsApart } from './epochs-apart.js'
+import { epochsApart, epochsEnd } from './epochs-apart.js'
 import { equalLogs } from './equal-logs.js'
 import { equalVectors } from './equal-vectors.js'
 import { eventStreams } from './event-streams.js'
@@ -98,4 +98,5 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   storedCells,
   rowsRepaired,
   epochsApart,
+  epochsEnd,
 ]

@@ -174,6 +174,7 @@ export const EXPECTED = {
     B2: 'must occur',
     B3: 'must occur',
     B4: 'must occur',
+    B5: 'must occur',
     C1: 'must occur',
     C2: 'must occur',
     C3: 'must occur',

@@ -1,5 +1,6 @@
 import { BackendDriver } from '../../backends/driver/backend-driver.js'
 import { CellExchange } from '../../backends/driver/cell-exchange.js'
+import { RevisionFloor } from '../../backends/driver/core/revision-floor.js'
 import { StoreEpochs } from '../../backends/driver/core/store-epochs.js'
 import { BackendStore } from '../../backends/driver/keys/backend-store.js'
 import { LogCheck } from '../../backends/driver/keys/log-check.js'
@@ -8,8 +9,8 @@ import { RowCheck } from '../../backends/driver/row-check.js'
 import { BackendCallError, type Call } from '../../backends/driver/session-keeper.js'
 import { HomeStore } from '../../structure/home/home-store.js'
 import { Sessions } from '../../structure/kv/sessions.js'
-import type { Fault } from '../faults/fault.js'
-import type { SharedStore } from '../run/for-backends.js'
+import type { Fault, StoreTrouble } from '../faults/fault.js'
+import { type SharedStore, withRightClocks } from '../run/for-backends.js'
 import type { RunOptions } from '../run/options.js'
 import type { Mutant } from './mutant.js'
 
@@ -27,13 +28,25 @@ function only(
   store: Partial<SharedStore> = {},
 ): (drawn: RunOptions) => Partial<RunOptions> {
   return (drawn: RunOptions) => ({
-    store: { ...drawn.store!, isLinked: false, loses: 'calmly', ...store },
+    store: {
+      ...drawn.store!,
+      isLinked: false,
+      loses: 'calmly',
+      identity: 'changes',
+      isBehindProxy: false,
+      ...store,
+    },
     startSpreadMs: 0,
     faults: faults.map((fault, id) => ({ ...fault, id })),
   })
 }
 
 const BACKENDS = { workload: 'backends', withinSeeds: 4 }
+
+const TWO_LOSSES: readonly (Fault & StoreTrouble)[] = [
+  { ...trouble, kind: 'store-older', atMs: 10_000, forMs: 300 },
+  { ...trouble, kind: 'store-older', atMs: 18_000, forMs: 300 },
+]
 
 const EDITED = {
   ...BACKENDS,
@@ -136,8 +149,8 @@ export const backendMutants: readonly Mutant[] = [
         }
       })
       run.override(BackendStore.prototype, 'up', (original) => {
-        return function (this: BackendStore, identity) {
-          original.call(this, identity)
+        return function (this: BackendStore, identity, wasAway) {
+          original.call(this, identity, wasAway)
           for (const data of unanswered.get(this) ?? []) this.propose(data)
           unanswered.delete(this)
         }
@@ -147,18 +160,50 @@ export const backendMutants: readonly Mutant[] = [
   {
     ...BACKENDS,
     name: 'strong-writes-go-on-in-a-store-that-went-back',
-    invariant: 'B2',
-    alsoInvariants: ['RAFT-13', 'RAFT-14', 'RAFT-15', 'RAFT-16', 'C3'],
+    invariant: 'RAFT-13',
+    alsoInvariants: ['B2', 'RAFT-14', 'RAFT-15', 'RAFT-16', 'C3'],
     withinSeeds: 12,
-    replaceOptions: (drawn) => ({
-      ...only([
-        { ...trouble, kind: 'store-older', atMs: 10_000, forMs: 300 },
-        { ...trouble, kind: 'store-older', atMs: 18_000, forMs: 300 },
-      ])(drawn),
-      operationsPerSecond: 20,
-    }),
+    replaceOptions: (drawn) => ({ ...only(TWO_LOSSES)(drawn), operationsPerSecond: 20 }),
     apply(run) {
       run.override(StoreEpochs.prototype, 'isOpen', () => (record) => record !== undefined)
+    },
+  },
+  {
+    ...BACKENDS,
+    name: 'revisions-do-not-follow-the-clock',
+    invariant: 'B2',
+    withinSeeds: 12,
+    replaceOptions(drawn) {
+      // No server has a disk, and all restart while the store goes back, so that only the clock remembers.
+      const wipes = drawn.names.map(
+        (_, server) => ({ id: 0, kind: 'wipe', server, atMs: 10_000, forMs: 2_000 }) as const,
+      )
+      const store = { loses: 'at any time', identity: 'stays' } as const
+      const options = only([{ ...TWO_LOSSES[0]!, backMs: 4_000 }, ...wipes], store)(drawn)
+      return withRightClocks({ ...drawn, ...options, operationsPerSecond: 20 })
+    },
+    apply(run) {
+      run.override(RevisionFloor.prototype, 'beforeWrite', (original) => {
+        return function (this: RevisionFloor, keys) {
+          return original.call(this, keys, 0)
+        }
+      })
+    },
+  },
+  {
+    ...BACKENDS,
+    name: 'each-server-insists-on-its-identity-of-the-store',
+    invariant: 'B5',
+    alsoInvariants: ['C3', 'O1'],
+    replaceOptions: only([], { identity: 'differs' }),
+    apply(run) {
+      run.override(StoreEpochs.prototype, 'review', (original) => {
+        return function (this: StoreEpochs, record, nowMs) {
+          const epochs = this as unknown as { doubt: object | undefined }
+          epochs.doubt ??= { isAboutIdentity: true }
+          return original.call(this, record, nowMs)
+        }
+      })
     },
   },
   {

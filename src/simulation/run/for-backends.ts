@@ -1,6 +1,6 @@
 import { BackendStore } from '../../backends/driver/keys/backend-store.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Fault, FaultKind, StoreTrouble } from '../faults/fault.js'
+import { type Fault, type FaultKind, isStoreTrouble, type StoreTrouble } from '../faults/fault.js'
 import type { StoreProfile } from '../store/simulated-store.js'
 import type { RunOptions } from './options.js'
 import type { Run } from './run.js'
@@ -46,6 +46,10 @@ const LOSSES: readonly StoreTrouble['kind'][] = ['store-loses', 'store-older', '
 const MOST_A_MINUTE = 6
 /** Between two losses all servers come back, and begin a new epoch. */
 const CALM_MS = 10_000
+/** The largest error of a clock that counts as right. */
+const RIGHT_CLOCK_MS = 20
+/** Revisions are ordered by time if they are this far apart, and clocks are right. */
+export const SHORTEST_OUTAGE_MS = 600
 
 /** Durable servers whose only connection, or one beyond links, is a store. */
 export function forBackends(
@@ -54,7 +58,7 @@ export function forBackends(
   losses: readonly SharedStore['loses'][] = ['nothing', 'calmly', 'at any time', 'at any time'],
 ): RunOptions {
   const minLatencyUs = random.pick([100, 1_000, 10_000])
-  const store: SharedStore = {
+  const drawn: SharedStore = {
     isLinked: random.chance(0.3),
     loses: random.pick(losses),
     minLatencyUs,
@@ -62,6 +66,7 @@ export function forBackends(
     unheardShare: random.pick([0, 0.2, 1]),
     snapshotEvery: random.pick([20, 100, 4_096]),
   }
+  const store = { ...drawn, ...drawIdentity(random.fork('identity'), drawn) }
   const { names } = options
   const safetyMs = Math.max(options.safetyMs, 25_000)
   const isCalm = store.loses === 'calmly'
@@ -71,7 +76,7 @@ export function forBackends(
     ...(isCalm ? [] : options.faults.filter(({ kind }) => store.isLinked || !LINKS.has(kind))),
     ...(isCalm ? drawCalm(random, safetyMs) : drawTroubles(random, names.length, safetyMs, store)),
   ].sort((left, right) => left.atMs - right.atMs)
-  return {
+  const drawnOptions: RunOptions = {
     ...options,
     store,
     safetyMs,
@@ -87,6 +92,44 @@ export function forBackends(
     operationsPerSecond: random.pick([5, 20]),
     batchShare: 0,
   }
+  const areClocksRight = store.loses === 'at any time' && random.fork('clocks').chance(0.7)
+  return areClocksRight ? withRightClocks(drawnOptions) : drawnOptions
+}
+
+/** A loss that leaves no sign may take acknowledged strong writes with it, so only some runs have such losses. */
+function drawIdentity(random: SeededRandom, { loses }: SharedStore): Partial<StoreProfile> {
+  if (loses !== 'at any time') return { identity: random.pick(['changes', 'changes', 'differs']) }
+  return { identity: random.pick(['changes', 'stays', 'differs']), isBehindProxy: random.chance(0.4) }
+}
+
+/** The assumption under which revisions grow even if no server remembers them. */
+export function withRightClocks(options: RunOptions): RunOptions {
+  return {
+    ...options,
+    maxClockDrift: Math.min(options.maxClockDrift, 0.000_1),
+    maxWallOffsetMs: Math.min(options.maxWallOffsetMs, RIGHT_CLOCK_MS),
+    strangeOffsetsMs: [],
+    faults: options.faults
+      .filter(({ kind }) => kind !== 'clock-jump')
+      .map((fault) =>
+        isLoss(fault) ? { ...fault, forMs: Math.max(fault.forMs, SHORTEST_OUTAGE_MS) } : fault,
+      ),
+  }
+}
+
+export function hasRightClocks(options: RunOptions): boolean {
+  return (
+    options.maxClockDrift <= 0.000_1 &&
+    options.maxWallOffsetMs <= RIGHT_CLOCK_MS &&
+    options.strangeOffsetsMs.every((offsetMs) => offsetMs === 0) &&
+    options.faults.every(
+      (fault) => fault.kind !== 'clock-jump' && (!isLoss(fault) || fault.forMs >= SHORTEST_OUTAGE_MS),
+    )
+  )
+}
+
+function isLoss(fault: Fault): fault is Fault & StoreTrouble {
+  return isStoreTrouble(fault) && LOSSES.includes(fault.kind)
 }
 
 /** Raft may run over the store's messages. It keeps no leader when each of them waits for a poll, as the guide says. */

@@ -14,6 +14,13 @@ export interface StoreProfile {
   readonly maxLatencyUs: number
   /** Share of changes of which a server is not informed: it has to look by itself. */
   readonly unheardShare: number
+  /**
+   * What sessions report as the store's identity: another one after each loss (the default), the same through all
+   * losses, or another one for each server as well.
+   */
+  readonly identity?: 'changes' | 'stays' | 'differs'
+  /** A proxy keeps idle connections open while the store restarts, so a server may never learn of the restart. */
+  readonly isBehindProxy?: boolean
 }
 
 /** What a server asks of the store, as a function of what it holds. `writes`: it changes that. */
@@ -50,6 +57,8 @@ interface Instance {
 export class SimulatedStore implements StoreTarget {
   /** When it went back to an earlier state. */
   readonly lostUs: number[] = []
+  /** How many sessions servers have opened. */
+  sessions = 0
   readonly #random: SeededRandom
   readonly #troubles = new Set<StoreTrouble>()
   readonly #connections = new Set<Connection>()
@@ -117,7 +126,10 @@ export class SimulatedStore implements StoreTarget {
       const { process } = connection
       const answer = (act: () => void) => process.schedule(this.#latencyUs(), EventKind.network, act)
       const fail = (why: string) => answer(() => reject(new Error(why)))
+      const lives = this.#lives
       const arrive = () => {
+        if (this.profile.isBehindProxy && (this.#isDown() || lives !== this.#lives))
+          this.#disconnect((each) => each === connection)
         if (connection.isBroken) {
           if (this.#random.chance(NOTICED_SHARE)) fail('the connection broke')
           return
@@ -159,7 +171,8 @@ export class SimulatedStore implements StoreTarget {
         }
         this.#connections.add(connection)
         process.onDeath(() => this.#connections.delete(connection))
-        const { identity } = this.#instanceFor(server)
+        this.sessions += 1
+        const identity = this.#identityFor(server)
         const close = () => this.#connections.delete(connection)
         answer(() => resolve(sessionOver({ store: this, connection, identity, close })))
       }
@@ -170,6 +183,12 @@ export class SimulatedStore implements StoreTarget {
   #instanceFor(server: number): Instance {
     if (this.#has('store-stranger')) return this.#stranger
     return this.#former?.server === server ? this.#former : this.#instance
+  }
+
+  #identityFor(server: number): string {
+    if (this.profile.identity === 'stays') return 'store'
+    const { identity } = this.#instanceFor(server)
+    return this.profile.identity === 'differs' ? `${identity} for ${server}` : identity
   }
 
   #has(kind: StoreTrouble['kind']): boolean {
@@ -205,7 +224,7 @@ export class SimulatedStore implements StoreTarget {
 
   /** It runs again, with these contents. */
   #restart(contents: Contents): void {
-    this.#disconnect(() => true)
+    if (!this.profile.isBehindProxy) this.#disconnect(() => true)
     this.#instance = { contents, identity: `life-${++this.#lives}` }
     this.#past.splice(0)
     this.lostUs.push(this.kernel.nowUs)

@@ -16,6 +16,14 @@ export interface AcknowledgedWrite {
   readonly atUs: number
 }
 
+/** The revision of an acknowledged write. */
+export interface IssuedRevision {
+  readonly revision: number
+  readonly value: string
+  readonly requestedUs: number
+  readonly atUs: number
+}
+
 /** An anchor or a transfer that the harness requested. */
 export interface CreatedEntity {
   readonly id: string
@@ -50,7 +58,7 @@ export class StrongHistory {
   readonly #entries = new Map<string, HistoryEntry[]>()
   readonly acknowledged: AcknowledgedWrite[] = []
   /** Of each write that was answered. */
-  readonly revisions: { readonly revision: number; readonly value: string }[] = []
+  readonly revisions: IssuedRevision[] = []
   readonly anchors = new Map<string, CreatedEntity>()
   readonly transfers = new Map<string, CreatedTransfer>()
   readonly lockSteps: LockStep[] = []

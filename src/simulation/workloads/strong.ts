@@ -125,8 +125,9 @@ function noted(
   value: string,
   written: Promise<TransactionResult>,
 ): Promise<TransactionResult> {
+  const requestedUs = run.nowUs
   written.then(
-    ({ revision }) => run.strong.revisions.push({ revision, value }),
+    ({ revision }) => run.strong.revisions.push({ revision, value, requestedUs, atUs: run.nowUs }),
     () => undefined,
   )
   return written

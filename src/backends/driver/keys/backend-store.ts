@@ -8,12 +8,14 @@ import { restoreImage } from '../../../structure/group/snapshot-image.js'
 import type { LogDriver } from '../../../structure/group/strong-client.js'
 import { compareHomes, homeOfKeys, moveOf } from '../../../structure/home/core/home.js'
 import { LeaseExpiry } from '../../../structure/kv/lease-expiry.js'
-import { EPOCH_REVISIONS, STATE_MACHINE_LIMITS } from '../../../structure/kv/limits.js'
+import { STATE_MACHINE_LIMITS } from '../../../structure/kv/limits.js'
 import type { StateMachine } from '../../../structure/kv/state-machine.js'
 import type { ProposeResult } from '../../../structure/raft/proposals.js'
 import type { ReadResult } from '../../../structure/raft/reads.js'
+import { haveSameEpoch, isLater, nameOfLog, STORE_KEY } from '../core/epoch-record.js'
 import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
-import { haveSameEpoch, isLater, nextEpoch, STORE_KEY, StoreEpochs } from '../core/store-epochs.js'
+import { RevisionFloor } from '../core/revision-floor.js'
+import { StoreEpochs } from '../core/store-epochs.js'
 import type { Seal } from '../seal.js'
 import { BackendCallError, type Call } from '../session-keeper.js'
 import { followLog, type LogTarget, type Restored } from './follow-log.js'
@@ -54,6 +56,7 @@ export interface BackendStoreOptions extends LogCopyOptions {
  * renewal that precedes the expiry in the log cancels it.
  *
  * If the backend rolls back, the servers restore what they hold and then begin a new epoch: see `StoreEpochs`.
+ * `RevisionFloor` keeps fencing tokens growing even if nobody notices the rollback.
  */
 export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   machine: StateMachine
@@ -61,6 +64,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private readonly codec: LogCodec
   private readonly copy: LogCopy
   private readonly epochs = new StoreEpochs()
+  private readonly floor = new RevisionFloor()
   private readonly expiry = new LeaseExpiry()
   /** A random rate for this server's lease clock, so that servers do not all propose the same expiry at once. */
   private readonly pace: number
@@ -124,7 +128,12 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   /** Counts how often the backend may have lost strong keys. */
   get epoch(): number {
-    return Math.floor(this.machine.revision / EPOCH_REVISIONS)
+    return this.machine.get(STORE_KEY)?.version ?? 0
+  }
+
+  /** The name by which servers tell whether they use the same store. Undefined while it is not open. */
+  get logName(): string | undefined {
+    return this.isOpen ? nameOfLog(this.machine.get(STORE_KEY)!) : undefined
   }
 
   start(): void {
@@ -145,10 +154,10 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.stop()
   }
 
-  /** Called when a session begins, with the store's current identity. */
-  up(identity: string | undefined): void {
+  /** Called when a session begins, with the store's current identity and whether it was unreachable before. */
+  up(identity: string | undefined, wasAway = false): void {
     this.upSinceMs = this.nowMs()
-    this.epochs.connected(identity)
+    this.epochs.connected(identity, wasAway)
     this.expiry.reset()
     this.client.leaderChanged()
   }
@@ -185,7 +194,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   refusal(): Error | undefined {
     if (this.upSinceMs === undefined || this.isOpen) return undefined
     return new StoreWentBackError(
-      'the backend was restarted or replaced: strong operations wait until the servers have restored the keys that they know; nothing was done',
+      'the backend was unreachable, restarted or replaced: strong operations wait until the servers have restored the keys that they know; nothing was done',
     )
   }
 
@@ -195,19 +204,19 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const isOver = () => this.upSinceMs !== upSinceMs || upSinceMs === undefined
     const reads = [...this.reads]
     if (!(await this.catchUp(call)) || isOver()) return
-    if (!this.isOpen) {
-      if (this.isHome && this.epochs.isDue(this.nowMs())) await this.beginEpoch(call)
-      return
-    }
+    if (this.isHome && this.review()) return this.beginEpoch(call)
+    if (!this.isOpen) return
     this.reads.splice(0, reads.length)
     for (const requestId of reads)
       this.client.readOutcome({ requestId, status: 'confirmed', index: this.appliedIndex })
-    while (this.commands.length > 0) {
-      const waiting = this.commands.splice(0, MAX_COMMANDS_APPENDED)
-      const stored = await this.append(call, waiting)
+    while (this.commands.length > 0 || this.floor.isAbove(this.machine)) {
+      const revision = this.floor.beforeWrite(this.machine, this.options.environment.clock.wallMs())
+      const raise = revision === undefined ? [] : [encodeCommand({ kind: 'raise-revision', revision })]
+      const waiting = this.commands.splice(0, MAX_COMMANDS_APPENDED - raise.length)
+      const stored = await this.append(call, [...raise, ...waiting])
       if (isOver()) return
-      if (stored === waiting.length) continue
-      this.commands.unshift(...waiting.slice(stored))
+      if (stored === raise.length + waiting.length) continue
+      this.commands.unshift(...waiting.slice(Math.max(0, stored - raise.length)))
       if (!(await this.catchUp(call)) || isOver() || !this.isOpen) return
     }
     await this.upkeep.work(call)
@@ -249,24 +258,29 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return stored
   }
 
-  /**
-   * Records the store's current identity in the log, and raises the revision above any that a lost part of the log
-   * may have used.
-   */
+  /** Opens the store if this server's wait is over. Returns whether it must begin an epoch first. */
+  private review(): boolean {
+    const wasOpen = this.isOpen
+    const isEpochDue = this.epochs.review(this.machine.get(STORE_KEY), this.nowMs())
+    if (!wasOpen && this.isOpen) this.opened()
+    return isEpochDue
+  }
+
+  /** Records the time and the store's identity in the log, which ends the wait of all servers. */
   private async beginEpoch(call: Call): Promise<void> {
     const { clock, probe } = this.options.environment
     const wallMs = clock.wallMs()
-    const revision = nextEpoch(this.machine.revision, wallMs)
-    const name = { kind: 'put', key: STORE_KEY, value: this.epochs.record(wallMs), lease: 0 } as const
+    const revision = this.floor.beforeEpoch(this.machine, wallMs)
+    const value = this.epochs.record(this.machine.get(STORE_KEY), wallMs)
+    const record = { kind: 'put', key: STORE_KEY, value, lease: 0 } as const
     const commands = [
       encodeCommand({ kind: 'raise-revision', revision }),
-      encodeCommand({ kind: 'transact', comparisons: [], success: [name], failure: [] }),
+      encodeCommand({ kind: 'transact', comparisons: [], success: [record], failure: [] }),
     ]
-    if ((await this.append(call, commands)) < commands.length || !this.isOpen) return
-    this.epochs.begun()
+    if ((await this.append(call, commands)) < commands.length || this.upSinceMs === undefined) return
     this.options.logger.info({ epoch: this.epoch }, 'strong keys: a new epoch has begun in the backend')
     probe?.epochBegun?.({ epoch: this.epoch })
-    this.opened()
+    this.review()
   }
 
   /** Restarts every lease's TTL, since no server could renew while the store was closed. */
@@ -292,6 +306,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private async compareHistories(call: Call): Promise<boolean> {
     const theirs = new ReadState()
     if ((await followLog(call, theirs, this.codec)) !== 'current') return false
+    this.floor.remember(theirs.machine.revision)
     if (isLater(this.machine, theirs.machine)) await this.putBack(call, theirs.end.index)
     else await this.replaced(theirs)
     return true
@@ -347,6 +362,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       const machine = restoreImage({ metadata: { ...end, configuration: NOBODY }, bytes })
       if (compareHomes(homeOfKeys(machine), homeOfKeys(this.machine)) < 0) return 'another'
       before?.(machine)
+      this.floor.remember(this.machine.revision)
       this.machine = machine
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
