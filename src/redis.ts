@@ -4,4 +4,4 @@
  */
 
 export { RedisBackend, type RedisBackendOptions } from './backends/redis/redis-backend.js'
-export type { RedisClientOptions } from './backends/redis/redis-connection.js'
+export type { RedisClientOptions } from './backends/redis/redis-place.js'

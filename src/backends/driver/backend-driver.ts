@@ -37,6 +37,8 @@ export interface BackendDriverOptions {
   readonly syncIntervalMs: number
   /** How often the node checks for altered rows. */
   readonly checksumIntervalMs: number
+  /** Whether large pieces are compressed. */
+  readonly compression: boolean
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   /** Whether no local write is still waiting to reach the partitions. */

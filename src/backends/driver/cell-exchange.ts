@@ -14,6 +14,8 @@ import { splitDelta } from '../../state/codec/split-delta.js'
 import type { Delta } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { Rewriting } from './core/rewriting.js'
+import { compressPiece, decompressPiece, isCompressed, isWorthCompressing } from './piece-codec.js'
+import { PieceReaders } from './piece-readers.js'
 import { placeOf, RowCheck, type WrongRow } from './row-check.js'
 import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
@@ -36,11 +38,14 @@ const FORGET_INTERVAL_MS = 60_000
 
 export interface CellExchangeOptions {
   readonly name: string
-  readonly environment: Pick<Environment, 'clock' | 'probe' | 'scheduler'>
+  readonly environment: Pick<Environment, 'clock' | 'compressor' | 'probe' | 'scheduler'>
   readonly logger: Logger
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   readonly seal: Seal
+  readonly serverId: string
+  /** Whether large pieces are compressed. */
+  readonly compression: boolean
   /** How often the backend's rows are verified. */
   readonly checksumIntervalMs: number
   /** Asks the owner to call `exchange`. */
@@ -54,7 +59,7 @@ export interface CellExchangeOptions {
  */
 export class CellExchange implements PeerLink {
   private peer: Peer | undefined
-  /** At most `MAX_OFFERED_BYTES` and one piece. */
+  /** Neither compressed nor sealed yet. At most `MAX_OFFERED_BYTES` and one piece. */
   private offers: CellPiece[] = []
   private offeredBytes = 0
   /**
@@ -68,9 +73,11 @@ export class CellExchange implements PeerLink {
   private checkedMs: number
   private readonly rewriting = new Rewriting()
   private readonly rows: RowCheck
+  private readonly readers: PieceReaders
 
   constructor(private readonly options: CellExchangeOptions) {
     this.rows = new RowCheck(options.seal)
+    this.readers = new PieceReaders(options.serverId)
     this.checkedMs = options.environment.clock.monotonicMs()
   }
 
@@ -103,6 +110,7 @@ export class CellExchange implements PeerLink {
   down(): void {
     if (this.peer) this.options.replicator.backendDown(this.peer)
     this.peer = undefined
+    this.readers.down()
     this.dropOffers()
   }
 
@@ -122,8 +130,8 @@ export class CellExchange implements PeerLink {
   sendBulk(bytes: Uint8Array, span?: DeltaSpan): boolean {
     if (span === undefined) return true
     if (this.isOffering || this.offeredBytes >= MAX_OFFERED_BYTES) return false
-    this.offers.push({ ...span, bytes: this.options.seal.close(placeOf(span), bytes) })
-    this.offeredBytes += this.offers.at(-1)!.bytes.length
+    this.offers.push({ ...span, bytes })
+    this.offeredBytes += bytes.length
     const partition = this.options.partitions.get(span.partition)
     if (span.replica === partition?.ownReplica.replica) this.rewriting.offered(span.partition, bytes.length)
     this.options.onWork()
@@ -142,17 +150,25 @@ export class CellExchange implements PeerLink {
     if (!hasGap && !this.isLookDue) return
     this.isLookDue = false
     const nowMs = this.options.environment.clock.monotonicMs()
-    const isCheckDue = nowMs - this.checkedMs >= this.options.checksumIntervalMs
+    let isCheckDue = nowMs - this.checkedMs >= this.options.checksumIntervalMs
     if (isCheckDue) this.checkedMs = nowMs
     const mayForget = nowMs - this.forgottenMs >= FORGET_INTERVAL_MS
     for (const partition of this.options.partitions.values()) {
       const positions = await call(({ cells }) => cells.positions(partition.name))
       if (this.peer !== peer) return
+      if (partition.name === '') {
+        const { isOneOlder } = this.readers
+        await this.readers.look(call, positions, nowMs)
+        if (this.peer !== peer) return
+        // An older server that has just joined waits for the compressed pieces to be replaced.
+        isCheckDue ||= isOneOlder === false && this.readers.isOneOlder === true
+      }
       this.compare(peer, partition, positions, hasGap)
       await this.read(call, peer, partition, positions)
       if (mayForget) await this.forget(call, partition, positions)
       if (!isCheckDue) continue
-      for (const row of await this.rows.look(call, partition, positions)) await this.repair(call, peer, row)
+      const wrong = await this.rows.look(call, partition, positions, this.readers.isOneOlder === true)
+      for (const row of wrong) await this.repair(call, peer, row)
     }
   }
 
@@ -161,7 +177,13 @@ export class CellExchange implements PeerLink {
     while (this.offers.length > 0) {
       const pieces = this.offers.slice(0, MAX_PIECES_OFFERED)
       this.isOffering = true
-      const areTaken = await call(({ cells }) => cells.offer(pieces))
+      const isCompressing =
+        this.options.compression && this.readers.isOneOlder === false && pieces.some(isWorthCompressing)
+      const rows = (isCompressing ? await this.compressed(pieces) : pieces).map((piece) => ({
+        ...piece,
+        bytes: this.options.seal.close(placeOf(piece), piece.bytes),
+      }))
+      const areTaken = await call(({ cells }) => cells.offer(rows))
       if (this.peer !== peer) return false
       this.isOffering = false
       this.offers.splice(0, pieces.length)
@@ -174,6 +196,15 @@ export class CellExchange implements PeerLink {
       if (peer.blocked) this.options.replicator.drained(peer)
     }
     return false
+  }
+
+  private compressed(pieces: readonly CellPiece[]): Promise<CellPiece[]> {
+    const { compressor } = this.options.environment
+    return Promise.all(
+      pieces.map(async (piece) =>
+        isWorthCompressing(piece) ? { ...piece, bytes: await compressPiece(compressor, piece.bytes) } : piece,
+      ),
+    )
   }
 
   /**
@@ -251,15 +282,17 @@ export class CellExchange implements PeerLink {
         if (this.peer !== peer) return
         bytesOfTurn = 0
       }
-      bytesOfTurn += piece.bytes.length
       const { partition, replica, from, to } = piece
-      const bytes = this.options.seal.open(placeOf(piece), piece.bytes)
-      if (!bytes) {
+      const stored = this.options.seal.open(placeOf(piece), piece.bytes)
+      if (!stored) {
         // Servers that hold these cells rewrite the row at their next check.
         logger.error({ backend: name, partition, replica, from, to }, 'a row of the backend was altered')
         continue
       }
       try {
+        const bytes = isCompressed(stored) ? await decompressPiece(environment.compressor, stored) : stored
+        if (this.peer !== peer) return
+        bytesOfTurn += bytes.length
         if (messageTypeOf(bytes) !== MessageType.delta) throw new FrameError('no delta')
         const tuple = decodeTuple(bytes)
         if (bytes.length <= BYTES_PER_TURN || this.sliceCells > LAST_SLICE_CELLS)
@@ -300,8 +333,12 @@ export class CellExchange implements PeerLink {
   private async repair(call: Call, peer: Peer, row: WrongRow): Promise<void> {
     const { environment, logger, name, replicator } = this.options
     const { partition, replica, what } = row
-    logger.error({ backend: name, ...row }, `a row of the backend is ${what}: it is written again`)
-    environment.probe?.storedRowWrong?.(row)
+    if (what === 'compressed')
+      logger.info({ backend: name, partition, replica }, 'rewriting compressed rows for an older server')
+    else {
+      logger.error({ backend: name, ...row }, `a row of the backend is ${what}: it is written again`)
+      environment.probe?.storedRowWrong?.({ ...row, what })
+    }
     await call(({ cells }) => cells.forget(partition, replica))
     if (this.peer === peer && isReplicaId(replica)) replicator.sendAgain(peer, partition, replica)
   }

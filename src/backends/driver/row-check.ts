@@ -1,6 +1,7 @@
 import type { CellPiece, CellPosition } from '../../base/ports/backend.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
+import { isCompressed } from './piece-codec.js'
 import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
@@ -11,14 +12,14 @@ import type { Call } from './session-keeper.js'
 export const LOOK_BYTES = 8 * 1024 * 1024
 const READ_BYTES = 1024 * 1024
 
-/** A row of the backend that somebody has altered or deleted. */
+/** A row of the backend that somebody has altered or deleted, or that an older server cannot read. */
 export interface WrongRow {
   readonly partition: string
   readonly replica: string
   /** The writes that it holds, or held. */
   readonly from: number
   readonly to: number
-  readonly what: 'altered' | 'missing'
+  readonly what: 'altered' | 'missing' | 'compressed'
 }
 
 /** Where a check resumes: at the rows of this replica that end above `end`. */
@@ -51,6 +52,7 @@ export class RowCheck {
     call: Call,
     partition: Partition,
     positions: readonly CellPosition[],
+    isCompressionWrong: boolean,
   ): Promise<readonly WrongRow[]> {
     const known = positions.filter(({ replica, to }) => {
       const state = partition.replica(replica as Parameters<Partition['replica']>[0])
@@ -69,7 +71,7 @@ export class RowCheck {
         if (left <= 0) return wrong
         const query = { partition: partition.name, replica, after: end, maxBytes: READ_BYTES }
         const pieces = await call(({ cells }) => cells.read(query))
-        const found = this.firstWrong(pieces, end, to)
+        const found = this.firstWrong(pieces, end, to, isCompressionWrong)
         if (found) {
           const row = { partition: partition.name, replica, ...found }
           if (await this.isStill(call, position, row)) wrong.push(row)
@@ -92,6 +94,7 @@ export class RowCheck {
     pieces: readonly CellPiece[],
     after: number,
     to: number,
+    isCompressionWrong: boolean,
   ): Pick<WrongRow, 'from' | 'to' | 'what'> | undefined {
     if (pieces.length === 0) return { from: after, to, what: 'missing' }
     let end = after
@@ -99,6 +102,8 @@ export class RowCheck {
       if (piece.from > end) return { from: end, to: piece.from, what: 'missing' }
       if (!this.seal.open(placeOf(piece), piece.bytes))
         return { from: piece.from, to: piece.to, what: 'altered' }
+      if (isCompressionWrong && isCompressed(piece.bytes))
+        return { from: piece.from, to: piece.to, what: 'compressed' }
       end = Math.max(end, piece.to)
     }
     return undefined
@@ -106,7 +111,7 @@ export class RowCheck {
 
   /** Confirms a missing row. If the store has merely rolled back, the normal exchange offers the rows again. */
   private async isStill(call: Call, { replica, to }: CellPosition, row: WrongRow): Promise<boolean> {
-    if (row.what === 'altered') return true
+    if (row.what !== 'missing') return true
     const positions = await call(({ cells }) => cells.positions(row.partition))
     return positions.some((position) => position.replica === replica && position.to >= to)
   }

@@ -3,6 +3,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../base/ports/backend.js'
 import { refusalOf } from './nats-errors.js'
+import { connectOptions } from './nats-options.js'
 import { NatsSession } from './nats-session.js'
 
 /** The options of `connect` in `@nats-io/transport-node`, except for reconnection, which the node handles itself. */
@@ -14,11 +15,11 @@ export interface NatsBackendOptions {
   readonly url?: string | readonly string[]
   /** Password of the user that the first URL names. */
   readonly password?: string
-  /** Options of the client, such as `token`, `tls` or `authenticator`. They take precedence over the URL. */
+  /** Options of the client, such as `token`, `tls` or `authenticator`. They take precedence over the URL, but cannot turn off its TLS. */
   readonly options?: NatsClientOptions
   /** The prefix of stream and subject names. Default 'silo'. */
   readonly prefix?: string
-  /** How many servers of a NATS cluster keep each stream, when this server creates them: 1, 3 or 5; default 1. */
+  /** How many servers of a NATS cluster keep each stream, when this server creates them: 1, 3 or 5; default 1. More than one needs NATS 2.9.21. */
   readonly replicas?: number
 }
 
@@ -34,7 +35,7 @@ export class NatsBackend implements Backend {
   readonly name = 'nats'
   readonly #connectOptions: NodeConnectionOptions
   readonly #prefix: string
-  readonly #replicas: number
+  readonly #replicas: number | undefined
 
   /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option; ConfigError */
   constructor(given: NatsBackendOptions = {}) {
@@ -45,27 +46,13 @@ export class NatsBackend implements Backend {
       prefix: true,
       replicas: true,
     })
-    const { url = DEFAULT_URL, password, options, prefix = 'silo', replicas = 1 } = given
-    const urls = [url].flat()
-    // The message omits the URL, which may contain a password.
-    if (urls.length === 0 || !urls.every((each) => URL.canParse(each) && /^(nats|tls):/.test(each)))
-      throw new ConfigError('NatsBackend: a URL that begins with nats:// or tls:// expected')
+    const { url = DEFAULT_URL, password, options, prefix = 'silo', replicas } = given
     if (!PREFIX.test(prefix))
       throw new ConfigError(
         'NatsBackend: a prefix of 1 to 32 letters, digits, hyphens and underscores expected',
       )
-    if (![1, 3, 5].includes(replicas)) throw new ConfigError('NatsBackend: 1, 3 or 5 replicas expected')
-    const places = urls.map((each) => new URL(each))
-    const user = decodeURIComponent(places[0]!.username)
-    const pass = password ?? decodeURIComponent(places[0]!.password)
-    this.#connectOptions = {
-      ...(user !== '' && { user }),
-      ...(pass !== '' && { pass }),
-      ...(places[0]!.protocol === 'tls:' && { tls: {} }),
-      ...options,
-      servers: places.map(({ host }) => host),
-      reconnect: false,
-    }
+    if (![1, 3, 5].includes(replicas ?? 1)) throw new ConfigError('NatsBackend: 1, 3 or 5 replicas expected')
+    this.#connectOptions = connectOptions([url].flat(), password, options)
     this.#prefix = prefix
     this.#replicas = replicas
   }
@@ -74,7 +61,8 @@ export class NatsBackend implements Backend {
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
     const [{ connect, nuid }, { jetstream, jetstreamManager }] = await load()
     const connection = await connect(this.#connectOptions).catch((error: unknown) => {
-      throw refusalOf(error) ?? error
+      // The client rejects with nothing if a proxy closes the connection.
+      throw refusalOf(error) ?? error ?? new Error('the connection to NATS ended at once')
     })
     try {
       const manager = await jetstreamManager(connection)

@@ -10,6 +10,7 @@ import {
   MAX_MESSAGES_WAITING,
   type MessageStore,
 } from '../../base/ports/backend.js'
+import { isOlderVersion } from '../older-version.js'
 import { NatsCells } from './nats-cells.js'
 import { NatsLog } from './nats-log.js'
 import { NatsStream } from './nats-stream.js'
@@ -20,7 +21,8 @@ export interface NatsSessionOptions extends BackendConnectOptions {
   readonly client: JetStreamClient
   readonly manager: JetStreamManager
   readonly prefix: string
-  readonly replicas: number
+  /** Undefined if the settings name none. */
+  readonly replicas: number | undefined
   readonly uniqueName: () => string
 }
 
@@ -29,9 +31,13 @@ const OVERHEAD_BYTES = 8_192
 /** Larger messages make no difference, and a server of NATS has less to hold in memory. */
 const MAX_PART_BYTES = 512 * 1024
 
+/** Before this version, two conditional writes to one subject of a replicated stream can both succeed. */
+const SAFE_REPLICAS_SINCE = '2.9.21'
+
 /** The session of one server: two streams, and plain messages for what need not last. */
 export class NatsSession implements BackendSession {
   readonly identity?: string
+  readonly warnings: string[] = []
   readonly losesOnCrash: CrashLoss = 'latest'
   readonly cells: NatsCells
   readonly keys: NatsLog
@@ -75,11 +81,25 @@ export class NatsSession implements BackendSession {
 
   async open(): Promise<void> {
     const { connection, onNews, replicas, serverId } = this.options
-    const shared = { num_replicas: replicas, allow_direct: true }
+    const { version } = connection.info!
+    const losesWrites = isOlderVersion(version, SAFE_REPLICAS_SINCE)
+    const danger = `NATS ${version} can lose acknowledged writes in a replicated stream: upgrade it to ${SAFE_REPLICAS_SINCE} or newer`
+    if (losesWrites && (replicas ?? 1) > 1 && !(await this.cellStream.exists()))
+      throw new BackendRefusedError(`${danger}, or use one replica`)
+    const shared = { num_replicas: replicas ?? 1, allow_direct: true }
     const { allCells, commands, firstCommand } = this.subjects
-    await this.cellStream.create({ ...shared, subjects: [allCells], max_msgs_per_subject: 1 }, firstCommand)
+    const { config } = await this.cellStream.create(
+      { ...shared, subjects: [allCells], max_msgs_per_subject: 1 },
+      firstCommand,
+    )
     // Readers search the log by sequence, so nobody may delete a single message of it.
     await this.keyStream.create({ ...shared, subjects: [commands], deny_delete: true }, commands)
+    // Streams that exist hold the mesh's data, so they are used as they are.
+    if (losesWrites && config.num_replicas > 1) this.warnings.push(danger)
+    if (replicas !== undefined && replicas !== config.num_replicas)
+      this.warnings.push(
+        `replicas is ${replicas}, but the streams exist with ${config.num_replicas}: change them with \`nats stream edit\``,
+      )
     this.hear(this.subjects.news())
     connection.subscribe(this.subjects.mailbox(serverId), {
       callback: (error, message) => {

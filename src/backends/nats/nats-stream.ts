@@ -10,6 +10,9 @@ import { pauseMs } from '../sql/pause.js'
 
 /** Copied from the client's `JetStreamApiCodes`, because importing them would load the package for every user. */
 const WRONG_LAST_SEQUENCE = 10071
+/** From NATS 2.11 on, a replicated stream answers a comparison with this while another write is under way. */
+const WRITE_UNDER_WAY = 10164
+const NOT_FOUND = 10059
 const NAME_IN_USE = 10058
 /** The answer while another session is creating the same stream. */
 const SUBJECTS_IN_USE = 10065
@@ -49,6 +52,16 @@ export class NatsStream {
         if (look === CREATION_LOOKS) throw added instanceof Error ? added : error
         await pauseMs(CREATION_PAUSE_MS)
       }
+    }
+  }
+
+  async exists(): Promise<boolean> {
+    try {
+      await this.info()
+      return true
+    } catch (error) {
+      if (codeOf(error) === NOT_FOUND) return false
+      throw error
     }
   }
 
@@ -112,7 +125,7 @@ export class NatsStream {
       const { seq } = await this.client.publish(subject, bytes, { expect })
       return seq
     } catch (error) {
-      if (codeOf(error) === WRONG_LAST_SEQUENCE) return undefined
+      if (codeOf(error) === WRONG_LAST_SEQUENCE || codeOf(error) === WRITE_UNDER_WAY) return undefined
       throw error
     }
   }

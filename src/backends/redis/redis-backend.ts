@@ -1,8 +1,11 @@
 import { ConfigError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../base/ports/backend.js'
-import { connectRedis, type RedisClientOptions, type RedisPlace } from './redis-connection.js'
-import { RedisSession } from './redis-session.js'
+import { connectRedis } from './redis-connection.js'
+import { selectDatabase } from './redis-database.js'
+import { explainRedis } from './redis-errors.js'
+import { type RedisClientOptions, type RedisPlace, redisPlace } from './redis-place.js'
+import { keysOfData, RedisSession } from './redis-session.js'
 
 /** Options of a `RedisBackend`. */
 export interface RedisBackendOptions {
@@ -13,7 +16,7 @@ export interface RedisBackendOptions {
   readonly url?: string | readonly string[]
   /** The password. Default: the one in the URL, if any. */
   readonly password?: string
-  /** Options of ioredis, such as `tls` or `sentinels`. They take precedence over the URL. */
+  /** Options of ioredis, such as `tls` or `sentinels`. They take precedence over the URL, but cannot turn off its TLS. */
   readonly options?: RedisClientOptions
   /** The prefix of all keys. Default 'silo'. */
   readonly prefix?: string
@@ -30,33 +33,41 @@ export class RedisBackend implements Backend {
   readonly name = 'redis'
   #place: RedisPlace
   readonly #prefix: string
+  /** The clusters whose data was found in database 0. They stay there, also if Redis loses that data. */
+  readonly #inDatabaseZero = new Set<string>()
 
   /** Validates the options without connecting. @throws InvalidArgumentError for an unknown option; ConfigError */
   constructor(given: RedisBackendOptions = {}) {
     requireKnownOptions('RedisBackend', given, { url: true, password: true, options: true, prefix: true })
     const { url = DEFAULT_URL, password, options, prefix = 'silo' } = given
-    const urls = [url].flat()
-    // The message omits the URL, which may contain a password.
-    if (urls.length === 0 || !urls.every((each) => URL.canParse(each) && /^rediss?:/.test(each)))
-      throw new ConfigError('RedisBackend: a URL that begins with redis:// or rediss:// expected')
     // Braces would move all keys into one slot.
     if (!/^[\w.-]+$/.test(prefix))
       throw new ConfigError('RedisBackend: the prefix may contain only a-z A-Z 0-9 _ . -')
-    this.#place = { urls, options: { ...(password !== undefined && { password }), ...options } }
+    this.#place = redisPlace([url].flat(), { ...(password !== undefined && { password }), ...options })
     this.#prefix = prefix
   }
 
   /** Called by the node. @throws ConfigError without ioredis; BackendRefusedError; errors of ioredis */
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
-    const link = await connectRedis(this.#place)
-    this.#place = { ...this.#place, urls: link.urls }
-    const session = new RedisSession({ ...options, ...link, prefix: this.#prefix })
+    const { clusterId } = options
+    const keys = keysOfData(this.#prefix, clusterId)
+    const link = await connectRedis(this.#place.servers, keys[0])
+    this.#place = { ...this.#place, servers: link.servers }
     try {
+      const database = this.#inDatabaseZero.has(clusterId) ? 0 : await selectDatabase(link, this.#place, keys)
+      const warnings: string[] = []
+      if (database !== this.#place.database) {
+        this.#inDatabaseZero.add(clusterId)
+        warnings.push(
+          `the settings name database ${this.#place.database}, but this mesh has its data in database 0 and stays there: name database 0`,
+        )
+      }
+      const session = new RedisSession({ ...options, ...link, database, warnings, prefix: this.#prefix })
       await session.open()
       return session
     } catch (error) {
-      await session.close()
-      throw error
+      for (const each of new Set([link.client, link.listener])) each.disconnect()
+      throw explainRedis(error)
     }
   }
 }

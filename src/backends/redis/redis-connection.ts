@@ -1,80 +1,115 @@
-import type { Cluster, ClusterOptions, Redis, RedisOptions } from 'ioredis'
+import { once } from 'node:events'
+import { connect } from 'node:tls'
+import type { Cluster, Redis, RedisOptions } from 'ioredis'
 import { BackendReadOnlyError, BackendRefusedError, ConfigError } from '../../base/model/errors.js'
 import type { CrashLoss } from '../../base/ports/backend.js'
+import { isTlsRefusal } from '../tls-errors.js'
 import { explainRedis } from './redis-errors.js'
+import { type RedisPlace, withServerName } from './redis-place.js'
 
 /** A client of ioredis. */
 export type RedisConnection = Redis | Cluster
-
-/** Options of ioredis: those of `Redis`, and some that only a cluster needs. */
-export type RedisClientOptions = Omit<RedisOptions, 'replyMapping'> &
-  Pick<ClusterOptions, 'dnsLookup' | 'natMap' | 'slotsRefreshTimeout'>
-
-export interface RedisPlace {
-  readonly urls: readonly string[]
-  readonly options: RedisClientOptions
-}
 
 /** What one session uses. */
 export interface RedisLink {
   readonly client: RedisConnection
   /** For subscriptions: such a connection takes no other commands. A cluster's client has its own ones for that. */
   readonly listener: RedisConnection
+  /**
+   * The connection for the log. A cluster's client would follow a failover unnoticed, whereas this one fails, and ends
+   * the session.
+   */
+  readonly logClient: Redis
+  /** The `run_id` of the process that holds the log. A hosted Redis may report none. */
+  readonly identity: string | undefined
   /** Whether sharded pub/sub is used, in which a channel exists only on the shard that owns its slot. */
   readonly isSharded: boolean
   readonly losesOnCrash: CrashLoss
-  /** All servers of the cluster, or the one that has answered: the next session may begin at any of them. */
-  readonly urls: readonly string[]
+  /** The given servers, and all others of a cluster: the next session may begin at any of them. */
+  readonly servers: RedisPlace['servers']
 }
 
 type Driver = Pick<typeof import('ioredis'), 'Cluster' | 'Redis'>
+type Server = RedisPlace['servers'][number]
 
 /** Shorter than the node's call timeout, so that no attempt outlives its call. */
 const CONNECT_TIMEOUT_MS = 5_000
 /** Sharded channels came with this version. */
 const SHARDED_SINCE = 7
-const DEFAULT_PORT = 6379
+const SENTINEL_PORT = 26_379
 
-/** Connects to a single Redis, by way of its sentinels, or to a cluster. @throws ConfigError, BackendRefusedError */
-export async function connectRedis(place: RedisPlace): Promise<RedisLink> {
+/**
+ * Connects to database 0 of a single Redis, by way of its sentinels, or of a cluster.
+ * @param logKey a key of the log
+ * @throws ConfigError, BackendRefusedError
+ */
+export async function connectRedis(servers: readonly Server[], logKey: string): Promise<RedisLink> {
   const driver = await import('ioredis').catch(() => {
     throw new ConfigError('the Redis backend needs the package ioredis: npm install ioredis')
   })
-  const client = await firstThatAnswers(driver, place)
+  const client = await firstThatAnswers(driver, servers)
   try {
     const facts = await factsOf(client)
     if (facts.get('cluster_enabled') === '1') {
+      const slot = Number(await client.call('CLUSTER', 'KEYSLOT', logKey))
       client.disconnect()
-      return await connectCluster(driver, place, Number.parseInt(facts.get('redis_version') ?? '', 10))
+      const isSharded = Number.parseInt(facts.get('redis_version') ?? '', 10) >= SHARDED_SINCE
+      const connectWith = (common: Server) => connectCluster(driver, servers, common, { isSharded, slot })
+      // Hosted clusters have one certificate for the name in the URL. Others have one for each server's own address.
+      const named = withServerName(servers[0]!)
+      return await connectWith(named).catch((error: unknown) =>
+        named === servers[0] ? Promise.reject(error) : connectWith(servers[0]!),
+      )
     }
     requireUsable(facts)
     const losesOnCrash = await crashLoss(client, facts)
     const listener = client.duplicate()
     await connected(listener)
-    return { client, listener, isSharded: false, losesOnCrash, urls: place.urls }
+    const identity = facts.get('run_id') || undefined
+    return { client, listener, logClient: client, identity, isSharded: false, losesOnCrash, servers }
   } catch (error) {
     client.disconnect()
-    throw error
+    throw explainRedis(error)
   }
 }
 
-async function firstThatAnswers(driver: Driver, { urls, options }: RedisPlace): Promise<Redis> {
+async function firstThatAnswers(driver: Driver, servers: readonly Server[]): Promise<Redis> {
   let failure: unknown
-  for (const url of urls) {
-    const client = new driver.Redis({ ...optionsIn(url), ...options, ...ownOptions })
+  for (const server of servers) {
+    const client = new driver.Redis({ ...withServerName(server), ...ownOptions })
     try {
+      await requireTlsOfSentinels(server)
       await connected(client)
       return client
     } catch (error) {
       client.disconnect()
       // A Redis without TLS takes the handshake for an incomplete command and never answers.
-      const isSilent = url.startsWith('rediss:') && (error as NodeJS.ErrnoException).code === 'ETIMEDOUT'
+      const isSilent = server.tls !== undefined && /ETIMEDOUT/.test((error as Error).message)
       failure = isSilent
         ? new Error('no answer: Redis is unreachable, or does not use TLS on this port')
         : error
     }
   }
   throw failure
+}
+
+/** ioredis hides why a sentinel cannot be reached, so one handshake is made first. @throws BackendTlsError */
+async function requireTlsOfSentinels({ sentinels, sentinelTLS }: Server): Promise<void> {
+  if (!sentinels?.length || !sentinelTLS) return
+  const handshakes = sentinels.map(async ({ host, port = SENTINEL_PORT }) => {
+    const socket = connect({ ...sentinelTLS, host, port }).on('error', () => undefined)
+    try {
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
+    } finally {
+      socket.destroy()
+    }
+  })
+  await Promise.any(handshakes).catch(({ errors }: AggregateError) => {
+    throw explainRedis(
+      errors.find(isTlsRefusal) ??
+        new Error('no sentinel answers over TLS. If they do not use it, see TLS in docs/guide/backends.md'),
+    )
+  })
 }
 
 /** Disables the client's reconnection and retries, because the node handles both. */
@@ -88,70 +123,59 @@ const ownOptions = {
   sentinelRetryStrategy: () => null,
 } as const satisfies RedisOptions
 
+/** @param common the options for all servers, which have the same users */
 async function connectCluster(
   { Cluster }: Driver,
-  { urls, options }: RedisPlace,
-  version: number,
+  servers: readonly Server[],
+  common: Server,
+  { isSharded, slot }: { readonly isSharded: boolean; readonly slot: number },
 ): Promise<RedisLink> {
-  const { dnsLookup, natMap, slotsRefreshTimeout, ...redisOptions } = options
-  const isSharded = version >= SHARDED_SINCE
-  // All servers of a cluster have the same users.
-  const { host: _, port: _port, db: _db, ...common } = optionsIn(urls[0]!)
-  const cluster = new Cluster(urls.map(addressIn), {
-    ...(dnsLookup && { dnsLookup }),
-    ...(natMap && { natMap }),
-    slotsRefreshTimeout: slotsRefreshTimeout ?? CONNECT_TIMEOUT_MS,
-    lazyConnect: true,
-    enableOfflineQueue: false,
-    clusterRetryStrategy: () => null,
-    shardedSubscribers: isSharded,
-    redisOptions: { ...common, ...redisOptions, connectTimeout: CONNECT_TIMEOUT_MS },
-  })
+  const { dnsLookup, natMap, slotsRefreshTimeout, host: _host, port: _port, ...redisOptions } = common
+  const cluster = new Cluster(
+    servers.map(({ host, port }) => ({ host, port })),
+    {
+      // By default the client replaces names by addresses, for which a certificate is seldom valid.
+      ...(common.tls && { dnsLookup: (name, found) => found(null, name) }),
+      ...(dnsLookup && { dnsLookup }),
+      ...(natMap && { natMap }),
+      slotsRefreshTimeout: slotsRefreshTimeout ?? CONNECT_TIMEOUT_MS,
+      lazyConnect: true,
+      enableOfflineQueue: false,
+      clusterRetryStrategy: () => null,
+      shardedSubscribers: isSharded,
+      redisOptions: { ...redisOptions, connectTimeout: CONNECT_TIMEOUT_MS },
+    },
+  )
   try {
     await connected(cluster)
-    const losses = await Promise.all(
+    const masters = await Promise.all(
       cluster.nodes('master').map(async (node) => {
         const facts = await factsOf(node)
         requireUsable(facts)
-        return crashLoss(node, facts)
+        return { node, facts, loss: await crashLoss(node, facts) }
       }),
     )
-    const losesOnCrash =
-      (['everything', 'latest'] as const).find((loss) => losses.includes(loss)) ?? 'nothing'
-    const known = cluster.nodes().map(({ options: { host, port } }) => urlAt(urls[0]!, host!, port!))
+    const holder = masters.find(
+      ({ node: { options } }) => `${options.host}:${options.port}` === cluster.slots[slot]?.[0],
+    )
+    if (!holder) throw new Error('no master of the cluster has the slot of the strong keys')
+    const losses = masters.map(({ loss }) => loss)
+    const others = cluster
+      .nodes()
+      .map(({ options: { host, port } }) => ({ ...common, host: host!, port: port! }))
+      .filter(({ host, port }) => !servers.some((server) => server.host === host && server.port === port))
     return {
       client: cluster,
       listener: cluster,
+      logClient: holder.node,
+      identity: holder.facts.get('run_id') || undefined,
       isSharded,
-      losesOnCrash,
-      urls: [...new Set([...urls, ...known])],
+      losesOnCrash: (['everything', 'latest'] as const).find((loss) => losses.includes(loss)) ?? 'nothing',
+      servers: [...servers, ...others],
     }
   } catch (error) {
     cluster.disconnect()
     throw explainRedis(error)
-  }
-}
-
-function addressIn(text: string): { host: string; port: number } {
-  const { hostname, port } = new URL(text)
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? DEFAULT_PORT : Number(port) }
-}
-
-/** The URL with another server's host and port. */
-function urlAt(text: string, host: string, port: number): string {
-  const url = new URL(text)
-  url.host = `${host.includes(':') ? `[${host}]` : host}:${port}`
-  return url.href
-}
-
-function optionsIn(text: string): RedisClientOptions {
-  const { password, pathname, protocol, username } = new URL(text)
-  return {
-    ...addressIn(text),
-    ...(username !== '' && { username: decodeURIComponent(username) }),
-    ...(password !== '' && { password: decodeURIComponent(password) }),
-    ...(/^\/\d+$/.test(pathname) && { db: Number(pathname.slice(1)) }),
-    ...(protocol === 'rediss:' && { tls: {} }),
   }
 }
 
@@ -187,6 +211,7 @@ async function factsOf(client: Redis): Promise<ReadonlyMap<string, string>> {
  * one sync per second.
  */
 async function crashLoss(client: Redis, facts: ReadonlyMap<string, string>): Promise<CrashLoss> {
+  if (!facts.has('aof_enabled')) return 'latest'
   if (facts.get('aof_enabled') !== '1') return 'everything'
   const [, appendfsync] = (await client.config('GET', 'appendfsync').catch(() => [])) as string[]
   return appendfsync === 'always' ? 'nothing' : 'latest'
@@ -197,8 +222,9 @@ function requireUsable(facts: ReadonlyMap<string, string>): void {
   if (facts.get('role') === 'slave')
     throw new BackendReadOnlyError('this Redis is a replica: give the URL of its master, or its sentinels')
   const policy = facts.get('maxmemory_policy') ?? 'noeviction'
-  if (facts.get('maxmemory') === '0' || policy === 'noeviction') return
+  // The volatile policies evict only keys with an expiry. Only mailboxes have one, and messages may be lost.
+  if (facts.get('maxmemory') === '0' || policy === 'noeviction' || policy.startsWith('volatile-')) return
   throw new BackendRefusedError(
-    `Redis removes keys when its memory is full (maxmemory-policy ${policy}): set it to noeviction, or items would vanish`,
+    `Redis removes keys when its memory is full (maxmemory-policy ${policy}): set it to noeviction or a volatile-* policy, or items would vanish`,
   )
 }

@@ -3,7 +3,9 @@ import {
   BackendPermissionError,
   BackendReadOnlyError,
   BackendTlsError,
+  SiloMeshError,
 } from '../../base/model/errors.js'
+import { isTlsRefusal } from '../tls-errors.js'
 
 type Meaning = readonly [
   says: RegExp,
@@ -34,21 +36,18 @@ const MEANINGS: readonly Meaning[] = [
   ],
 ]
 
-const TLS_CODES = /^(ERR_TLS|ERR_SSL|CERT_|EPROTO|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/
-const TLS_TEXTS = /before secure TLS connection|certificate/i
-
 /**
  * Translates a Redis or client error into one that tells an operator what to do. Client errors hold the failed
  * command, which may include the password, so they are never kept as the cause.
  */
 export function explainRedis(error: unknown): Error {
   if (!(error instanceof Error)) return new Error('Redis failed')
+  if (error instanceof SiloMeshError) return error
   const { message } = error
-  const { code } = error as NodeJS.ErrnoException
   for (const [says, Meaning, advice, isQuoted] of MEANINGS) {
     if (says.test(message)) return new Meaning(isQuoted ? `${advice}: ${message}` : advice)
   }
-  if (TLS_CODES.test(code ?? '') || TLS_TEXTS.test(message))
+  if (isTlsRefusal(error))
     return new BackendTlsError(
       `no TLS connection to Redis: ${message}. Check the port, and that options.tls.ca has the authority of its certificate`,
     )

@@ -73,41 +73,33 @@ return 1`,
 }
 
 /**
- * Fails if a different server answers than the one that the session began with. After a failover the new master may
- * lack the last writes. Redis changes the replication id whenever that happens.
- */
-const SAME_SERVER = `
-local id = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')
-if id ~= ARGV[1] then return redis.error_reply('SILO another Redis answers than before') end`
-
-/**
- * KEYS: the log's ends, the log. ARGV: id of the data, after, commands. Gives how many it has stored. The log is a hash from index to
+ * KEYS: the log's ends, the log. ARGV: after, commands. Gives how many it has stored. The log is a hash from index to
  * command.
  */
 export const APPEND: RedisScript = {
   keys: 2,
-  text: `${SAME_SERVER}
+  text: `
 local last = redis.call('HGET', KEYS[1], 'last') or '0'
-if last ~= '0' and last ~= ARGV[2] then return 0 end
-local after = tonumber(ARGV[2])
-for number = 3, #ARGV do
-  redis.call('HSET', KEYS[2], string.format('%.0f', after + number - 2), ARGV[number])
+if last ~= '0' and last ~= ARGV[1] then return 0 end
+local after = tonumber(ARGV[1])
+for number = 2, #ARGV do
+  redis.call('HSET', KEYS[2], string.format('%.0f', after + number - 1), ARGV[number])
 end
 if last == '0' then redis.call('HSET', KEYS[1], 'first', string.format('%.0f', after + 1)) end
-redis.call('HSET', KEYS[1], 'last', string.format('%.0f', after + #ARGV - 2))
-return #ARGV - 2`,
+redis.call('HSET', KEYS[1], 'last', string.format('%.0f', after + #ARGV - 1))
+return #ARGV - 1`,
 }
 
-/** KEYS: as APPEND. ARGV: id of the data, from, largest number of bytes. Gives first, last and the commands. */
+/** KEYS: as APPEND. ARGV: from, largest number of bytes. Gives first, last and the commands. */
 export const READ_LOG: RedisScript = {
   keys: 2,
-  text: `${SAME_SERVER}
+  text: `
 local first = redis.call('HGET', KEYS[1], 'first') or '1'
 local last = redis.call('HGET', KEYS[1], 'last') or '0'
 local found, bytes = { first, last }, 0
-local index = tonumber(ARGV[2])
+local index = tonumber(ARGV[1])
 if index < tonumber(first) then return found end
-while index <= tonumber(last) and bytes < tonumber(ARGV[3]) do
+while index <= tonumber(last) and bytes < tonumber(ARGV[2]) do
   local command = redis.call('HGET', KEYS[2], string.format('%.0f', index))
   if not command then break end
   found[#found + 1] = command
@@ -117,22 +109,16 @@ end
 return found`,
 }
 
-/** KEYS: as APPEND. ARGV: id of the data, before. */
+/** KEYS: as APPEND. ARGV: before. */
 export const TRUNCATE: RedisScript = {
   keys: 2,
-  text: `${SAME_SERVER}
+  text: `
 local first = tonumber(redis.call('HGET', KEYS[1], 'first') or '1')
 local last = tonumber(redis.call('HGET', KEYS[1], 'last') or '0')
-local before = math.min(tonumber(ARGV[2]), last + 1)
+local before = math.min(tonumber(ARGV[1]), last + 1)
 for index = first, before - 1 do redis.call('HDEL', KEYS[2], string.format('%.0f', index)) end
 if before > first then redis.call('HSET', KEYS[1], 'first', string.format('%.0f', before)) end
 return 1`,
-}
-
-/** KEYS: one of the log, for its slot. Gives the id of the data there. */
-export const IDENTITY: RedisScript = {
-  keys: 1,
-  text: `return string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')`,
 }
 
 /**

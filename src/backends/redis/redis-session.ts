@@ -12,15 +12,14 @@ import {
   MESSAGE_LIFE_MS,
   type MessageStore,
 } from '../../base/ports/backend.js'
+import { RedisChannels } from './redis-channels.js'
 import { runScript } from './redis-client.js'
 import type { RedisLink } from './redis-connection.js'
-import { explainRedis } from './redis-errors.js'
-import { MAX_PUBLISHED_BYTES, newsOf, readNews } from './redis-news.js'
+import { MAX_PUBLISHED_BYTES } from './redis-news.js'
 import {
   APPEND,
   FORGET,
   FORMAT,
-  IDENTITY,
   OFFER,
   READ,
   READ_LOG,
@@ -38,6 +37,8 @@ const FORMAT_VERSION = 1
 
 export interface RedisSessionOptions extends BackendConnectOptions, RedisLink {
   readonly prefix: string
+  readonly database: number
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -51,31 +52,30 @@ export interface RedisSessionOptions extends BackendConnectOptions, RedisLink {
  *     silo:{<cluster>/<partition>}:bytes:<replica>       span → bytes
  *     silo:{<cluster>/@<server>}:mailbox:<server>        messages
  *
- * Each tag has a channel `…:news`. It wakes, and may bring a small piece. What was missed is read.
+ * Each tag has a channel `…:news:<database>`. It wakes, and may bring a small piece. What was missed is read.
  */
 export class RedisSession implements BackendSession {
-  identity = ''
-  private readonly heard = new Set<string>()
+  readonly identity?: string
+  readonly warnings: readonly string[]
+  private readonly channels: RedisChannels
 
-  constructor(private readonly options: RedisSessionOptions) {}
+  constructor(private readonly options: RedisSessionOptions) {
+    if (options.identity !== undefined) this.identity = options.identity
+    this.warnings = options.warnings
+    this.channels = new RedisChannels({ ...options, mailbox: this.tag(`@${options.serverId}`) })
+  }
 
   get losesOnCrash(): CrashLoss {
     return this.options.losesOnCrash
   }
 
   async open(): Promise<void> {
-    const { client, isSharded, listener, onNews, serverId } = this.options
+    const { client, listener, serverId } = this.options
     // Close the command connection when the listener ends, so that the next call reveals the failure.
     if (listener !== client) listener.once('end', () => client.disconnect())
-    const mailbox = Buffer.from(`${this.tag(`@${serverId}`)}:news`)
-    listener.on(isSharded ? 'smessageBuffer' : 'messageBuffer', (channel: Buffer, message: Buffer) => {
-      const { from, piece } = readNews(message)
-      if (from !== serverId) onNews(channel.equals(mailbox) ? 'messages' : piece && [piece])
-    })
-    await Promise.all([this.hear(this.tag()), this.hear(this.tag(`@${serverId}`))])
+    await Promise.all([this.channels.hear(this.tag()), this.channels.hear(this.tag(`@${serverId}`))])
     // Run a script now, so that a user without the needed permissions is refused at connect time instead of
     // mid-game.
-    this.identity = String(await this.run(IDENTITY, this.logKeys().slice(0, 1), []))
     await this.requireKnownFormat()
     await this.messages.receive()
   }
@@ -102,7 +102,7 @@ export class RedisSession implements BackendSession {
   readonly cells: CellStore = {
     positions: async (partition): Promise<CellPosition[]> => {
       const tag = this.tag(partition)
-      await this.hear(tag)
+      await this.channels.hear(tag)
       const { client } = this.options
       const found = await client.zrange(`${tag}:partition:positions`, '0', '-1', 'WITHSCORES')
       const positions: Promise<CellPosition>[] = []
@@ -136,7 +136,9 @@ export class RedisSession implements BackendSession {
         }),
       )
       await Promise.all(
-        [...new Set(pieces.map(({ partition }) => this.tag(partition)))].map((tag) => this.wake(tag)),
+        [...new Set(pieces.map(({ partition }) => this.tag(partition)))].map((tag) =>
+          this.channels.wake(tag),
+        ),
       )
       return taken.every((answer) => answer === 1)
     },
@@ -147,17 +149,17 @@ export class RedisSession implements BackendSession {
 
   readonly keys: CommandLog = {
     read: async ({ from, maxBytes }) => {
-      const found = (await this.run(READ_LOG, this.logKeys(), [this.identity, from, maxBytes])) as Buffer[]
+      const found = (await this.runOnLog(READ_LOG, [from, maxBytes])) as Buffer[]
       const [first, last, ...commands] = found
       return { first: Number(first!.toString()), last: Number(last!.toString()), commands }
     },
     append: async ({ after, commands }) => {
-      const stored = (await this.run(APPEND, this.logKeys(), [this.identity, after, ...commands])) as number
-      if (stored > 0) await this.wake(this.tag())
+      const stored = (await this.runOnLog(APPEND, [after, ...commands])) as number
+      if (stored > 0) await this.channels.wake(this.tag())
       return stored
     },
     truncate: async (before) => {
-      await this.run(TRUNCATE, this.logKeys(), [this.identity, before])
+      await this.runOnLog(TRUNCATE, [before])
     },
   }
 
@@ -169,7 +171,7 @@ export class RedisSession implements BackendSession {
         [...byServer].map(async ([server, each]) => {
           const tag = this.tag(`@${server}`)
           await this.run(SEND, [`${tag}:mailbox:${server}`], [MAX_MESSAGES_WAITING, MESSAGE_LIFE_MS, ...each])
-          await this.wake(tag)
+          await this.channels.wake(tag)
         }),
       )
     },
@@ -183,26 +185,24 @@ export class RedisSession implements BackendSession {
   /** Stored and published in one step: other servers have it as soon as Redis has. */
   private async offerOne(piece: CellPiece): Promise<boolean> {
     const { partition, replica, from, to, bytes } = piece
-    const { isSharded, serverId } = this.options
     const tag = this.tag(partition)
-    const news = [isSharded ? 'SPUBLISH' : 'PUBLISH', `${tag}:news`, newsOf(serverId, piece)]
-    const values = [replica, from, to, bytes, ...news]
-    return (await this.run(OFFER, this.cellKeys(tag, replica), values)) === 1
+    const values = [replica, from, to, bytes, ...this.channels.carrying(tag, piece)]
+    const isTaken = (await this.run(OFFER, this.cellKeys(tag, replica), values)) === 1
+    await this.channels.wakeOlder(tag)
+    return isTaken
   }
 
-  /** Braces in a name would end the hash tag early. */
   private tag(part?: string): string {
-    const { clusterId, prefix } = this.options
-    const name = part === undefined ? clusterId : `${clusterId}/${encodeURIComponent(part)}`
-    return `${prefix}:{${name}}`
+    return tagOf(this.options.prefix, this.options.clusterId, part)
   }
 
   private cellKeys(tag: string, replica: string): string[] {
     return [`${tag}:partition:positions`, `${tag}:pieces:${replica}`, `${tag}:bytes:${replica}`]
   }
 
-  private logKeys(): string[] {
-    return [`${this.tag()}:log:ends`, `${this.tag()}:log:commands`]
+  private runOnLog(script: RedisScript, values: readonly (number | Uint8Array)[]): Promise<unknown> {
+    const keys = [`${this.tag()}:log:ends`, `${this.tag()}:log:commands`]
+    return runScript(this.options.logClient, script, keys, values)
   }
 
   private run(
@@ -212,20 +212,14 @@ export class RedisSession implements BackendSession {
   ): Promise<unknown> {
     return runScript(this.options.client, script, keys, values)
   }
+}
 
-  private async hear(tag: string): Promise<void> {
-    if (this.heard.has(tag)) return
-    this.heard.add(tag)
-    const { isSharded, listener } = this.options
-    try {
-      await (isSharded ? listener.ssubscribe(`${tag}:news`) : listener.subscribe(`${tag}:news`))
-    } catch (error) {
-      throw explainRedis(error)
-    }
-  }
+/** Braces in a name would end the hash tag early. */
+function tagOf(prefix: string, clusterId: string, part?: string): string {
+  return `${prefix}:{${part === undefined ? clusterId : `${clusterId}/${encodeURIComponent(part)}`}}`
+}
 
-  private async wake(tag: string): Promise<void> {
-    const { client, isSharded, serverId } = this.options
-    await (isSharded ? client.spublish(`${tag}:news`, serverId) : client.publish(`${tag}:news`, serverId))
-  }
+/** A mesh that has stored anything has one of these keys. The first one belongs to the log. */
+export function keysOfData(prefix: string, clusterId: string): [string, string] {
+  return [`${tagOf(prefix, clusterId)}:log:ends`, `${tagOf(prefix, clusterId, '')}:partition:positions`]
 }

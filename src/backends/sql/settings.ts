@@ -30,16 +30,5 @@ export interface SqlPlace extends BackendConnectOptions {
   readonly driver: Readonly<Record<string, unknown>>
 }
 
-/**
- * The URL with the password in it.
- * @param where the driver looks for it: in its usual place, or among the parameters, which a URL without a host has, too
- * @throws ConfigError that does not show the URL
- */
-export function urlWith({ url, password }: SqlPlace, where: 'password' | 'parameter'): string {
-  if (!URL.canParse(url)) throw new ConfigError('the URL of the database cannot be read')
-  if (password === undefined) return url
-  const parsed = new URL(url)
-  if (where === 'password') parsed.password = encodeURIComponent(password)
-  else parsed.searchParams.set('password', password)
-  return parsed.href
-}
+/** A user or database that is limited to fewer connections than this has none to spare, so a session takes only one. */
+export const FEW_CONNECTIONS = 32

@@ -7,6 +7,7 @@ import type { SqlTables } from './sql-tables.js'
 export interface SqlStore {
   readonly identity: string
   readonly losesOnCrash: CrashLoss
+  readonly warnings: readonly string[]
 }
 
 /** Everything in which one database differs from another, for the session of one server. */

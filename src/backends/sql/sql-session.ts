@@ -26,16 +26,18 @@ export class SqlSession implements BackendSession {
   readonly messages: MessageStore
   readonly identity: string
   readonly losesOnCrash: CrashLoss
+  readonly warnings: readonly string[]
   readonly #engine: SqlEngine
 
   private constructor(
     engine: SqlEngine,
-    { identity, losesOnCrash }: SqlStore,
+    { identity, losesOnCrash, warnings }: SqlStore,
     { clusterId, serverId }: BackendConnectOptions,
   ) {
     this.#engine = engine
     this.identity = identity
     this.losesOnCrash = losesOnCrash
+    this.warnings = warnings
     const explained = async <Value>(answer: Promise<Value>): Promise<Value> => {
       try {
         return await answer

@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { parseBackendUrl } from '../../backends/backend-url.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Disk } from '../../base/ports/environment.js'
@@ -35,6 +36,8 @@ export interface BackendSettings {
   readonly password?: TextSource
   /** The prefix of every name that silo-mesh creates in the backend. Default 'silo'. */
   readonly prefix?: string
+  /** For NATS: how many servers of its cluster keep each stream that the mesh creates: 1, 3 or 5. Default 1. */
+  readonly replicas?: number
   /**
    * Options passed through to the client library. Any string in them, such as a certificate, may be a `TextSource`.
    */
@@ -81,6 +84,11 @@ export const BACKEND_OPTIONS = {
     inFile: true,
     meaning: 'prefix of every name created in the backend; by default silo',
   },
+  replicas: {
+    schema: v.picklist([1, 3, 5], '1, 3 or 5 expected') as v.GenericSchema<number>,
+    inFile: true,
+    meaning: 'for NATS, how many of its servers keep each new stream: 1, 3 or 5; by default 1',
+  },
   options: {
     schema: v.custom<Readonly<Record<string, unknown>>>(
       (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
@@ -99,15 +107,16 @@ export function isBackend(value: unknown): value is Backend {
 }
 
 /** Checks what can be known before anything is read or loaded. @throws ConfigError */
-export function checkBackend({ type, url = [] }: CheckedSettings): void {
+export function checkBackend({ replicas, type, url = [] }: CheckedSettings): void {
+  if (replicas !== undefined && type !== 'nats')
+    throw new ConfigError('backend.replicas: only NATS has replicas')
   for (const each of [url].flat()) if (typeof each === 'string') checkUrl(type, each)
 }
 
 function checkUrl(type: BackendTypeName, url: string): void {
   const { schemes } = BACKEND_TYPES[type]
-  if (URL.canParse(url) && schemes.some((scheme) => url.startsWith(scheme))) return
-  const beginnings = schemes.map((scheme) => `${scheme}//`).join(' or ')
-  throw new ConfigError(`backend.url: a URL that begins with ${beginnings} expected`)
+  // What follows `sqlite:` is a path, in which # and @ are ordinary characters.
+  if (type !== 'sqlite' || !url.startsWith('sqlite:')) parseBackendUrl(url, schemes, 'backend.url')
 }
 
 type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>

@@ -6,6 +6,7 @@ export interface BackendPlace {
   readonly url?: string | readonly string[]
   readonly password?: string
   readonly prefix?: string
+  readonly replicas?: number
   /** Passed to the client library unchanged. */
   readonly options?: Readonly<Record<string, unknown>>
 }

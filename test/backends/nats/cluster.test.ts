@@ -1,6 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { jetstreamManager } from '@nats-io/jetstream'
+import { connect } from '@nats-io/transport-node'
 import t from 'tap'
+import { NatsSubjects } from '../../../src/backends/nats/nats-subjects.js'
 import { MeshNode } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
@@ -9,8 +12,20 @@ const PATIENT = { timeoutMs: 300_000 }
 
 const urlsOf = (servers: readonly PrivateNats[]) => servers.map(({ address }) => `nats://${address}`)
 
+/** As an operator would, since silo-mesh refuses to create replicated streams on an old NATS. */
+async function createStreams(cluster: readonly PrivateNats[]): Promise<void> {
+  const connection = await connect({ servers: urlsOf(cluster) })
+  const { streams } = await jetstreamManager(connection)
+  const { allCells, cellStream, commands, keyStream } = new NatsSubjects('silo', 'test')
+  const shared = { num_replicas: 3, allow_direct: true }
+  await streams.add({ ...shared, name: cellStream, subjects: [allCells], max_msgs_per_subject: 1 })
+  await streams.add({ ...shared, name: keyStream, subjects: [commands], deny_delete: true })
+  await connection.close()
+}
+
 t.test('each server of a cluster is killed in turn: items and locks go on', { skip }, async (t) => {
   const cluster = await PrivateNats.startCluster(t)
+  await createStreams(cluster)
   const secret = randomBytes(32)
   const nodes = await Promise.all(
     ['a', 'b'].map((serverId) => {

@@ -3,9 +3,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import t from 'tap'
+import { NatsStream } from '../../../src/backends/nats/nats-stream.js'
 import { MeshNode, type Storage } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
 import { checkEdit } from '../edited-by-hand.js'
+import { certificateFor, outcomeOf, proxyWithoutServer, warningsOf } from '../tls.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
 
 async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
@@ -158,4 +160,34 @@ t.test('a session never answers from its copy of a stream that was made again', 
   t.same(await read(), [2], 'the same sequence holds another message')
   await sessionWith()
   await t.rejects(read(), /has lost messages/)
+})
+
+t.test('TLS and replicas are what the settings say, or the reason is given', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const url = `tls://${nats.address}`
+  t.equal(await outcomeOf(new NatsBackend({ url })), 'BACKEND_TLS', 'a server without TLS')
+  const plain = `nats://${nats.address}`
+  t.equal(await outcomeOf(new NatsBackend({ url: plain, replicas: 3 })), 'BACKEND_REFUSED')
+  t.same(await warningsOf(new NatsBackend({ url: plain })), [])
+  t.match(await warningsOf(new NatsBackend({ url: plain, replicas: 3 })), [/the streams exist with 1/])
+  for (const [name, outcome] of [
+    ['IP:127.0.0.1', 'connects'],
+    ['DNS:localhost', 'BACKEND_TLS'],
+  ] as const) {
+    const { ca, certFile, keyFile } = certificateFor(t, name)
+    await nats.restart(['--tls', '--tlscert', certFile, '--tlskey', keyFile])
+    t.equal(await outcomeOf(new NatsBackend({ url, options: { tls: { ca } } })), outcome, name)
+    t.equal(await outcomeOf(new NatsBackend({ url })), 'BACKEND_TLS', 'an unknown authority')
+  }
+  t.equal(await outcomeOf(new NatsBackend({ url: `tls://127.0.0.1:${await proxyWithoutServer(t)}` })), 'away')
+})
+
+t.test('both codes of a failed comparison mean that another server was first', async (t) => {
+  for (const code of [10071, 10164]) {
+    const client = {
+      publish: () => Promise.reject(Object.assign(new Error('wrong last sequence'), { code })),
+    }
+    const stream = new NatsStream('keys', client as never, undefined as never)
+    t.equal(await stream.publishAfter('keys', Uint8Array.of(1), { lastSequence: 1 }), undefined)
+  }
 })

@@ -5,6 +5,7 @@ import { Redis } from 'ioredis'
 import t, { type Test } from 'tap'
 import { runScript } from '../../../src/backends/redis/redis-client.js'
 import { connectRedis } from '../../../src/backends/redis/redis-connection.js'
+import { redisPlace } from '../../../src/backends/redis/redis-place.js'
 import { FORGET } from '../../../src/backends/redis/redis-scripts.js'
 import {
   BackendLoginError,
@@ -142,7 +143,7 @@ t.test('what a RedisBackend does not take', { skip }, async (t) => {
   ])
     t.throws(() => new RedisBackend(wrong), ConfigError)
   const { url } = await PrivateRedis.start(t)
-  const { client, listener } = await connectRedis({ urls: [url], options: {} })
+  const { client, listener } = await connectRedis(redisPlace([url], {}).servers, 'silo:{test}:a')
   const keys = ['silo:{test}:a', 'silo:{test}:b', 'silo:{test/nether}:c']
   await t.rejects(runScript(client, FORGET, keys, ['a']), /silo:\{test\/nether\}:c lies outside the slot/)
   for (const each of [client, listener]) each.disconnect()

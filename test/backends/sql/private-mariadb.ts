@@ -23,12 +23,13 @@ export class PrivateMaria {
   private constructor(
     readonly port: number,
     private readonly directory: string,
+    private readonly settings: readonly string[],
   ) {}
 
-  static async start(t: Test): Promise<PrivateMaria> {
+  static async start(t: Test, settings: readonly string[] = []): Promise<PrivateMaria> {
     const directory = mkdtempSync(join(tmpdir(), 'silo-mariadb-'))
     chmodSync(directory, 0o755)
-    const server = new PrivateMaria(await freePort(), directory)
+    const server = new PrivateMaria(await freePort(), directory, settings)
     t.teardown(async () => {
       await server.kill()
       rmSync(directory, { recursive: true, force: true })
@@ -53,6 +54,7 @@ export class PrivateMaria {
       `--port=${port}`,
       '--bind-address=127.0.0.1',
       ...USER,
+      ...this.settings,
     ]
     this.program = new ServerProgram({ program: 'mariadbd', words: options, port })
     await this.program.start()

@@ -10,7 +10,7 @@ export interface MariaBackendOptions {
   readonly password?: string
   /** The prefix of all table names: at most 40 letters, digits, `_`, `.` and `-`. Default 'silo'. */
   readonly prefix?: string
-  /** Options of the pool of `mysql2`, such as `ssl`. What the URL says takes precedence. */
+  /** Options of the pool of `mysql2`, such as `ssl`. They take precedence over the URL, but cannot turn off its TLS. */
   readonly options?: Readonly<Record<string, unknown>>
 }
 
@@ -18,7 +18,7 @@ const DEFAULT_URL = 'mariadb://root@127.0.0.1:3306/silo'
 
 /**
  * Stores a mesh's cells, strong keys and messages in MariaDB 10.6 or newer. It needs the packages `kysely` and
- * `mysql2`, and each session uses up to four connections. docs/guide/backends.md describes its durability and
+ * `mysql2`, and each session uses up to four connections, or one if they are scarce. docs/guide/backends.md describes its durability and
  * security.
  */
 export class MariaBackend implements Backend {

@@ -18,11 +18,13 @@ export interface MariaEngineOptions extends BackendConnectOptions {
   readonly db: Kysely<SqlTables>
   readonly connections: MariaConnections
   readonly prefix: string
+  readonly warnings: readonly string[]
 }
 
 interface Variables {
   readonly version: string
-  readonly refuses: number
+  /** A number, and from MariaDB 12 on a word. */
+  readonly refuses: number | string
   readonly packet: number
 }
 
@@ -58,7 +60,7 @@ export class MariaEngine implements SqlEngine {
     const [, major, minor] = VERSION.exec(version) ?? []
     if (Number(major) * 100 + Number(minor) < 1006 || major === undefined)
       throw new BackendRefusedError(`MariaDB 10.6 or newer expected, not ${version}`)
-    if (refuses !== 0)
+    if (!['0', 'OFF'].includes(String(refuses)))
       throw new BackendReadOnlyError('MariaDB takes no writes (read_only). Connect to the primary server')
     if (packet < LEAST_PACKET)
       throw new BackendRefusedError(
@@ -72,14 +74,15 @@ export class MariaEngine implements SqlEngine {
    * counts as another store.
    */
   async store(): Promise<SqlStore> {
-    const { rows } = await sql<{ identity: string; flush: number }>`
+    const { rows } = await sql<{ identity: string; isSynced: number }>`
       select concat_ws('/', @@hostname, @@port, unix_timestamp() - variable_value, (
           select unix_timestamp(create_time) from information_schema.tables
           where table_schema = database() and table_name = ${`${this.options.prefix}_logs`}
-        )) as identity, @@innodb_flush_log_at_trx_commit as flush
+        )) as identity,
+        @@innodb_flush_log_at_trx_commit in (1, 3) and (not @@log_bin or @@sync_binlog = 1) as isSynced
       from information_schema.global_status where variable_name = 'UPTIME'`.execute(this.db)
-    const { flush, identity } = rows[0]!
-    return { identity, losesOnCrash: flush === 1 ? 'nothing' : 'latest' }
+    const { identity, isSynced } = rows[0]!
+    return { identity, losesOnCrash: isSynced ? 'nothing' : 'latest', warnings: this.options.warnings }
   }
 
   transact<Result>(body: (transaction: Transaction<SqlTables>) => Promise<Result>): Promise<Result> {

@@ -7,9 +7,10 @@ import {
   BackendTlsError,
   SiloMeshError,
 } from '../../../base/model/errors.js'
+import { isTlsRefusal } from '../../tls-errors.js'
 
-/** Lock wait timeout, deadlock; duplicate entry: two servers have created the same row. */
-const CONFLICTS = [1205, 1213, 1062]
+/** Record changed, lock wait timeout, deadlock; duplicate entry: two servers have created the same row. */
+const CONFLICTS = [1020, 1205, 1213, 1062]
 
 const MEANINGS: readonly (readonly [
   numbers: readonly number[],
@@ -30,9 +31,10 @@ const MEANINGS: readonly (readonly [
     BackendSchemaError,
     'The tables belong to another program or were altered: choose a different `prefix`',
   ],
+  [[1665], BackendRefusedError, 'Set binlog_format to MIXED or ROW'],
+  [[3159], BackendTlsError, 'Add ?ssl=true to the URL'],
   [[1153], BackendRefusedError, 'Raise max_allowed_packet to 16M'],
 ]
-const TLS = /certificate|does not support secure|\bSSL\b|\bTLS\b|altnames/i
 
 export function isMariaConflict(error: unknown): boolean {
   return CONFLICTS.includes(Number((error as { errno?: unknown }).errno))
@@ -41,11 +43,13 @@ export function isMariaConflict(error: unknown): boolean {
 /** Errors of the driver hold the statement with all values. None of them is kept as the cause. */
 export function explainMaria(error: unknown): Error {
   if (error instanceof SiloMeshError) return error
-  const { code, errno, message } = error as { code?: unknown; errno?: unknown; message: string }
+  const { errno, message } = error as { errno?: unknown; message: string }
   const text = `MariaDB: ${message}`
   for (const [numbers, Meaning, advice] of MEANINGS)
     if (numbers.includes(Number(errno))) return new Meaning(`${text}. ${advice}`)
-  if (code === 'HANDSHAKE_NO_SSL_SUPPORT' || TLS.test(message))
-    return new BackendTlsError(`${text}. Check \`ssl\` in the options, and the certificate of the server`)
+  if (isTlsRefusal(error))
+    return new BackendTlsError(
+      `${text}. Check \`ssl\` in the options, and the certificate of the server; docs/guide/backends.md says how to relax the check`,
+    )
   return new Error(text)
 }

@@ -10,7 +10,7 @@ export interface PostgresBackendOptions {
   readonly password?: string
   /** The prefix of all table names: at most 40 letters, digits, `_`, `.` and `-`. Default 'silo'. */
   readonly prefix?: string
-  /** Options of the pool of `pg`, such as `ssl` or `max`. What the URL says takes precedence. */
+  /** Options of the pool of `pg`, such as `ssl` or `max`. What the URL says takes precedence, and its `sslmode` adds to `ssl`. */
   readonly options?: Readonly<Record<string, unknown>>
 }
 
@@ -18,7 +18,7 @@ const DEFAULT_URL = 'postgres://127.0.0.1:5432'
 
 /**
  * Stores a mesh's cells, strong keys and messages in PostgreSQL 13 or newer. It needs the packages `kysely` and
- * `pg`, and each session uses up to five connections. docs/guide/backends.md describes its durability and security.
+ * `pg`, and each session uses up to five connections, or one if they are scarce. docs/guide/backends.md describes its durability and security.
  */
 export class PostgresBackend implements Backend {
   /** The backend's name in logs and status. */

@@ -1,6 +1,8 @@
 import { Socket } from 'node:net'
+import type { PostgresPool, PostgresPoolClient } from 'kysely'
 import pg, { type Client, type ClientBase, type Pool, type PoolConfig } from 'pg'
 import { pauseMs } from '../pause.js'
+import { FEW_CONNECTIONS } from '../settings.js'
 
 /** Connections for statements. The listener is one more. */
 const MAX_CONNECTIONS = 4
@@ -10,18 +12,39 @@ const TIMEOUT_MS = 9_000
 const CLOSE_MS = 500
 
 const RESTARTED = 'the database has restarted'
+/**
+ * Overrides those defaults of a shared server that would break a session, and reads what a session must know. A server
+ * with the usual defaults gets no setting, so a pooler has none to pass on to other clients. Time limits from the URL
+ * are left alone.
+ */
+const PREPARE = `select extract(epoch from pg_postmaster_start_time())::text as start,
+  least(
+    (select nullif(rolconnlimit, -1) from pg_roles where rolname = session_user),
+    (select nullif(datconnlimit, -1) from pg_database where datname = current_database())
+  ) as most,
+  (select count(set_config(name, wanted, false)) from pg_settings join (values
+    ('default_transaction_isolation', 'read committed'), ('idle_session_timeout', '0'), ('lock_timeout', '0'),
+    ('statement_timeout', '0'), ('transaction_timeout', '0')
+  ) as own (name, wanted) using (name) where setting <> wanted and source <> 'client')`
 
-/** The connections of one session: some for statements, and one that listens. When the listener ends, all do. */
-export class PostgresConnections {
-  readonly pool: Pool
+/**
+ * The connections of one session: some for statements, and one that listens. When the listener ends, all do. If
+ * connections are scarce, the listener runs the statements too.
+ */
+export class PostgresConnections implements PostgresPool {
   readonly listener: Client
   /** The database server's start time. New connections to a server with a different one are refused. */
   startedAt = ''
   /** Tracked so that they can be destroyed, since a frozen server never closes a connection. */
   readonly #sockets = new Set<Socket>()
+  readonly #pool: Pool
+  readonly #isSizeGiven: boolean
+  /** Resolves when the listener is free for the next statement. Undefined while the pool runs them. */
+  #turn: Promise<void> | undefined
+  #listenerError: Error | undefined
   #closing: Promise<void> | undefined
 
-  constructor(url: string, options: Readonly<Record<string, unknown>>) {
+  constructor(options: PoolConfig) {
     const settings: PoolConfig = {
       application_name: 'silo-mesh',
       max: MAX_CONNECTIONS,
@@ -29,27 +52,49 @@ export class PostgresConnections {
       connectionTimeoutMillis: TIMEOUT_MS,
       query_timeout: TIMEOUT_MS,
       ...options,
-      connectionString: url,
       stream: () => this.#socket(),
       verify: (client, done) => {
-        startOf(client).then(
-          (startedAt) => done(startedAt === this.startedAt ? undefined : new Error(RESTARTED)),
+        prepare(client).then(
+          ({ start }) => done(start === this.startedAt ? undefined : new Error(RESTARTED)),
           done,
         )
       },
     }
-    this.pool = new pg.Pool(settings)
+    this.#pool = new pg.Pool(settings)
+    this.#isSizeGiven = options.max !== undefined
     this.listener = new pg.Client(settings)
     // A connection that breaks shows in the next call.
-    this.pool.on('error', () => undefined)
-    this.pool.on('connect', (client) => client.on('error', () => undefined))
-    this.listener.on('error', () => undefined)
+    this.#pool.on('error', () => undefined)
+    this.#pool.on('connect', (client) => client.on('error', () => undefined))
+    this.listener.on('error', (error) => {
+      this.#listenerError ??= error
+    })
     this.listener.on('end', () => void this.close())
   }
 
   async open(): Promise<void> {
     await this.listener.connect()
-    this.startedAt = await startOf(this.listener)
+    const { most, start } = await prepare(this.listener)
+    this.startedAt = start
+    if (most !== null && most < FEW_CONNECTIONS && !this.#isSizeGiven) this.#turn = Promise.resolve()
+  }
+
+  /** Lends a connection for a statement or a transaction. */
+  async connect(): Promise<PostgresPoolClient> {
+    if (this.#closing)
+      throw new Error(`the connection has ended: ${this.#listenerError?.message ?? 'it was closed'}`)
+    const turn = this.#turn
+    if (!turn) return this.#pool.connect()
+    let release!: () => void
+    this.#turn = new Promise((resolve) => {
+      release = resolve
+    })
+    await turn
+    return { query: this.listener.query.bind(this.listener), release }
+  }
+
+  end(): Promise<void> {
+    return this.close()
   }
 
   /** Calls that come later reject. */
@@ -59,7 +104,7 @@ export class PostgresConnections {
   }
 
   async #close(): Promise<void> {
-    const ended = Promise.allSettled([this.pool.end(), this.listener.end()])
+    const ended = Promise.allSettled([this.#pool.end(), this.listener.end()])
     await Promise.race([ended, pauseMs(CLOSE_MS)])
     for (const socket of this.#sockets) socket.destroy()
   }
@@ -72,7 +117,8 @@ export class PostgresConnections {
   }
 }
 
-async function startOf(client: ClientBase): Promise<string> {
-  const { rows } = await client.query('select extract(epoch from pg_postmaster_start_time())::text as start')
-  return rows[0].start
+async function prepare(
+  client: ClientBase,
+): Promise<{ readonly start: string; readonly most: number | null }> {
+  return (await client.query(PREPARE)).rows[0]
 }

@@ -16,6 +16,7 @@ export interface PostgresEngineOptions extends BackendConnectOptions {
   readonly db: Kysely<SqlTables>
   readonly connections: PostgresConnections
   readonly prefix: string
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -50,9 +51,9 @@ export class PostgresEngine implements SqlEngine {
     }
   }
 
-  /** The identity includes the table's file node, which changes when the table is restored. */
+  /** The identity includes the table's file node, which changes when the table is restored or rewritten. */
   async store(): Promise<SqlStore> {
-    const { connections, prefix } = this.options
+    const { connections, prefix, warnings } = this.options
     const { rows } = await sql<{ file: string; commit: string; fsync: string }>`
       select pg_relation_filenode(${connections.listener.escapeIdentifier(`${prefix}_logs`)}::regclass)::text as file,
         current_setting('synchronous_commit') as commit, current_setting('fsync') as fsync`.execute(this.db)
@@ -60,6 +61,7 @@ export class PostgresEngine implements SqlEngine {
     return {
       identity: `${connections.startedAt}/${file}`,
       losesOnCrash: fsync === 'off' ? 'everything' : commit === 'off' ? 'latest' : 'nothing',
+      warnings,
     }
   }
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { ConfigError } from '../../../base/model/errors.js'
 import { requireKnownOptions } from '../../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../../base/ports/backend.js'
@@ -58,8 +59,31 @@ export function sqliteAt(place: {
   readonly url?: string
   readonly prefix?: string
   readonly options?: Readonly<Record<string, unknown>>
-}): SqliteBackend {
+}): Backend {
   const { url = '', prefix, options } = place
-  const file = decodeURI(url.replace(/^sqlite:(\/\/(?=\/))?/, ''))
-  return new SqliteBackend({ ...options, file, ...(prefix !== undefined && { prefix }) })
+  const path = url.replace(/^sqlite:(\/\/(?=\/))?/, '')
+  const file = decodedPath(path)
+  const backend = new SqliteBackend({ ...options, file, ...(prefix !== undefined && { prefix }) })
+  if (!/^\/\/|\?/.test(path)) return backend
+  const problem =
+    'a URL of SQLite is sqlite:relative/path or sqlite:/absolute/path, without a host or parameters'
+  // Version 0.1 took all of the URL for the name of the file.
+  if (!existsSync(file)) throw new ConfigError(`backend.url: ${problem}`)
+  const warning = `${problem}; this mesh stays with its file ${file}`
+  return {
+    name: backend.name,
+    async connect(given) {
+      const session = await backend.connect(given)
+      return Object.assign(session, { warnings: [...(session.warnings ?? []), warning] })
+    },
+  }
+}
+
+/** A path with a bare % was never encoded. */
+function decodedPath(path: string): string {
+  try {
+    return decodeURI(path)
+  } catch {
+    return path
+  }
 }

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import { Kysely, type RawBuilder, type SqliteDatabase, sql, type Transaction } from 'kysely'
+import { isOlderVersion } from '../../older-version.js'
 import type { ColumnTypes } from '../migrations.js'
 import { pauseMs } from '../pause.js'
 import type { SqlEngine, SqlStore } from '../sql-engine.js'
@@ -11,6 +12,7 @@ import { explainSqlite, isSqliteConflict } from './sqlite-errors.js'
 const BUSY_MS = 5_000
 /** How often a session checks for writes by others. A check only reads a counter in shared memory. */
 const LOOK_MS = 5
+const WAL_RESET_FIXED = '3.51.3'
 
 export interface SqliteFile {
   readonly path: string
@@ -60,13 +62,17 @@ export class SqliteEngine implements SqlEngine {
     this.pragma(`busy_timeout = ${BUSY_MS}`)
     this.pragma('journal_mode = wal')
     this.pragma(`synchronous = ${this.file.synchronous}`)
+    // On macOS an ordinary sync leaves the data in the drive's cache.
+    if (this.file.synchronous === 'full') this.pragma('fullfsync = on')
     // Close the session if the file can no longer be polled.
     this.look().catch(() => this.close())
   }
 
   /** A crash of the machine may take back the newest writes. A crash of a process takes back nothing. */
   async store(): Promise<SqlStore> {
-    return { identity: this.identity, losesOnCrash: this.file.synchronous === 'full' ? 'nothing' : 'latest' }
+    const { rows } = await sql<{ version: string }>`select sqlite_version() as version`.execute(this.db)
+    const losesOnCrash = this.file.synchronous === 'full' ? 'nothing' : 'latest'
+    return { identity: this.identity, losesOnCrash, warnings: warningsAbout(rows[0]!.version) }
   }
 
   transact<Result>(body: (transaction: Transaction<SqlTables>) => Promise<Result>): Promise<Result> {
@@ -123,8 +129,18 @@ export class SqliteEngine implements SqlEngine {
   }
 }
 
-/** Names the file itself, not its path; '' when there is none. */
+export function warningsAbout(version: string): string[] {
+  if (!isOlderVersion(version, WAL_RESET_FIXED)) return []
+  return [
+    `SQLite ${version} may have the WAL-reset bug, which in rare cases damages a file that several processes write: use a Node.js or better-sqlite3 with SQLite ${WAL_RESET_FIXED} or newer`,
+  ]
+}
+
+/**
+ * Names the file itself, not its path; '' when there is none. The birth time is left out, because some file systems
+ * report the time of the last change for it.
+ */
 function identityOf(path: string): string {
   const found = statSync(path, { throwIfNoEntry: false })
-  return found ? `${found.dev}-${found.ino}-${found.birthtimeMs}` : ''
+  return found ? `${found.dev}-${found.ino}` : ''
 }

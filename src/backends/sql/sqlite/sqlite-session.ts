@@ -14,6 +14,7 @@ import type { SqliteFile } from './sqlite-engine.js'
 export class SqliteSession implements BackendSession {
   identity = ''
   losesOnCrash: CrashLoss = 'latest'
+  warnings: readonly string[] = []
   readonly cells: CellStore = {
     positions: (partition) => this.call('cells', 'positions', partition),
     read: (query) => this.call('cells', 'read', query),

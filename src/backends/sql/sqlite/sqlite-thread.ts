@@ -28,8 +28,8 @@ async function run({ session: id, store, method, given }: SqliteCall): Promise<u
   const onNews = () => answer({ changed: id })
   const session = await SqlSession.open(await SqliteEngine.create(opening, onNews), { ...opening, onNews })
   sessions.set(id, session)
-  const { identity, losesOnCrash } = session
-  return { identity, losesOnCrash }
+  const { identity, losesOnCrash, warnings } = session
+  return { identity, losesOnCrash, warnings }
 }
 
 parentPort!.on('message', async (call: SqliteCall) => {

@@ -1,0 +1,46 @@
+import { isIP } from 'node:net'
+import { checkServerIdentity, type PeerCertificate } from 'node:tls'
+import type { NodeConnectionOptions } from '@nats-io/transport-node'
+import { ConfigError } from '../../base/model/errors.js'
+import { checkParameters, decoded, hostOf, parseBackendUrl } from '../backend-url.js'
+
+const WHAT = 'NatsBackend'
+
+/** The client's options for some URLs of one cluster. @throws ConfigError */
+export function connectOptions(
+  texts: readonly string[],
+  password: string | undefined,
+  options: NodeConnectionOptions = {},
+): NodeConnectionOptions {
+  const urls = (texts.length > 0 ? texts : ['']).map((text) => parseBackendUrl(text, ['nats:', 'tls:'], WHAT))
+  const first = urls[0]!
+  for (const url of urls) {
+    checkParameters(url, WHAT, [])
+    if (url.pathname.length > 1)
+      throw new ConfigError(`${WHAT}: a URL of NATS has no path. Use \`prefix\` to keep meshes apart`)
+    if (url.username !== '' && url.username !== first.username)
+      throw new ConfigError(`${WHAT}: the URLs name different users: name the user in the first one`)
+  }
+  const user = decoded(first.username)
+  const pass = password ?? decoded(first.password)
+  const usesTls = Boolean(options.tls) || urls.some(({ protocol }) => protocol === 'tls:')
+  return {
+    ...(user !== '' && { user }),
+    ...(pass !== '' && { pass }),
+    ...options,
+    ...(usesTls && { tls: { ...checkOfAddresses(urls.map(hostOf), options.tls ?? {}), ...options.tls } }),
+    servers: urls.map(({ host }) => host),
+    reconnect: false,
+  }
+}
+
+/** For a server that it dials by address, the client would compare the certificate with the name 'localhost'. */
+function checkOfAddresses(hosts: readonly string[], tls: object): object {
+  if ((tls as { servername?: string }).servername || !hosts.some((host) => isIP(host))) return {}
+  return {
+    checkServerIdentity(_name: string, certificate: PeerCertificate): Error | undefined {
+      const errors = hosts.map((host) => checkServerIdentity(host, certificate))
+      return errors.includes(undefined) ? undefined : errors[0]
+    },
+  }
+}

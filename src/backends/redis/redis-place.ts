@@ -1,0 +1,79 @@
+import { isIP } from 'node:net'
+import type { ClusterOptions, RedisOptions } from 'ioredis'
+import { ConfigError } from '../../base/model/errors.js'
+import { checkParameters, decoded, hostOf, parseBackendUrl } from '../backend-url.js'
+
+/** Options of ioredis: those of `Redis`, and some that only a cluster needs. */
+export type RedisClientOptions = Omit<RedisOptions, 'replyMapping'> &
+  Pick<ClusterOptions, 'dnsLookup' | 'natMap' | 'slotsRefreshTimeout'>
+
+export interface RedisAddress {
+  readonly host: string
+  readonly port: number
+}
+
+/** Where a Redis is, and how to log in. */
+export interface RedisPlace {
+  /** Each address has the options of its URL and those that were given, except for the database. */
+  readonly servers: readonly (RedisClientOptions & RedisAddress)[]
+  readonly database: number
+  /** Version 0.1 did not understand how the URL names the database, and used database 0. */
+  readonly wasDatabaseIgnored: boolean
+}
+
+const WHAT = 'RedisBackend'
+const DEFAULT_PORT = 6379
+
+/** @throws ConfigError */
+export function redisPlace(texts: readonly string[], given: RedisClientOptions): RedisPlace {
+  const urls = (texts.length > 0 ? texts : ['']).map((text) =>
+    parseBackendUrl(text, ['redis:', 'rediss:'], WHAT),
+  )
+  for (const url of urls) checkParameters(url, WHAT, ['db', 'family'])
+  if (new Set(urls.map(({ protocol }) => protocol)).size > 1)
+    throw new ConfigError(`${WHAT}: some URLs ask for TLS and others do not: begin all with rediss://`)
+  const databases = new Set(urls.flatMap(databasesIn))
+  if (databases.size > 1) throw new ConfigError(`${WHAT}: the URLs name different databases`)
+  const { db, ...options } = given
+  return {
+    servers: urls.map((url) => withTls(url, Object.assign(optionsIn(url), options))),
+    database: Number(db ?? [...databases][0] ?? 0),
+    wasDatabaseIgnored: db === undefined && !/^\/\d+$/.test(urls[0]!.pathname),
+  }
+}
+
+function databasesIn({ pathname, searchParams }: URL): number[] {
+  const inPath = pathname.replace(/^\/|\/$/g, '')
+  const named = [...(inPath === '' ? [] : [inPath]), ...searchParams.getAll('db')]
+  if (!named.every((each) => /^\d{1,9}$/.test(each)))
+    throw new ConfigError(`${WHAT}: a database is a number, as in redis://host:6379/3`)
+  return named.map(Number)
+}
+
+function optionsIn(url: URL): RedisClientOptions & RedisAddress {
+  const { password, port, searchParams, username } = url
+  const family = searchParams.get('family')
+  if (family !== null && !/^[046]$/.test(family)) throw new ConfigError(`${WHAT}: family: 0, 4 or 6 expected`)
+  return {
+    host: hostOf(url),
+    port: port === '' ? DEFAULT_PORT : Number(port),
+    ...(username !== '' && { username: decoded(username) }),
+    ...(password !== '' && { password: decoded(password) }),
+    ...(family !== null && { family: Number(family) }),
+  }
+}
+
+/** With sentinels, ioredis ignores `tls` unless two more options ask for it. */
+function withTls<Options extends RedisClientOptions>({ protocol }: URL, options: Options): Options {
+  if (protocol !== 'rediss:' && !options.tls) return options
+  const tls = { ...options.tls }
+  if (!options.sentinels || options.enableTLSForSentinelMode !== undefined) return { ...options, tls }
+  return { sentinelTLS: tls, ...options, tls, enableTLSForSentinelMode: true }
+}
+
+/** Sends the host's name in the TLS handshake (SNI), by which hosted services route. Node does not do so by itself. */
+export function withServerName<Options extends RedisClientOptions & RedisAddress>(options: Options): Options {
+  const { host, sentinels, tls } = options
+  if (!tls || tls.servername || sentinels || isIP(host)) return options
+  return { ...options, tls: { ...tls, servername: host } }
+}

@@ -1,0 +1,96 @@
+import t from 'tap'
+import { parseBackendUrl } from '../../src/backends/backend-url.js'
+import { connectOptions } from '../../src/backends/nats/nats-options.js'
+import { isOlderVersion } from '../../src/backends/older-version.js'
+import { redisPlace, withServerName } from '../../src/backends/redis/redis-place.js'
+import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.js'
+import { postgresSettings } from '../../src/backends/sql/postgres/postgres-settings.js'
+import { sqliteAt } from '../../src/backends/sql/sqlite/sqlite-backend.js'
+import { warningsAbout } from '../../src/backends/sql/sqlite/sqlite-engine.js'
+import { WHO } from './tls.js'
+
+const place = (url: string, driver = {}) => ({ ...WHO, url, driver, password: undefined, prefix: 'silo' })
+const postgres = (query: string, driver = {}) =>
+  postgresSettings(place(`postgres://u@db/game${query}`, driver))
+const maria = (query: string, driver = {}) => mariaSettings(place(`mariadb://u@db/game${query}`, driver))
+const redis = (url: string, options = {}) => redisPlace([url], options)
+
+t.test('a password with characters of the syntax is understood, or named as the cause', async (t) => {
+  t.equal(redis('redis://u:50%off@db').servers[0]!.password, '50%off')
+  t.equal(redis('redis://u:a%23b@c@db').servers[0]!.password, 'a#b@c')
+  t.equal(mariaSettings(place('mariadb://u:50%off@db/game')).config.password, '50%off')
+  t.equal(connectOptions(['nats://u:50%off@db'], undefined).pass, '50%off')
+  for (const password of ['se#cret', '12#secret', '12/secret', '12?secret', 'se/cret'])
+    t.throws(() => parseBackendUrl(`redis://u:${password}@db`, ['redis:'], 'url'), /^(?!.*cret).*%23 %2F %3F/)
+})
+
+t.test('no parameter is ignored without a word', async (t) => {
+  const refused = { code: 'CONFIG_INVALID' }
+  for (const url of [
+    'redis://db?ssl=true',
+    'redis://db/game',
+    'redis://db/1?db=2',
+    'redis://a,b',
+    'redis://db?family=5',
+  ])
+    t.throws(() => redis(url), refused, url)
+  t.throws(() => redisPlace(['rediss://a', 'redis://b'], {}), refused)
+  for (const urls of [['nats://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']])
+    t.throws(() => connectOptions(urls, undefined), refused, urls.join())
+  for (const query of [
+    '?useSSL=true',
+    '?sslmode=required',
+    '?sslrootcert=/no/such/file',
+    '?connect_timeout=x',
+  ])
+    t.throws(() => postgres(query), refused, query)
+  for (const query of ['?currentSchema=game', '?useSSL=yes', '?sslMode=some'])
+    t.throws(() => maria(query), refused, query)
+  for (const url of ['sqlite:absent.sqlite?mode=ro', 'sqlite://folder/absent.sqlite'])
+    t.throws(() => sqliteAt({ url }), refused, url)
+  t.match(maria('?autoReconnect=true').warnings, [/autoReconnect has no effect/])
+  t.equal(maria('?connectionLimit=2').config.connectionLimit, 2)
+  t.equal(postgres('?connect_timeout=3').config.connectionTimeoutMillis, 3_000)
+  for (const url of ['redis://db/3', 'redis://db/3/', 'redis://db?db=3']) t.equal(redis(url).database, 3, url)
+})
+
+t.test('TLS is never dropped or weakened unless the settings say so', async (t) => {
+  const sentinels = { sentinels: [{ host: 's', port: 1 }], name: 'm' }
+  const tls = { ca: 'ca' }
+  t.match(redis('redis://db', { ...sentinels, tls }).servers, [
+    { tls, sentinelTLS: tls, enableTLSForSentinelMode: true },
+  ])
+  t.equal(
+    redis('rediss://db', { ...sentinels, enableTLSForSentinelMode: true }).servers[0]!.sentinelTLS,
+    undefined,
+  )
+  t.same(withServerName(redis('rediss://db', { tls: undefined }).servers[0]!).tls, { servername: 'db' })
+  t.ok(connectOptions(['nats://one', 'tls://two'], undefined, { tls: null }).tls)
+  t.same(postgres('?sslmode=require', { ssl: tls }).config.ssl, tls)
+  t.same(postgres('?sslmode=verify-full', { ssl: { rejectUnauthorized: false } }).config.ssl, {
+    rejectUnauthorized: true,
+  })
+  t.same(postgres('?sslmode=no-verify').config.ssl, { rejectUnauthorized: false })
+  t.throws(() => postgres('?sslmode=disable', { ssl: tls }), /remove one of them/)
+  const checked = { verifyIdentity: true, rejectUnauthorized: true }
+  for (const query of [
+    '?useSSL=true',
+    '?ssl=true',
+    '?sslMode=REQUIRED',
+    '?ssl-mode=VERIFY_IDENTITY',
+    '?ssl={}',
+  ])
+    t.same(maria(query).config.ssl, checked, query)
+  t.same(maria('?useSSL=false', { ssl: tls }).config.ssl, { ...checked, ...tls })
+  t.equal(maria('?useSSL=false').config.ssl, undefined)
+  t.match(maria('?useSSL=true&verifyServerCertificate=false').config.ssl, { rejectUnauthorized: false })
+})
+
+t.test('versions', async (t) => {
+  t.same(
+    ['2.9.10', '2.9.21', '2.10.0', '2.12.0-RC.1'].map((each) => isOlderVersion(each, '2.9.21')),
+    [true, false, false, false],
+  )
+  t.match(warningsAbout('3.51.2'), [/WAL-reset/])
+  t.same(warningsAbout('3.51.3'), [])
+})
