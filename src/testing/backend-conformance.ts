@@ -11,6 +11,7 @@ import {
   MAX_SERVER_MESSAGE_BYTES,
 } from '../base/ports/backend.js'
 import { BackendBench, type BackendUnderTest, pieceOf, spansOf } from './backend-bench.js'
+import { checkExactness } from './backend-exactness.js'
 import { checkNodes } from './backend-nodes.js'
 import { checkProcesses } from './backend-processes.js'
 import type { DefineTest } from './define-test.js'
@@ -56,6 +57,7 @@ export function backendConformance(
   checkCells(check)
   checkKeys(check)
   checkMessages(check)
+  checkExactness(check)
   checkNodes(check)
   if (program !== undefined) checkProcesses(check, program)
 }

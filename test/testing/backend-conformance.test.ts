@@ -99,6 +99,61 @@ t.test('the backend in memory breaks no rule', async (t) => {
   t.same(await brokenRules(() => backend), [])
 })
 
+/** Partitions are stored under what is left of their names. */
+const folding =
+  (fold: (name: string) => string): Change =>
+  ({ cells }) => ({
+    cells: {
+      positions: (partition) => cells.positions(fold(partition)),
+      read: async (query) => {
+        const pieces = await cells.read({ ...query, partition: fold(query.partition) })
+        return pieces.map((piece) => ({ ...piece, partition: query.partition }))
+      },
+      offer: (pieces) => cells.offer(pieces.map((piece) => ({ ...piece, partition: fold(piece.partition) }))),
+      forget: (partition, replica) => cells.forget(fold(partition), replica),
+    },
+  })
+
+const forgettingByPrefix: Change = ({ cells }) => ({
+  cells: {
+    ...cells,
+    async forget(partition, prefix) {
+      for (const { replica } of await cells.positions(partition))
+        if (replica.startsWith(prefix)) await cells.forget(partition, replica)
+    },
+  },
+})
+
+const narrowCells: Change = ({ cells }) => ({
+  cells: {
+    ...cells,
+    offer: (pieces) => cells.offer(pieces.map((piece) => ({ ...piece, to: piece.to >>> 0 }))),
+  },
+})
+
+const narrowLog: Change = ({ keys }) => ({
+  keys: { ...keys, append: ({ after, commands }) => keys.append({ after: after >>> 0, commands }) },
+})
+
+const caselessMail: Change = ({ messages }) => ({
+  messages: {
+    ...messages,
+    send: (sent) => messages.send(sent.map((each) => ({ ...each, to: each.to.toLowerCase() }))),
+  },
+})
+
+/** All clusters of a test have one log. */
+function oneLog(): () => Backend {
+  const store = new MemoryBackend()
+  let count = 0
+  const connect: Backend['connect'] = async (options) => {
+    const clusterId = `all-${options.clusterId.split('-')[1]}`
+    const { keys } = await store.connect({ ...options, clusterId, serverId: `s${count++}` })
+    return { ...(await store.connect(options)), keys }
+  }
+  return () => ({ name: 'wrong', connect })
+}
+
 const WRONG: readonly [name: string, open: () => () => Backend, rule: RegExp][] = [
   [
     'one that does nothing',
@@ -110,6 +165,19 @@ const WRONG: readonly [name: string, open: () => () => Backend, rule: RegExp][] 
   ['one that forgets', shared(forgetting), /no gap is ever visible/],
   ['one that goes back', shared(goingBack), /after all sessions have ended/],
   ['one that compares nothing', shared(withoutComparison), /another index than the last one stores nothing/],
+  ['one that ignores case', shared(folding((name) => name.toLowerCase())), /^names: partitions/],
+  [
+    'one that knows only Latin-1',
+    shared(folding((name) => name.replace(/[\u0100-\uffff]/g, '?'))),
+    /^names: partitions/,
+  ],
+  ['one that pads names', shared(folding((name) => name.trimEnd())), /^names: partitions/],
+  ['one that cuts names short', shared(folding((name) => name.slice(0, 128))), /^names: partitions/],
+  ['one that forgets by prefix', shared(forgettingByPrefix), /^names: replicas/],
+  ['one whose mailboxes ignore case', shared(caselessMail), /^names: servers/],
+  ['one with 32-bit positions', shared(narrowCells), /^numbers: those of pieces/],
+  ['one with 32-bit indexes', shared(narrowLog), /^numbers: the indexes/],
+  ['one with one log for all clusters', oneLog, /^clusters: each has a log/],
 ]
 
 function shared(change: Change): () => () => Backend {
