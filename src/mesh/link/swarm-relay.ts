@@ -11,7 +11,7 @@ import type {
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Relay, RelayStatus } from './link-manager-options.js'
 
-/** Time for the DHT lookup, NAT hole punching and the handshake. */
+/** Time for the DHT lookup and the handshake. The swarm adds the time for hole punching if a dial needs it. */
 const SWARM_HANDSHAKE_TIMEOUT_MS = 15_000
 /** The first delay between two lookups of the topic. It doubles up to the maximum. */
 const MEET_MIN_MS = 1_000

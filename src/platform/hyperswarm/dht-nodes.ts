@@ -25,7 +25,7 @@ export interface DhtNodes {
 
 /**
  * Runs the nodes of a private DHT, for servers that cannot or shall not use the public one.
- * @throws ConfigError without the package hyperdht; InvalidArgumentError; AddressInUseError
+ * @throws ConfigError on a platform without the addons of hyperdht; InvalidArgumentError; AddressInUseError
  */
 export async function startDhtNodes({ host, port, others }: DhtNodesOptions): Promise<DhtNodes> {
   const { default: Dht } = await loadHyperdht()

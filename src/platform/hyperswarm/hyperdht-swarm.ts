@@ -18,23 +18,30 @@ import { ConnectionRateLimit } from '../websocket/connection-limits.js'
 import { loadHyperdht } from './load-hyperdht.js'
 import { checkDhtAddresses, hostAndPort } from './probe-dht.js'
 import { SwarmChannel } from './swarm-channel.js'
+import type { TopicFinder } from './topic-finder.js'
 
 /** Connections that are not established yet; beyond it the oldest is closed. */
 const MAX_PENDING = 64
 /** How long `close` waits for DHT nodes to forget this server. */
 const CLOSE_TIMEOUT_MS = 1_500
+/** Against a NAT with random ports, hyperdht waits up to 20 seconds for its turn, and then tries for 35. */
+const HOLE_PUNCH_MS = 55_000
 const LOOPBACK = '127.0.0.1'
 
 /**
- * Opens a swarm with the package `hyperdht`, which Hyperswarm is made of.
- * @throws ConfigError when the package is not installed; AddressInUseError
+ * Opens a swarm. Hyperswarm finds the servers, and the links run on its DHT.
+ * @throws ConfigError on a platform without their addons; AddressInUseError
  */
 export async function openHyperdhtSwarm(options: SwarmOptions): Promise<Swarm> {
   const { default: Dht } = await loadHyperdht()
+  const { TopicFinder } = await import('./topic-finder.js')
   const bootstrap = options.dht.map(hostAndPort)
   const dht = new Dht({
     ...(bootstrap.length > 0 && { bootstrap }),
-    ...(options.port > 0 && { port: options.port, anyPort: false }),
+    // For port 0 hyperdht would take its default port. An empty range makes it ask the system for a free one.
+    ...(options.port > 0 ? { port: options.port, anyPort: false } : { port: [0, 0] }),
+    // Otherwise a reachable game server would become a node that stores and routes for strangers.
+    ephemeral: true,
     // There is no NAT over loopback, and hyperdht's NAT detection would fail there.
     ...(bootstrap.length > 0 &&
       bootstrap.every(({ host }) => isLoopback(host)) && { host: LOOPBACK, firewalled: false }),
@@ -45,7 +52,7 @@ export async function openHyperdhtSwarm(options: SwarmOptions): Promise<Swarm> {
     await dht.destroy({ force: true }).catch(() => undefined)
     throw new AddressInUseError(`swarm: UDP port ${options.port} is taken`, { cause: error })
   }
-  return new HyperdhtSwarm(dht, options.dht)
+  return new HyperdhtSwarm(dht, options.dht, TopicFinder)
 }
 
 function isLoopback(host: string): boolean {
@@ -56,7 +63,7 @@ class HyperdhtSwarm implements Swarm {
   readonly network: Network
   /** By public key. */
   private readonly servers = new Map<string, DhtServer>()
-  private readonly topics = new Map<string, { topic: Buffer; keyPair: KeyPair }>()
+  private readonly topics = new Map<string, TopicFinder>()
   /** Accepted, not established yet; oldest first. */
   private readonly pending = new Set<SwarmChannel>()
   private readonly rateLimit = new ConnectionRateLimit(() => performance.now())
@@ -65,6 +72,7 @@ class HyperdhtSwarm implements Swarm {
   constructor(
     private readonly dht: HyperDHT,
     private readonly dhtAddresses: readonly string[],
+    private readonly Finder: typeof TopicFinder,
   ) {
     // Bootstrapping fails if no node answers. Later calls report that themselves.
     dht.fullyBootstrapped().catch(() => undefined)
@@ -77,24 +85,19 @@ class HyperdhtSwarm implements Swarm {
 
   async meet(topic: Uint8Array, keyPair: KeyPair): Promise<string[]> {
     const own = swarmAddress(keyPair.publicKey)
-    const key = { topic: Buffer.from(topic), keyPair }
-    this.topics.set(own, key)
-    const relays = this.servers.get(own)?.relayAddresses ?? []
-    const found = new Set<string>()
-    try {
-      for await (const { peers } of this.dht.announce(key.topic, buffers(keyPair), relays)) {
-        for (const { publicKey } of peers) found.add(swarmAddress(publicKey))
-      }
-    } catch (error) {
+    const name = `${own} ${Buffer.from(topic).toString('hex')}`
+    const finder = this.topics.get(name) ?? new this.Finder({ dht: this.dht, keyPair: buffers(keyPair) })
+    this.topics.set(name, finder)
+    finder.server = this.servers.get(own) ?? finder.server
+    const keys = await finder.look(topic)
+    if (!keys) {
       await checkDhtAddresses(this.dhtAddresses)
-      const where = this.dhtAddresses.join(', ') || 'the public addresses'
-      throw new SwarmError(`no DHT node answers at ${where}`, { cause: error })
+      throw new SwarmError(`no DHT node answers at ${this.dhtAddresses.join(', ') || 'the public addresses'}`)
     }
     // Announce again now: restarted DHT nodes have lost the route to this server, and hyperdht refreshes only every
     // five minutes.
     this.servers.get(own)?.refresh()
-    found.delete(own)
-    return [...found]
+    return keys.map(swarmAddress).filter((address) => address !== own)
   }
 
   close(): Promise<void> {
@@ -104,10 +107,7 @@ class HyperdhtSwarm implements Swarm {
 
   private async shutDown(): Promise<void> {
     const leave = async () => {
-      const topics = [...this.topics.values()]
-      await Promise.allSettled(
-        topics.map(({ topic, keyPair }) => this.dht.unannounce(topic, buffers(keyPair))),
-      )
+      await Promise.allSettled([...this.topics.values()].map((finder) => finder.clear()))
       await Promise.allSettled([...this.servers.values()].map((server) => server.close()))
     }
     let timer: NodeJS.Timeout | undefined
@@ -165,25 +165,28 @@ class HyperdhtSwarm implements Swarm {
       const refuse = (reason: string) => reject(new DialError(`${address}: ${reason}`))
       if (!publicKey) return refuse('not a swarm:// address')
       if (signal?.aborted || this.closing) return refuse('dial aborted')
-      const channel = new SwarmChannel(
-        this.dht.connect(Buffer.from(publicKey), { keyPair: buffers(keyPair) }),
-        true,
-        {
-          established: () => {
-            settle()
-            resolve(channel)
-          },
-          failed: (reason) => {
-            settle()
-            refuse(reason)
-          },
+      let timer: NodeJS.Timeout | undefined
+      const giveUpAfter = (ms: number) => {
+        clearTimeout(timer)
+        timer = setTimeout(() => channel.destroy(`no connection within ${ms} ms`), ms).unref()
+      }
+      // Called when the other server has answered, and a hole must be punched to reach it.
+      const holepunch = () => {
+        giveUpAfter(handshakeTimeoutMs + HOLE_PUNCH_MS)
+        return true
+      }
+      const stream = this.dht.connect(Buffer.from(publicKey), { keyPair: buffers(keyPair), holepunch })
+      const channel = new SwarmChannel(stream, true, {
+        established: () => {
+          settle()
+          resolve(channel)
         },
-      )
-      const timer = setTimeout(
-        () => channel.destroy(`no connection within ${handshakeTimeoutMs} ms`),
-        handshakeTimeoutMs,
-      )
-      timer.unref()
+        failed: (reason) => {
+          settle()
+          refuse(reason)
+        },
+      })
+      giveUpAfter(handshakeTimeoutMs)
       const unlisten = onAbort(signal, () => channel.destroy('dial aborted'))
       const settle = () => {
         clearTimeout(timer)

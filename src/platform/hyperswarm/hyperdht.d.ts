@@ -16,8 +16,8 @@ declare module 'hyperdht' {
   interface DhtOptions {
     readonly bootstrap?: readonly HostPort[]
     readonly host?: string
-    /** 0 counts as absent. */
-    readonly port?: number
+    /** A port, or a range without its end. 0 counts as absent. */
+    readonly port?: number | readonly [number, number]
     readonly anyPort?: boolean
     readonly firewalled?: boolean
     readonly ephemeral?: boolean
@@ -49,12 +49,6 @@ declare module 'hyperdht' {
     close(): Promise<void>
   }
 
-  interface DhtQuery
-    extends AsyncIterable<{ readonly peers: readonly { readonly publicKey: Uint8Array }[] }> {
-    finished(): Promise<void>
-    destroy(): void
-  }
-
   export default class HyperDHT extends EventEmitter {
     /** A node that needs no other one, and whose address is known. */
     static bootstrapper(port: number, host: string, options?: DhtOptions): HyperDHT
@@ -63,9 +57,10 @@ declare module 'hyperdht' {
     bind(): Promise<void>
     fullyBootstrapped(): Promise<void>
     createServer(options: object, onConnection: (stream: DhtStream) => void): DhtServer
-    connect(publicKey: Uint8Array, options: { readonly keyPair: DhtKeyPair }): DhtStream
-    announce(topic: Uint8Array, keyPair: DhtKeyPair, relays: readonly HostPort[]): DhtQuery
-    unannounce(topic: Uint8Array, keyPair: DhtKeyPair): Promise<void>
+    connect(
+      publicKey: Uint8Array,
+      options: { readonly keyPair: DhtKeyPair; readonly holepunch: () => boolean },
+    ): DhtStream
     destroy(options?: { readonly force?: boolean }): Promise<void>
   }
 }

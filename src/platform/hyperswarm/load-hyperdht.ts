@@ -1,12 +1,8 @@
-import { ConfigError } from '../../base/model/errors.js'
+import { unsupportedPlatform } from '../native-addons.js'
 
-/** The package under Hyperswarm. @throws ConfigError when it is not installed */
-export async function loadHyperdht(): Promise<typeof import('hyperdht')> {
-  try {
-    return await import('hyperdht')
-  } catch (error) {
-    throw new ConfigError('the swarm needs the package hyperdht. Install it with: npm install hyperdht', {
-      cause: error,
-    })
-  }
+/** The DHT under Hyperswarm. It is loaded on use, for its native addons. @throws ConfigError on a platform without them */
+export function loadHyperdht(): Promise<typeof import('hyperdht')> {
+  return import('hyperdht').catch((error: unknown) => {
+    throw unsupportedPlatform('Swarms', error)
+  })
 }

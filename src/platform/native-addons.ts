@@ -1,0 +1,36 @@
+import fs from 'node:fs'
+import { createRequire } from 'node:module'
+import type SecretStream from '@hyperswarm/secret-stream'
+import { ConfigError } from '../base/model/errors.js'
+
+const require = createRequire(import.meta.url)
+
+/**
+ * Loads the encryption of links on first use, because its addon does not exist for every platform and importing
+ * silo-mesh must never fail. @throws ConfigError
+ */
+export function loadSecretStream(): typeof SecretStream {
+  try {
+    return require('@hyperswarm/secret-stream')
+  } catch (error) {
+    throw unsupportedPlatform('Links between servers', error)
+  }
+}
+
+/** Explains why a package with a native addon did not load. */
+export function unsupportedPlatform(feature: string, cause: unknown): ConfigError {
+  const reason = String((cause as Error).message).split('\n')[0]
+  return new ConfigError(
+    `${feature} need a native addon that does not load on ${platformName()} (${reason}). Use Linux with glibc 2.33 or newer, such as the image node:22-slim, macOS or Windows; or connect the servers through a backend, which needs no addon. See docs/reference/platforms.md`,
+    { cause },
+  )
+}
+
+function platformName(): string {
+  const name = `${process.platform}-${process.arch}`
+  if (process.platform !== 'linux') return name
+  const report = process.report.getReport() as { header: { glibcVersionRuntime?: string } }
+  const glibc = report.header.glibcVersionRuntime
+  if (fs.existsSync('/etc/alpine-release')) return `${name} (Alpine, with musl)`
+  return `${name} with ${glibc === undefined ? 'musl' : `glibc ${glibc}`}`
+}
