@@ -16,6 +16,7 @@ export const MAX_STATE_FILE_BYTES = 256 * 1024 * 1024
 const MAX_HEADER_BYTES = 64 * 1024
 const FORMAT = 'silo-mesh saved state 1'
 const LINE_END = 10
+const DEVICE = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/
 
 /** Options of `stateFile()`. */
 export interface StateFileOptions<State> {
@@ -56,13 +57,23 @@ export function stateFile<State>(options: StateFileOptions<State>): PersistenceP
     disk: true,
   })
   const { directory, key, clusterId, codec, disk = createRealDisk() } = options
-  const name = encodeURIComponent(key).replaceAll('*', '%2A')
+  const name = plainNameOf(key)
   if (name === '' || name.length > 200)
     throw new InvalidArgumentError('key: 1 to 200 characters as a file name')
-  const path = `${directory}/${name}.state`
+  const path = `${directory}/${fileNameOf(key)}`
+  const formerPath = `${directory}/${name}.state`
+  const find = async () => {
+    const contents = path === formerPath ? undefined : await readFile(disk, path)
+    if (contents !== undefined) return { contents, path }
+    // Where case is ignored, the former path may lead to the file of the same key in another case.
+    const owner = await keyIn(disk, formerPath)
+    const isAnothers = owner !== key && owner?.toLowerCase() === key.toLowerCase()
+    return { contents: isAnothers ? undefined : await readFile(disk, formerPath), path: formerPath }
+  }
+  let isSettled = false
   return {
     async load() {
-      const contents = await readFile(disk, path)
+      const { contents, path } = await inTurn(formerPath, find)
       if (contents === undefined) return undefined
       const { header, bytes } = readHeader(contents, path)
       if (header.cluster !== clusterId || header.key !== key)
@@ -80,6 +91,8 @@ export function stateFile<State>(options: StateFileOptions<State>): PersistenceP
       const about = { format: FORMAT, cluster: clusterId, key, version }
       const header: Header = { ...about, bytes: bytes.length, sha256: contentHash(bytes) }
       await disk.makeDirectory(directory)
+      if (!isSettled) await inTurn(formerPath, () => moveFormerFile(disk, directory, key))
+      isSettled = true
       const file = await disk.openAppend(`${path}.new`)
       try {
         // A crash may have left an earlier temporary file.
@@ -94,13 +107,68 @@ export function stateFile<State>(options: StateFileOptions<State>): PersistenceP
   }
 }
 
-async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+function plainNameOf(key: string): string {
+  return encodeURIComponent(key).replaceAll('*', '%2A')
+}
+
+/**
+ * Windows and macOS ignore case in file names, so a key with capitals gets a hash of itself as well. So does one that
+ * Windows reserves for a device. No plain name has a plus sign.
+ */
+function fileNameOf(key: string): string {
+  const name = plainNameOf(key)
+  if (!/[A-Z]/.test(key) && !DEVICE.test(key)) return `${name}.state`
+  return `${contentHash(Buffer.from(key)).slice(0, 8)}+${name}.state`
+}
+
+/**
+ * Version 0.1 used plain names for all keys. Where case is ignored, the file at this key's plain name may belong to
+ * the same key in another case, so it is moved to the name of whichever key it holds.
+ */
+async function moveFormerFile(disk: Disk, directory: string, key: string): Promise<void> {
+  const former = `${directory}/${plainNameOf(key)}.state`
+  const owner = await keyIn(disk, former)
+  if (owner?.toLowerCase() !== key.toLowerCase() || fileNameOf(owner) === `${plainNameOf(owner)}.state`)
+    return
+  const path = `${directory}/${fileNameOf(owner)}`
+  if ((await readFile(disk, path, 0)) === undefined) await disk.rename(former, path)
+  else await disk.remove(former)
+  await disk.syncDirectory(directory)
+}
+
+/** The latest work on each former file, while some is under way. */
+const turns = new Map<string, Promise<unknown>>()
+
+/** Two keys may share a former file, so the work on it takes turns within the process. */
+async function inTurn<Value>(formerPath: string, work: () => Promise<Value>): Promise<Value> {
+  const name = formerPath.toLowerCase()
+  const turn = (turns.get(name) ?? Promise.resolve()).then(work, work)
+  turns.set(name, turn)
+  try {
+    return await turn
+  } finally {
+    if (turns.get(name) === turn) turns.delete(name)
+  }
+}
+
+/** The key that a file's header names. Undefined without a file or a readable header. */
+async function keyIn(disk: Disk, path: string): Promise<string | undefined> {
+  const head = await readFile(disk, path, MAX_HEADER_BYTES)
+  const key = head && parse(Buffer.from(head).toString().split('\n', 1)[0]!)?.key
+  return typeof key === 'string' ? key : undefined
+}
+
+async function readFile(
+  disk: Disk,
+  path: string,
+  maxBytes = Number.POSITIVE_INFINITY,
+): Promise<Uint8Array | undefined> {
   try {
     const file = await disk.openRead(path)
     try {
       if (file.size > MAX_STATE_FILE_BYTES + MAX_HEADER_BYTES)
         throw new DiskError(`${path} has ${file.size} bytes, at most ${MAX_STATE_FILE_BYTES}`)
-      return await file.read(0, file.size)
+      return await file.read(0, Math.min(file.size, maxBytes))
     } finally {
       await file.close()
     }

@@ -112,9 +112,14 @@ function makePlace(directory: string): string {
 }
 
 function nearPath(directory: string): string {
-  const path = resolve(directory, SOCKET_NAME)
-  if (process.platform !== 'win32') return path
-  return `\\\\.\\pipe\\silo-mesh-control-${createHash('sha256').update(path).digest('hex').slice(0, 32)}`
+  return process.platform === 'win32' ? pipeOf(directory) : resolve(directory, SOCKET_NAME)
+}
+
+/** The named pipe of a directory on Windows, however its path is spelt: in any case, by a short name or through a link. */
+export function pipeOf(directory: string): string {
+  const path = fs.existsSync(directory) ? fs.realpathSync.native(directory) : resolve(directory)
+  const hash = createHash('sha256').update(path.toLowerCase()).digest('hex')
+  return `\\\\.\\pipe\\silo-mesh-control-${hash.slice(0, 32)}`
 }
 
 function fits(path: string): boolean {

@@ -5,6 +5,7 @@ import { acquireDirectoryLock } from './directory-lock.js'
 import { placeOfDirectory } from './directory-place.js'
 import { toDiskError } from './disk-errors.js'
 import { isOpenToOthers } from './file-mode.js'
+import { despiteScanners } from './held-files.js'
 import { RealAppendFile } from './real-append-file.js'
 
 /** Files are for the server's own user only: they hold its state and its keys. */
@@ -66,11 +67,11 @@ class RealDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await attempt('rename', from, () => fs.promises.rename(from, to))
+    await attempt('rename', from, () => despiteScanners(() => fs.promises.rename(from, to)))
   }
 
   async remove(path: string): Promise<void> {
-    await attempt('remove', path, () => fs.promises.unlink(path))
+    await attempt('remove', path, () => despiteScanners(() => fs.promises.unlink(path)))
   }
 
   async syncDirectory(path: string): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/ports/environment.js'
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+/** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK'] as const
 /** One Ctrl-C can arrive twice: from the terminal, and passed on by npm or timeout. */
 const SAME_SIGNAL_MS = 500
 
@@ -11,7 +12,7 @@ export interface Interruption {
 }
 
 /**
- * Fires at the first SIGINT or SIGTERM. A second one kills the process, so that nobody is locked in by a
+ * Fires at the first signal that asks the process to stop. A second one kills the process, so that nobody is locked in by a
  * shutdown that hangs. Give it back with `release`.
  */
 export function interruption(clock: Clock): Interruption {
@@ -28,7 +29,8 @@ export function interruption(clock: Clock): Interruption {
     }
     if (clock.monotonicMs() - firstMs < SAME_SIGNAL_MS) return
     release()
-    process.kill(process.pid, name)
+    // Windows cannot send SIGHUP or SIGBREAK.
+    process.kill(process.pid, process.platform === 'win32' ? 'SIGTERM' : name)
   }
   for (const name of SIGNALS) process.on(name, onSignal)
   return { signal: abort.signal, release }

@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import t from 'tap'
 import { DamagedStateError, ForeignStateError } from '../../src/base/model/errors.js'
 import { type StateFileOptions, stateFile } from '../../src/persistence/state-file.js'
+import { createRealDisk } from '../../src/platform/real-disk.js'
 
 const codec = {
   encode: (text: string) => new TextEncoder().encode(text),
@@ -41,3 +42,41 @@ t.test('bad options', async (t) => {
   t.throws(() => stateFile(options), { code: 'INVALID_ARGUMENT' })
   t.throws(() => stateFile({ ...options, key: 'x', extra: 1 } as never), { code: 'INVALID_ARGUMENT' })
 })
+
+/** The file `Steve.state` of version 0.1, with the state 'old'. */
+const FORMER = `{"format":"silo-mesh saved state 1","cluster":"c","key":"Steve","version":{},"bytes":3,"sha256":"cba06b5736faf67e54b07b561eae94395e774c517a7d910a54369e1263ccfbd4"}\nold`
+
+for (const ignoresCase of [false, true]) {
+  for (const order of [
+    ['Steve', 'steve'],
+    ['steve', 'Steve'],
+  ]) {
+    t.test(
+      `${order.join(' and ')} stay apart where case is ${ignoresCase ? 'ignored' : 'kept'}`,
+      async (t) => {
+        const directory = t.testdir({ [ignoresCase ? 'steve.state' : 'Steve.state']: FORMER })
+        const fold = (path: string) =>
+          ignoresCase ? join(dirname(path), basename(path).toLowerCase()) : path
+        const real = createRealDisk()
+        const disk = Object.assign(createRealDisk(), {
+          openRead: (path: string) => real.openRead(fold(path)),
+          openAppend: (path: string) => real.openAppend(fold(path)),
+          rename: (from: string, to: string) => real.rename(fold(from), fold(to)),
+          remove: (path: string) => real.remove(fold(path)),
+        })
+        const fileOf = (key: string) => stateFile({ directory, key, clusterId: 'c', codec, disk })
+        const expected: Record<string, string | undefined> = { Steve: 'old', steve: undefined }
+        const check = async () => {
+          for (const key of order) t.equal((await fileOf(key).load())?.state, expected[key], key)
+        }
+        await check()
+        for (const key of order) {
+          await fileOf(key).save({ state: key, version: {} })
+          expected[key] = key
+          await check()
+        }
+        t.equal(readdirSync(directory).length, 2)
+      },
+    )
+  }
+}

@@ -7,6 +7,7 @@ import { AddressInUseError, CertificateError, DialError } from '../../base/model
 import type { Channel, DialOptions, Listener, ListenOptions, Network } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { keyPairFromSeed } from '../key-pair.js'
+import { loadSecretStream } from '../native-addons.js'
 import { ConnectionRateLimit } from './connection-limits.js'
 import { MAX_RECORD_BYTES, SecureChannel } from './secure-channel.js'
 
@@ -30,6 +31,7 @@ export function createRealNetwork(): Network {
 }
 
 async function listen(options: ListenOptions): Promise<Listener> {
+  loadSecretStream()
   const acceptor = new Acceptor(options)
   await acceptor.open()
   return { address: acceptor.address(), close: () => acceptor.close() }
@@ -62,7 +64,15 @@ class Acceptor {
     const { host, port } = this.options
     return new Promise((resolve, reject) => {
       this.server.once('error', (error) => {
-        reject(new AddressInUseError(`cannot listen on ${host}:${port}: ${error.message}`, { cause: error }))
+        const isForeign = (error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL'
+        const advice = isForeign
+          ? `. This machine or container has no such address: listen on 0.0.0.0, and give ${host} as \`advertise\``
+          : ''
+        reject(
+          new AddressInUseError(`cannot listen on ${host}:${port}: ${error.message}${advice}`, {
+            cause: error,
+          }),
+        )
       })
       this.server.listen(port, host, () => {
         this.server.unref()
@@ -137,6 +147,7 @@ class Acceptor {
 
 function dial(options: DialOptions): Promise<Channel> {
   return new Promise((resolve, reject) => {
+    loadSecretStream()
     const { address, signal, handshakeTimeoutMs } = options
     const webSocket = openSocket(address, reject)
     if (webSocket === undefined) return

@@ -1,4 +1,4 @@
-import SecretStream from '@hyperswarm/secret-stream'
+import type SecretStream from '@hyperswarm/secret-stream'
 import type { WebSocket } from 'ws'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import {
@@ -7,6 +7,7 @@ import {
   type KeyPair,
   MAX_CHANNEL_MESSAGE_BYTES,
 } from '../../base/ports/environment.js'
+import { loadSecretStream } from '../native-addons.js'
 import { RecordStream } from '../record-stream.js'
 
 /** What a record adds to its message: length, secret stream header and authentication tag. */
@@ -47,7 +48,7 @@ export class SecureChannel implements Channel {
     this.raw = new RecordStream(socket, { maxRecordBytes: MAX_HANDSHAKE_RECORD_BYTES }, () => this.flushed())
     // The secret stream listens as well, but only from its start to its end; an 'error' never goes unheard.
     this.raw.on('error', (error) => this.fault(error))
-    this.secret = new SecretStream(initiator, this.raw, {
+    this.secret = new (loadSecretStream())(initiator, this.raw, {
       keyPair: { publicKey: Buffer.from(keyPair.publicKey), secretKey: Buffer.from(keyPair.secretKey) },
     })
     this.secret.on('error', (error) => this.fault(error))
