@@ -7,7 +7,7 @@ const STEP = 2 ** 16
  * Consecutive epochs use different parts of each step. An old and a new master both follow the clock while they run
  * side by side, and would otherwise issue the same revisions.
  */
-const LANES = 4
+export const LANES = 4
 
 /**
  * Keeps revisions, and so fencing tokens, growing in a store that may lose writes without a sign (B2). The revision is
@@ -50,6 +50,11 @@ function dueAt(keys: Keys, wallMs: number): number {
   if (!record) return clockRevision(wallMs)
   const elapsedMs = clampedTime(wallMs) - clampedTime(readRecord(record).beganMs)
   return Math.max(clockRevision(wallMs), record.modRevision + (elapsedMs * REVISIONS_PER_MS) / 2)
+}
+
+/** The lane that a revision lies in: the number of its epoch, modulo `LANES`. */
+export function laneOf(revision: number): number {
+  return Math.floor((revision % STEP) / (STEP / LANES))
 }
 
 function laneAbove(revision: number, epoch: number): number {
