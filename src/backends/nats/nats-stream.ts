@@ -6,7 +6,7 @@ import type {
   StreamConfig,
   StreamInfo,
 } from '@nats-io/jetstream'
-import { pauseMs } from '../sql/pause.js'
+import { pauseMs } from '../real-time.js'
 
 /** Copied from the client's `JetStreamApiCodes`, because importing them would load the package for every user. */
 const WRONG_LAST_SEQUENCE = 10071
@@ -38,10 +38,7 @@ export class NatsStream {
    * @param subject one of the stream's subjects
    */
   async create(config: Partial<StreamConfig>, subject: string): Promise<StreamInfo> {
-    const added = await this.manager.streams.add({ ...config, name: this.name }).catch((error: unknown) => {
-      if (codeOf(error) !== NAME_IN_USE && codeOf(error) !== SUBJECTS_IN_USE) throw error
-      return error as Error
-    })
+    const refusal = (await this.exists()) ? undefined : await this.add(config)
     // NATS reports a stream that another session is creating before that stream is complete.
     for (let look = 1; ; look++) {
       try {
@@ -49,9 +46,20 @@ export class NatsStream {
         if (info.state.last_seq === 0) await this.probe(subject)
         return info
       } catch (error) {
-        if (look === CREATION_LOOKS) throw added instanceof Error ? added : error
+        if (look === CREATION_LOOKS) throw refusal ?? error
         await pauseMs(CREATION_PAUSE_MS)
       }
+    }
+  }
+
+  /** Returns the refusal if another session may be creating the stream. */
+  private async add(config: Partial<StreamConfig>): Promise<unknown> {
+    try {
+      await this.manager.streams.add({ ...config, name: this.name })
+      return undefined
+    } catch (error) {
+      if (codeOf(error) === NAME_IN_USE || codeOf(error) === SUBJECTS_IN_USE) return error
+      throw error
     }
   }
 

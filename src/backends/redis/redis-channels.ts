@@ -1,4 +1,5 @@
 import type { BackendConnectOptions, CellPiece } from '../../base/ports/backend.js'
+import { monotonicMs } from '../real-time.js'
 import type { RedisLink } from './redis-connection.js'
 import { explainRedis } from './redis-errors.js'
 import { newsOf, readNews } from './redis-news.js'
@@ -49,7 +50,7 @@ export class RedisChannels {
   }
 
   async wakeOlder(tag: string): Promise<void> {
-    if (performance.now() - this.olderServerMs > OLDER_SERVER_MS) return
+    if (monotonicMs() - this.olderServerMs > OLDER_SERVER_MS) return
     await this.publish(sharedChannel(tag), this.options.serverId + REPEATED)
   }
 
@@ -64,7 +65,7 @@ export class RedisChannels {
     const { from, piece } = readNews(message)
     if (from === serverId || from.endsWith(REPEATED)) return
     const isShared = channel.endsWith(':news')
-    if (isShared) this.olderServerMs = performance.now()
+    if (isShared) this.olderServerMs = monotonicMs()
     if (channel.startsWith(mailbox)) onNews('messages')
     else onNews(piece && !isShared ? [piece] : undefined)
   }

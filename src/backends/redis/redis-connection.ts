@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { connect } from 'node:tls'
 import type { Cluster, Redis, RedisOptions } from 'ioredis'
 import { BackendReadOnlyError, BackendRefusedError, ConfigError } from '../../base/model/errors.js'
@@ -96,13 +95,12 @@ async function firstThatAnswers(driver: Driver, servers: readonly Server[]): Pro
 /** ioredis hides why a sentinel cannot be reached, so one handshake is made first. @throws BackendTlsError */
 async function requireTlsOfSentinels({ sentinels, sentinelTLS }: Server): Promise<void> {
   if (!sentinels?.length || !sentinelTLS) return
-  const handshakes = sentinels.map(async ({ host, port = SENTINEL_PORT }) => {
-    const socket = connect({ ...sentinelTLS, host, port }).on('error', () => undefined)
-    try {
-      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
-    } finally {
-      socket.destroy()
-    }
+  const handshakes = sentinels.map(({ host, port = SENTINEL_PORT }) => {
+    const socket = connect({ ...sentinelTLS, host, port, timeout: CONNECT_TIMEOUT_MS })
+    return new Promise((resolve, reject) => {
+      socket.on('secureConnect', resolve).on('error', reject)
+      socket.on('timeout', () => reject(new Error('no answer')))
+    }).finally(() => socket.destroy())
   })
   await Promise.any(handshakes).catch(({ errors }: AggregateError) => {
     throw explainRedis(

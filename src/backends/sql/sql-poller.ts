@@ -1,6 +1,6 @@
 import { sql } from 'kysely'
 import type { BackendConnectOptions } from '../../base/ports/backend.js'
-import { pauseMs } from './pause.js'
+import { pauseMs } from '../real-time.js'
 import type { SqlEngine } from './sql-engine.js'
 
 /** Less than a tick of a game. The query reads one row for each replica. */

@@ -6,8 +6,8 @@ import type {
   CrashLoss,
   MessageStore,
 } from '../../base/ports/backend.js'
+import { pauseMs } from '../real-time.js'
 import { migrate } from './migrations.js'
-import { pauseMs } from './pause.js'
 import { SqlCells } from './sql-cells.js'
 import type { SqlEngine, SqlStore } from './sql-engine.js'
 import { SqlLog } from './sql-log.js'

@@ -1,6 +1,6 @@
 import type { MysqlPool, MysqlPoolConnection } from 'kysely'
 import { createPool, type Pool, type PoolConnection, type PoolOptions, type RowDataPacket } from 'mysql2'
-import { pauseMs } from '../pause.js'
+import { pauseMs } from '../../real-time.js'
 import { FEW_CONNECTIONS } from '../settings.js'
 
 const MAX_CONNECTIONS = 4

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net'
 import type { PostgresPool, PostgresPoolClient } from 'kysely'
 import pg, { type Client, type ClientBase, type Pool, type PoolConfig } from 'pg'
-import { pauseMs } from '../pause.js'
+import { pauseMs } from '../../real-time.js'
 import { FEW_CONNECTIONS } from '../settings.js'
 
 /** Connections for statements. The listener is one more. */

@@ -2,3 +2,7 @@
 export function pauseMs(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms).unref())
 }
+
+export function monotonicMs(): number {
+  return performance.now()
+}
