@@ -1,17 +1,14 @@
 import fs from 'node:fs'
-import { createRequire } from 'node:module'
 import type SecretStream from '@hyperswarm/secret-stream'
 import { ConfigError } from '../base/model/errors.js'
-
-const require = createRequire(import.meta.url)
 
 /**
  * Loads the encryption of links on first use, because its addon does not exist for every platform and importing
  * silo-mesh must never fail. @throws ConfigError
  */
-export function loadSecretStream(): typeof SecretStream {
+export async function loadSecretStream(): Promise<typeof SecretStream> {
   try {
-    return require('@hyperswarm/secret-stream')
+    return (await import('@hyperswarm/secret-stream')).default
   } catch (error) {
     throw unsupportedPlatform('Links between servers', error)
   }

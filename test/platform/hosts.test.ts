@@ -14,7 +14,7 @@ const running = (program: string) => ['--input-type=module', '--eval', program]
 t.test('key pairs are those of libsodium', async (t) => {
   for (const byte of [0, 7, 255]) {
     const seed = new Uint8Array(32).fill(byte)
-    const { publicKey, secretKey } = loadSecretStream().keyPair(Buffer.from(seed))
+    const { publicKey, secretKey } = (await loadSecretStream()).keyPair(Buffer.from(seed))
     t.strictSame(keyPairFromSeed(seed), {
       publicKey: Uint8Array.from(publicKey),
       secretKey: Uint8Array.from(secretKey),

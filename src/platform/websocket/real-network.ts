@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { type AddressInfo, connect, isIP, type NetConnectOpts, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
+import type SecretStream from '@hyperswarm/secret-stream'
 import { WebSocket, WebSocketServer } from 'ws'
 import { AddressInUseError, CertificateError, DialError } from '../../base/model/errors.js'
 import type { Channel, DialOptions, Listener, ListenOptions, Network } from '../../base/ports/environment.js'
@@ -31,8 +32,7 @@ export function createRealNetwork(): Network {
 }
 
 async function listen(options: ListenOptions): Promise<Listener> {
-  loadSecretStream()
-  const acceptor = new Acceptor(options)
+  const acceptor = new Acceptor(await loadSecretStream(), options)
   await acceptor.open()
   return { address: acceptor.address(), close: () => acceptor.close() }
 }
@@ -49,7 +49,10 @@ class Acceptor {
   /** Sockets whose handshake has not ended, oldest first, each with what ends its wait. */
   private readonly pending = new Map<Duplex, NodeJS.Timeout>()
 
-  constructor(private readonly options: ListenOptions) {
+  constructor(
+    private readonly Stream: typeof SecretStream,
+    private readonly options: ListenOptions,
+  ) {
     this.server = createServer({ maxHeaderSize: MAX_HTTP_HEADER_BYTES, keepAlive: false })
     this.server.on('connection', (socket: Socket) => this.onConnection(socket))
     this.server.on('request', (_request, response) => {
@@ -133,21 +136,28 @@ class Acceptor {
     const { remoteAddress = 'unknown', remotePort = 0 } = request.socket
     this.upgrader.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => undefined)
-      new SecureChannel(webSocket, false, `${remoteAddress}:${remotePort}`, this.options.keyPair, {
-        established: (channel) => {
-          this.settle(socket)
-          if (this.server.listening) this.options.onChannel(channel)
-          else channel.destroy('listener closed')
+      new SecureChannel(
+        this.Stream,
+        webSocket,
+        false,
+        `${remoteAddress}:${remotePort}`,
+        this.options.keyPair,
+        {
+          established: (channel) => {
+            this.settle(socket)
+            if (this.server.listening) this.options.onChannel(channel)
+            else channel.destroy('listener closed')
+          },
+          failed: () => socket.destroy(),
         },
-        failed: () => socket.destroy(),
-      })
+      )
     })
   }
 }
 
-function dial(options: DialOptions): Promise<Channel> {
+async function dial(options: DialOptions): Promise<Channel> {
+  const Stream = await loadSecretStream()
   return new Promise((resolve, reject) => {
-    loadSecretStream()
     const { address, signal, handshakeTimeoutMs } = options
     const webSocket = openSocket(address, reject)
     if (webSocket === undefined) return
@@ -172,7 +182,7 @@ function dial(options: DialOptions): Promise<Channel> {
     })
     webSocket.on('upgrade', (response) => response.socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS))
     webSocket.on('open', () => {
-      new SecureChannel(webSocket, true, address, options.keyPair, {
+      new SecureChannel(Stream, webSocket, true, address, options.keyPair, {
         established: (channel) => {
           settle()
           resolve(channel)

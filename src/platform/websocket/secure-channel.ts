@@ -7,7 +7,6 @@ import {
   type KeyPair,
   MAX_CHANNEL_MESSAGE_BYTES,
 } from '../../base/ports/environment.js'
-import { loadSecretStream } from '../native-addons.js'
 import { RecordStream } from '../record-stream.js'
 
 /** What a record adds to its message: length, secret stream header and authentication tag. */
@@ -39,6 +38,7 @@ export class SecureChannel implements Channel {
   private closeTimer: NodeJS.Timeout | undefined
 
   constructor(
+    Stream: typeof SecretStream,
     socket: WebSocket,
     readonly initiator: boolean,
     readonly remoteAddress: string,
@@ -48,7 +48,7 @@ export class SecureChannel implements Channel {
     this.raw = new RecordStream(socket, { maxRecordBytes: MAX_HANDSHAKE_RECORD_BYTES }, () => this.flushed())
     // The secret stream listens as well, but only from its start to its end; an 'error' never goes unheard.
     this.raw.on('error', (error) => this.fault(error))
-    this.secret = new (loadSecretStream())(initiator, this.raw, {
+    this.secret = new Stream(initiator, this.raw, {
       keyPair: { publicKey: Buffer.from(keyPair.publicKey), secretKey: Buffer.from(keyPair.secretKey) },
     })
     this.secret.on('error', (error) => this.fault(error))
