@@ -23,9 +23,11 @@ const PREPARE = `select extract(epoch from pg_postmaster_start_time())::text as 
     (select nullif(datconnlimit, -1) from pg_database where datname = current_database())
   ) as most,
   (select count(set_config(name, wanted, false)) from pg_settings join (values
-    ('default_transaction_isolation', 'read committed'), ('idle_session_timeout', '0'), ('lock_timeout', '0'),
-    ('statement_timeout', '0'), ('transaction_timeout', '0')
-  ) as own (name, wanted) using (name) where setting <> wanted and source <> 'client')`
+    ('default_transaction_isolation', 'read committed'), ('idle_session_timeout', '0')
+  ) as own (name, wanted) using (name) where setting <> wanted) as changed,
+  (select count(set_config(name, '${TIMEOUT_MS}', false)) from pg_settings where source <> 'client' and case
+    when name in ('lock_timeout', 'statement_timeout', 'transaction_timeout') then setting::int between 1 and ${TIMEOUT_MS - 1}
+  end) as raised`
 
 /**
  * The connections of one session: some for statements, and one that listens. When the listener ends, all do. If
