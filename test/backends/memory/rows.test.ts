@@ -72,7 +72,7 @@ for (const what of ['altered', 'missing'] as const) {
 t.test('a look at the rows of a large replica is bounded, and the next one goes on there', async (t) => {
   await using mesh = new TestMesh()
   const backend = new EditedBackend()
-  const one = await mesh.start('one', { backend, checksumIntervalMs: 30_000 })
+  const one = await mesh.start('one', { backend, compression: false, checksumIntervalMs: 30_000 })
   await mesh.passUntil(one.ready)
   const value = new Uint8Array(60_000)
   for (let key = 0; key * value.length < 1.5 * LOOK_BYTES; key++) one.state.set(`key-${key}`, value)
