@@ -37,6 +37,8 @@ export interface BackendDriverOptions {
   readonly syncIntervalMs: number
   /** How often the node checks for altered rows. */
   readonly checksumIntervalMs: number
+  /** Whether large pieces are compressed. */
+  readonly compression: boolean
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   /** Whether no local write is still waiting to reach the partitions. */
@@ -76,8 +78,8 @@ export class BackendDriver implements Relay, StoreHost {
         else if (what === 'messages') this.tasks.receiving.ask()
         else this.cells.arrived(what)
       },
-      onUp: ({ identity }) => {
-        this.store?.up(identity)
+      onUp: ({ identity }, wasAway) => {
+        this.store?.up(identity, wasAway)
         this.cells.up()
         this.look()
       },
@@ -136,6 +138,11 @@ export class BackendDriver implements Relay, StoreHost {
   close(): void {
     this.store?.leave()
     this.store = undefined
+  }
+
+  /** Names the store whose strong keys this server uses now, if it uses this backend's. */
+  get logName(): string | undefined {
+    return this.store?.logName
   }
 
   get status(): RelayStatus {

@@ -6,8 +6,8 @@ import type {
   CrashLoss,
   MessageStore,
 } from '../../base/ports/backend.js'
+import { pauseMs } from '../real-time.js'
 import { migrate } from './migrations.js'
-import { pauseMs } from './pause.js'
 import { SqlCells } from './sql-cells.js'
 import type { SqlEngine, SqlStore } from './sql-engine.js'
 import { SqlLog } from './sql-log.js'
@@ -26,16 +26,18 @@ export class SqlSession implements BackendSession {
   readonly messages: MessageStore
   readonly identity: string
   readonly losesOnCrash: CrashLoss
+  readonly warnings: readonly string[]
   readonly #engine: SqlEngine
 
   private constructor(
     engine: SqlEngine,
-    { identity, losesOnCrash }: SqlStore,
+    { identity, losesOnCrash, warnings }: SqlStore,
     { clusterId, serverId }: BackendConnectOptions,
   ) {
     this.#engine = engine
     this.identity = identity
     this.losesOnCrash = losesOnCrash
+    this.warnings = warnings
     const explained = async <Value>(answer: Promise<Value>): Promise<Value> => {
       try {
         return await answer

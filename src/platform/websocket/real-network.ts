@@ -2,11 +2,13 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { type AddressInfo, connect, isIP, type NetConnectOpts, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
+import type SecretStream from '@hyperswarm/secret-stream'
 import { WebSocket, WebSocketServer } from 'ws'
 import { AddressInUseError, CertificateError, DialError } from '../../base/model/errors.js'
 import type { Channel, DialOptions, Listener, ListenOptions, Network } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { keyPairFromSeed } from '../key-pair.js'
+import { loadSecretStream } from '../native-addons.js'
 import { ConnectionRateLimit } from './connection-limits.js'
 import { MAX_RECORD_BYTES, SecureChannel } from './secure-channel.js'
 
@@ -30,7 +32,7 @@ export function createRealNetwork(): Network {
 }
 
 async function listen(options: ListenOptions): Promise<Listener> {
-  const acceptor = new Acceptor(options)
+  const acceptor = new Acceptor(await loadSecretStream(), options)
   await acceptor.open()
   return { address: acceptor.address(), close: () => acceptor.close() }
 }
@@ -47,7 +49,10 @@ class Acceptor {
   /** Sockets whose handshake has not ended, oldest first, each with what ends its wait. */
   private readonly pending = new Map<Duplex, NodeJS.Timeout>()
 
-  constructor(private readonly options: ListenOptions) {
+  constructor(
+    private readonly Stream: typeof SecretStream,
+    private readonly options: ListenOptions,
+  ) {
     this.server = createServer({ maxHeaderSize: MAX_HTTP_HEADER_BYTES, keepAlive: false })
     this.server.on('connection', (socket: Socket) => this.onConnection(socket))
     this.server.on('request', (_request, response) => {
@@ -62,7 +67,15 @@ class Acceptor {
     const { host, port } = this.options
     return new Promise((resolve, reject) => {
       this.server.once('error', (error) => {
-        reject(new AddressInUseError(`cannot listen on ${host}:${port}: ${error.message}`, { cause: error }))
+        const isForeign = (error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL'
+        const advice = isForeign
+          ? `. This machine or container has no such address: listen on 0.0.0.0, and give ${host} as \`advertise\``
+          : ''
+        reject(
+          new AddressInUseError(`cannot listen on ${host}:${port}: ${error.message}${advice}`, {
+            cause: error,
+          }),
+        )
       })
       this.server.listen(port, host, () => {
         this.server.unref()
@@ -123,19 +136,27 @@ class Acceptor {
     const { remoteAddress = 'unknown', remotePort = 0 } = request.socket
     this.upgrader.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => undefined)
-      new SecureChannel(webSocket, false, `${remoteAddress}:${remotePort}`, this.options.keyPair, {
-        established: (channel) => {
-          this.settle(socket)
-          if (this.server.listening) this.options.onChannel(channel)
-          else channel.destroy('listener closed')
+      new SecureChannel(
+        this.Stream,
+        webSocket,
+        false,
+        `${remoteAddress}:${remotePort}`,
+        this.options.keyPair,
+        {
+          established: (channel) => {
+            this.settle(socket)
+            if (this.server.listening) this.options.onChannel(channel)
+            else channel.destroy('listener closed')
+          },
+          failed: () => socket.destroy(),
         },
-        failed: () => socket.destroy(),
-      })
+      )
     })
   }
 }
 
-function dial(options: DialOptions): Promise<Channel> {
+async function dial(options: DialOptions): Promise<Channel> {
+  const Stream = await loadSecretStream()
   return new Promise((resolve, reject) => {
     const { address, signal, handshakeTimeoutMs } = options
     const webSocket = openSocket(address, reject)
@@ -161,7 +182,7 @@ function dial(options: DialOptions): Promise<Channel> {
     })
     webSocket.on('upgrade', (response) => response.socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS))
     webSocket.on('open', () => {
-      new SecureChannel(webSocket, true, address, options.keyPair, {
+      new SecureChannel(Stream, webSocket, true, address, options.keyPair, {
         established: (channel) => {
           settle()
           resolve(channel)

@@ -1,4 +1,4 @@
-import SecretStream from '@hyperswarm/secret-stream'
+import type SecretStream from '@hyperswarm/secret-stream'
 import type { WebSocket } from 'ws'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import {
@@ -38,6 +38,7 @@ export class SecureChannel implements Channel {
   private closeTimer: NodeJS.Timeout | undefined
 
   constructor(
+    Stream: typeof SecretStream,
     socket: WebSocket,
     readonly initiator: boolean,
     readonly remoteAddress: string,
@@ -47,7 +48,7 @@ export class SecureChannel implements Channel {
     this.raw = new RecordStream(socket, { maxRecordBytes: MAX_HANDSHAKE_RECORD_BYTES }, () => this.flushed())
     // The secret stream listens as well, but only from its start to its end; an 'error' never goes unheard.
     this.raw.on('error', (error) => this.fault(error))
-    this.secret = new SecretStream(initiator, this.raw, {
+    this.secret = new Stream(initiator, this.raw, {
       keyPair: { publicKey: Buffer.from(keyPair.publicKey), secretKey: Buffer.from(keyPair.secretKey) },
     })
     this.secret.on('error', (error) => this.fault(error))

@@ -3,9 +3,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import t from 'tap'
+import { NatsStream } from '../../../src/backends/nats/nats-stream.js'
 import { MeshNode, type Storage } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
 import { checkEdit } from '../edited-by-hand.js'
+import { certificateFor, outcomeOf, proxyWithoutServer, warningsOf } from '../tls.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
 
 async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
@@ -116,4 +118,76 @@ t.test('replaced pieces leave the stream, also behind one that never changes', {
   await session.cells.offer([piece(1, 20)])
   const { state } = await (await jetstreamManager(connection)).streams.info('silo-_test-cells')
   t.equal(state.messages, 3, 'two pieces and their table')
+})
+
+t.test('sessions that create the streams at the same time can all use them', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const backend = new NatsBackend({ url: `nats://${nats.address}` })
+  for (let round = 0; round < 60; round++) {
+    const stored = await Promise.all(
+      Array.from({ length: 8 }, async (_, server) => {
+        const who = { clusterId: `c${round}`, serverId: `s${server}`, onNews: () => undefined }
+        const session = await backend.connect(who)
+        await session.cells.positions('')
+        const count = await session.keys.append({ after: 0, commands: [Uint8Array.of(server)] })
+        await session.keys.read({ from: 1, maxBytes: 1 })
+        await session.close()
+        return count
+      }),
+    )
+    t.equal(stored.filter(Boolean).length, 1)
+  }
+})
+
+t.test('a session never answers from its copy of a stream that was made again', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const connection = await connect({ servers: nats.address })
+  t.teardown(() => connection.close())
+  const { streams } = await jetstreamManager(connection)
+  const sessionWith = async (...commands: number[]) => {
+    await streams.delete('silo-_test-keys').catch(() => undefined)
+    const who = { clusterId: 'test', serverId: 'a', onNews: () => undefined }
+    const session = await new NatsBackend({ url: `nats://${nats.address}` }).connect(who)
+    t.teardown(() => session.close())
+    for (const [after, command] of commands.entries())
+      await session.keys.append({ after, commands: [Uint8Array.of(command)] })
+    return session
+  }
+  const { keys } = await sessionWith(1)
+  const read = async () => (await keys.read({ from: 1, maxBytes: 100 })).commands.map((bytes) => bytes[0])
+  t.same(await read(), [1])
+  await sessionWith(2)
+  t.same(await read(), [2], 'the same sequence holds another message')
+  await sessionWith()
+  await t.rejects(read(), /has lost messages/)
+})
+
+t.test('TLS and replicas are what the settings say, or the reason is given', { skip }, async (t) => {
+  const nats = await PrivateNats.start(t)
+  const url = `tls://${nats.address}`
+  t.equal(await outcomeOf(new NatsBackend({ url })), 'BACKEND_TLS', 'a server without TLS')
+  const plain = `nats://${nats.address}`
+  t.equal(await outcomeOf(new NatsBackend({ url: plain, replicas: 3 })), 'BACKEND_REFUSED')
+  t.same(await warningsOf(new NatsBackend({ url: plain })), [])
+  t.match(await warningsOf(new NatsBackend({ url: plain, replicas: 3 })), [/the streams exist with 1/])
+  for (const [name, outcome] of [
+    ['IP:127.0.0.1', 'connects'],
+    ['DNS:localhost', 'BACKEND_TLS'],
+  ] as const) {
+    const { ca, certFile, keyFile } = certificateFor(t, name)
+    await nats.restart(['--tls', '--tlscert', certFile, '--tlskey', keyFile])
+    t.equal(await outcomeOf(new NatsBackend({ url, options: { tls: { ca } } })), outcome, name)
+    t.equal(await outcomeOf(new NatsBackend({ url })), 'BACKEND_TLS', 'an unknown authority')
+  }
+  t.equal(await outcomeOf(new NatsBackend({ url: `tls://127.0.0.1:${await proxyWithoutServer(t)}` })), 'away')
+})
+
+t.test('both codes of a failed comparison mean that another server was first', async (t) => {
+  for (const code of [10071, 10164]) {
+    const client = {
+      publish: () => Promise.reject(Object.assign(new Error('wrong last sequence'), { code })),
+    }
+    const stream = new NatsStream('keys', client as never, undefined as never)
+    t.equal(await stream.publishAfter('keys', Uint8Array.of(1), { lastSequence: 1 }), undefined)
+  }
 })
