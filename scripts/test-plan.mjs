@@ -23,11 +23,13 @@ export const SLOW = [
   'backends/redis/edits',
   'backends/redis/failover',
   'backends/redis/news',
+  'backends/redis/places',
   'backends/redis/refusals',
   'backends/redis/restarts',
   'backends/sql/edits',
   'backends/sql/mariadb-restarts',
   'backends/sql/postgres-restarts',
+  'backends/sql/shared-servers',
   'backends/sql/sqlite',
   'node/config/backend-settings',
   // Real processes: the command line, killed servers and the examples of the manual.

@@ -57,7 +57,7 @@ function isAsked({ dht, swarm }: SwarmFlags): boolean {
 }
 
 /**
- * Checks, before anything is written, that hyperdht is installed and that no DHT address answers with another
+ * Checks, before anything is written, that hyperdht loads on this platform and that no DHT address answers with another
  * protocol. Silent nodes only cause a warning, since they may be down temporarily.
  * @throws ConfigError, DhtAddressError
  */

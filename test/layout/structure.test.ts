@@ -83,9 +83,9 @@ const BUILT_INS: Readonly<
     why: 'calls of SQLite block their thread',
   },
   'node:fs': {
-    where: /^backends\/sql\/sqlite\/sqlite-engine\.ts$/,
-    names: /^statSync$/,
-    why: 'sees that the file was replaced',
+    where: /^backends\/sql\/(sqlite\/sqlite-(backend|engine)|postgres\/postgres-settings)\.ts$/,
+    names: /^(existsSync|readFileSync|statSync)$/,
+    why: 'looks at the files that a URL names',
   },
   'node:sqlite': {
     where: /^backends\/sql\/sqlite\/sqlite-driver\.ts$/,
@@ -93,9 +93,14 @@ const BUILT_INS: Readonly<
     why: 'the database',
   },
   'node:net': {
-    where: /^backends\/sql\/postgres\/postgres-connections\.ts$/,
-    names: /^Socket$/,
-    why: 'the driver has no way to end a connection that is frozen',
+    where: /^backends\/.*\/(postgres-connections|mariadb-settings|nats-options|redis-place)\.ts$/,
+    names: /^(connect|isIP|Socket)$/,
+    why: 'drivers cannot end a frozen connection, or check the certificate of an address',
+  },
+  'node:tls': {
+    where: /^backends\/(nats\/nats-options|redis\/redis-connection)\.ts$/,
+    names: /^(checkServerIdentity|connect|PeerCertificate)$/,
+    why: 'checks of certificates that drivers get wrong or hide',
   },
   'node:assert/strict': { where: /^testing\//, names: /./, why: 'compares values and throws' },
   'node:http': {
@@ -162,10 +167,11 @@ const EFFECTS = [
 /** Where an effect is what the file is for. */
 const MAY_TOUCH: readonly { readonly where: RegExp; readonly what: string; readonly why: string }[] = [
   {
-    where: /^backends\/sql\/pause\.ts$/,
+    where: /^backends\/real-time\.ts$/,
     what: 'setTimeout',
     why: 'asks a real database again after a while',
   },
+  { where: /^backends\/real-time\.ts$/, what: 'performance', why: 'times the silence of a real server' },
   { where: /^base\/util\/time-text\.ts$/, what: 'Date', why: 'formats and parses a time that it is given' },
   {
     where: /^virtual\/kernel\/macrotask\.ts$/,
@@ -267,7 +273,8 @@ t.test('the library imports no package that only the command line needs', async 
   const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const byPath = new Map(SOURCES.map((source) => [source.path, source]))
   const closure = new Set(['index.ts'])
-  const packages = new Set<string>()
+  // These have native addons, and are loaded on use.
+  const packages = new Set(['@hyperswarm/secret-stream', 'hyperdht', 'hyperswarm'])
   for (const path of closure) {
     const source = byPath.get(path)
     if (!source) continue

@@ -97,8 +97,7 @@ t.test('a game server embeds the library without the packages of the command lin
 
 t.test('an operator follows the README with the packed package, by addresses and over a swarm', async (t) => {
   const folder = await temporaryDirectory(t)
-  const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  if (!install(t, folder, archive, `hyperdht@${devDependencies.hyperdht}`)) {
+  if (!install(t, folder, archive)) {
     t.pass('the walk-through', { skip: 'service missing: an npm registry' })
     return
   }

@@ -37,12 +37,12 @@ t.test(
     const nodes = await Promise.all(['a', 'b'].map((serverId) => MeshNode.start({ ...common, serverId, backend })))
     while (nodes[0].status().links === 0) await new Promise((resolve) => setTimeout(resolve, 20))
     for (const node of nodes) await node.stop()
-    for (const more of [{ listen: { host: '127.0.0.1', port: 0 } }, { swarm: { topic: 'a-topic-of-this-test', dht: ['127.0.0.1:9'] } }])
+    for (const more of [{ listen: { host: '127.0.0.1', port: 0 } }, { peers: ['ws://127.0.0.1:9'] }, { swarm: { topic: 'a-topic-of-this-test', dht: ['127.0.0.1:9'] } }])
       await MeshNode.start({ ...common, serverId: 'c', ...more }).catch((error) => console.log(error.code, error.message))`
     const { stdout } = await promisify(execFile)(process.execPath, running(program), { timeout: 120_000 })
     t.equal(
       stdout.match(/^CONFIG_INVALID .* \(Alpine, with musl\) .* through a backend/gm)?.length,
-      2,
+      3,
       stdout,
     )
   },

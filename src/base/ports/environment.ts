@@ -164,6 +164,8 @@ export interface Network {
   dial(options: DialOptions): Promise<Channel>
   /** The key pair that belongs to a 32-byte seed; the same seed gives the same pair. */
   keyPair(seed: Uint8Array): KeyPair
+  /** Lets a server that only dials fail at its start. @throws ConfigError on a platform that has no channels */
+  requireChannels?(): Promise<unknown>
 }
 
 /** Where and how to accept channels. */

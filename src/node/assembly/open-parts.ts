@@ -33,6 +33,7 @@ export async function openParts(config: NodeConfig, environment: Environment): P
     checkGroupEntry(config, durableState, isNew)
     const isLeaving =
       dataDir !== undefined && (await wasLeaving(disk, dataDir, durableState.incarnation.replica, logger))
+    if (config.peers.length > 0) await environment.network.requireChannels?.()
     const swarm = await openSwarm(config, environment)
     return { secret: secrets.first, ring, durableState, keyPair, swarm, isLeaving }
   } catch (error) {

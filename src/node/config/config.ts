@@ -56,7 +56,7 @@ export interface MeshNodeOptions {
   readonly peers?: readonly string[]
   /**
    * Finds the other servers by a topic, and links to them also through NAT; together with `listen` and `peers`, or
-   * instead of them. It needs the package `hyperdht`. Default: none.
+   * instead of them. The default DHT is public. Default: none.
    */
   readonly swarm?: SwarmConfigOptions
   /**

@@ -248,7 +248,7 @@ export const NODE_OPTIONS = {
     fields: SWARM_OPTIONS,
     inFile: true,
     meaning:
-      'finds the other servers over a DHT, also behind NAT; needs the package hyperdht; without it, none',
+      'finds the other servers over a DHT, also behind NAT; the default DHT is public; without it, none',
   },
   backend: {
     fields: BACKEND_OPTIONS,

@@ -28,7 +28,7 @@ const SOCKET_OPTIONS = { perMessageDeflate: false, maxPayload: MAX_RECORD_BYTES,
 
 /** WebSockets with the Noise handshake of `@hyperswarm/secret-stream` above them. */
 export function createRealNetwork(): Network {
-  return { listen, dial, keyPair: keyPairFromSeed }
+  return { listen, dial, keyPair: keyPairFromSeed, requireChannels: loadSecretStream }
 }
 
 async function listen(options: ListenOptions): Promise<Listener> {

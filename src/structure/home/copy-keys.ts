@@ -1,4 +1,5 @@
 import { restoreImage, takeImage } from '../group/snapshot-image.js'
+import { clockRevision } from '../kv/clock-revision.js'
 import { EPOCH_REVISIONS } from '../kv/limits.js'
 import type { StateMachine } from '../kv/state-machine.js'
 import type { SnapshotMetadata } from '../raft/types.js'
@@ -19,10 +20,13 @@ export async function copyKeys(
   to: Home,
   start: SnapshotMetadata,
   turn: () => Promise<void>,
+  wallMs: number,
 ): Promise<Uint8Array> {
   const copy = restoreImage(await takeImage(source, start, turn))
   const skipped = SKIPPED_EPOCHS * (epochOf(to) - epochOf(homeOfKeys(copy)))
-  const revision = (Math.floor(copy.revision / EPOCH_REVISIONS) + skipped) * EPOCH_REVISIONS
+  // Revisions in a backend follow the clock, so the source may be that far beyond a stale copy.
+  const reached = Math.max(copy.revision, clockRevision(wallMs))
+  const revision = (Math.floor(reached / EPOCH_REVISIONS) + skipped) * EPOCH_REVISIONS
   copy.beginHome({ home: Buffer.from(to), appliedIndex: start.index, revision })
   return (await takeImage(copy, start, turn)).bytes
 }

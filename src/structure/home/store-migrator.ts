@@ -144,7 +144,8 @@ export class StoreMigrator {
     const group = sites.get(placeOf(to)!)?.firstGroup(to, { index: 1, term: epochOf(to) })
     if (!group) return
     this.state = 'copying'
-    const bytes = await copyKeys(this.store.machine, to, group.start, () => nextTurn(environment.scheduler))
+    const turn = () => nextTurn(environment.scheduler)
+    const bytes = await copyKeys(this.store.machine, to, group.start, turn, environment.clock.wallMs())
     if (this.state !== 'copying') return
     this.state = 'running'
     this.orRetry(() => {
