@@ -88,4 +88,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [126513460629823, 'partial-view-hunt', 'the ledger lacks a durable deposit'],
   [13514052544329, 'membership-hunt', 'writes never get a number'],
   [20755022293151, 'withdrawals', 'the ledger is judged after a freeze'],
+  [4, 'membership', 'a founder in a mesh with tiers is refused by the members that it knows'],
+  [115383540350976, 'lost-disk-hunt', 'a new incarnation reports its anchors as deleted and created'],
 ]

@@ -142,6 +142,11 @@ t.test('the ledgers of all servers show who took the diamonds', async (t) => {
 
   cutLinks(a.node, ['b'])
   await eventually(() => a.node.status().links === 1)
+  t.match(await a.run([...search, '--all']), { exitCode: 0, stdout: /Steve/ }, 'c relays the question')
+  await b.node.stop()
+  await eventually(
+    () => !a.node.members.list().some((each) => each.serverId === 'b' && each.status === 'alive'),
+  )
   t.match(await a.run([...search, '--all']), { exitCode: 75, stdout: /Alex/, stderr: /^b did not answer/ })
 })
 

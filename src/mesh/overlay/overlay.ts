@@ -115,8 +115,22 @@ export class Overlay {
     )
   }
 
+  /**
+   * The configured addresses that a founder must wait for. With tiers it will never link to most of them, so a server
+   * whose heartbeats arrive through the hubs is left out.
+   */
+  unheardPeers(): readonly string[] {
+    const { directory, gossip, peers, serverId } = this.options
+    if (!this.hasTiers) return peers
+    const isHeard = (server: string) => server === serverId || gossip.membership.isHeard(server)
+    const heard = new Set(
+      [...directory.all()].flatMap(([server, card]) => (isHeard(server) ? [card.address] : [])),
+    )
+    return peers.filter((address) => !heard.has(address) && !isHeard(this.aliases.get(address) ?? ''))
+  }
+
   /** The configured addresses that a server with tiers still dials. */
-  awaitedPeers(): readonly string[] {
+  private awaitedPeers(): readonly string[] {
     if (!this.hasTiers) return this.options.peers
     return this.strangers.filter(
       (address) => !this.options.directory.isMember(this.aliases.get(address) ?? ''),

@@ -139,7 +139,7 @@ export function createStructure(options: StructureOptions): Structure {
     observes: config.observer,
     graceMs: config.rejoinGraceMs,
     linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
-    unlinkedPeers: () => links.unlinked([...overlay.awaitedPeers(), ...options.awaitedPeers()]),
+    unlinkedPeers: () => links.unlinked([...overlay.unheardPeers(), ...options.awaitedPeers()]),
     servers: () => view.serverViews(strong.members, overlay.seats()),
     isMemoryOnly: (server) => options.directory.get(server)?.memoryOnly === true,
     signChanged: options.signChanged,
