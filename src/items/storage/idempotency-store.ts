@@ -1,5 +1,5 @@
 import { isWellFormed } from '../../base/codec/encode.js'
-import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { ConflictError, InvalidArgumentError, OverloadedError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
@@ -13,6 +13,8 @@ import { operationFromValue, operationToValue, UNDONE } from '../retries/core/op
 
 /** Longest operation id. */
 export const MAX_OPERATION_ID_LENGTH = 128
+/** The most operation ids that a partition remembers. A server that holds as many refuses new ones until some expire. */
+export const MAX_OPERATION_IDS = 50_000_000
 /** Longer operation descriptions, such as a batch's, are replaced by a hash. A single-item operation always fits. */
 const MAX_CONTENT_LENGTH = 1_536
 
@@ -57,11 +59,15 @@ export class IdempotencyStore {
 
   /**
    * Returns what an earlier call with this id did, or undefined if there was no such call.
-   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation
+   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation;
+   * OverloadedError if the id is new and there is no room to record it
    */
   find({ storage, operationId, content }: NamedWrite): OperationRecord | undefined {
     const found = this.lookUp(storage, operationId)
-    if (!found) return undefined
+    if (!found) {
+      this.requireRoom()
+      return undefined
+    }
     const { position, value } = found
     // Records written by earlier versions hold long descriptions in full, without hashing.
     if (value[1] !== content && value[1] !== shortened(content)) {
@@ -74,6 +80,16 @@ export class IdempotencyStore {
   /** Whether the id has taken effect, whatever it was used for. @throws InvalidArgumentError for a malformed id */
   has(storage: string, operationId: string): boolean {
     return this.lookUp(storage, operationId) !== undefined
+  }
+
+  /** Ids from other servers are always merged, so the count may pass the bound by those that are on their way. */
+  private requireRoom(): void {
+    const { isNearlyFull, operationCount } = this.partition.table
+    if (operationCount < MAX_OPERATION_IDS && !isNearlyFull) return
+    throw new OverloadedError(
+      `${operationCount} operation ids are remembered, and there is no room for another until some expire; ` +
+        'lower operationRetentionMs, or give ids only to operations that may be retried',
+    )
   }
 
   private lookUp(storage: string, operationId: string): Remembered | undefined {

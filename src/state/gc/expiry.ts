@@ -19,7 +19,7 @@ export class ExpirySweep {
   /** For each replica with unexpired cells, the earliest expiry in that replica's running time. */
   readonly waiting = new Map<ReplicaState, number>()
   removed = 0
-  private readonly rows: IterableIterator<[CellRow, ObjectValue]>
+  private readonly rows: IterableIterator<CellRow>
 
   /**
    * `wallMs` is the cut-off for registers. It must lie as far in the past as a network partition may last, or an
@@ -39,7 +39,7 @@ export class ExpirySweep {
     for (let left = limit; left > 0; left--) {
       const next = this.rows.next()
       if (next.done) return false
-      const row = next.value[0]
+      const row = next.value
       const untilMs = table.keepUntilMs(row)
       if (untilMs === 0) continue
       const entry = table.entryOf(row)
@@ -79,7 +79,8 @@ export class ExpirySweep {
 export function earliestStampMs(partition: Partition, replica: ReplicaId): number {
   const { table } = partition
   let earliest = Number.POSITIVE_INFINITY
-  for (const [row, [stampMs]] of table.objectCells()) {
+  for (const row of table.objectCells()) {
+    const stampMs = table.expiresAtMs(row)
     const isCounted = stampMs !== 0 && table.namespaceOf(table.entryOf(row)).kind !== CellKind.register
     if (isCounted && partition.replicaAt(table.replicaOf(row)) === replica)
       earliest = Math.min(earliest, stampMs)

@@ -284,7 +284,7 @@ export class Partition {
    * while.
    */
   isForgotten(row: CellRow): boolean {
-    const stampMs = this.table.objectValue(row)[0]
+    const stampMs = this.table.expiresAtMs(row)
     const { replica } = this.stateAt(this.table.replicaOf(row))
     return stampMs !== 0 && this.clocks.isPast(replica, this.table.numberOf(row), stampMs)
   }

@@ -20,8 +20,10 @@ import { FreeRows } from './free-rows.js'
 import { itemKeyOf, markedAsPage, PageRows, pageKey, pageOf, withoutMark } from './grant-pages.js'
 import { hashObject } from './hash.js'
 import type { Namespace } from './namespace.js'
+import { OperationCells } from './operation-cells.js'
 import { RecentBudget } from './recent-keys.js'
 import { GoneRows, RowBlock } from './row-block.js'
+import { SparseColumn } from './sparse-column.js'
 import { TextColumn } from './text-column.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
 
@@ -71,11 +73,13 @@ export class CellTable implements EntryRows {
   readonly cellEntry = this.cells.int32<EntryRow>(16)
   private readonly cellNext = this.cells.int32<CellRow>(20)
   private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
+  private readonly operations = new OperationCells()
+  /** The values of all other cells that are no counters. */
   private readonly objects = new Map<CellRow, ObjectValue>()
   /** Retention times, for the cells that must be kept beyond their value's expiry. */
   private readonly keepUntil = new Map<CellRow, number>()
-  /** How many numbers after the cell's own still belong to its batch; absent for none. */
-  private readonly batchRest = new Map<CellRow, number>()
+  /** How many numbers after the cell's own still belong to its batch. */
+  private readonly batchRest = new SparseColumn<CellRow>(Int32Array)
   readonly pages = new PageRows()
   private self = NO_REPLICA
   /** The replica that this server writes as. */
@@ -304,9 +308,9 @@ export class CellTable implements EntryRows {
       this.cellNext.set(before, next)
     }
     if (!this.wide.isEmpty) this.wide.unlinked(entry, this.cellReplica.get(cell), cell, [before, next])
-    if (!this.objects.delete(cell)) this.counters.clear(cell)
+    if (!this.operations.delete(cell) && !this.objects.delete(cell)) this.counters.clear(cell)
     this.keepUntil.delete(cell)
-    this.batchRest.delete(cell)
+    this.batchRest.set(cell, 0)
     this.pages.delete(cell)
     this.cellEntry.set(cell, NO_ENTRY)
     this.cellNumber.set(cell, 0)
@@ -345,21 +349,25 @@ export class CellTable implements EntryRows {
   }
 
   objectValue(cell: CellRow): ObjectValue {
-    return this.objects.get(cell)!
+    return this.operations.get(cell) ?? this.objects.get(cell)!
+  }
+
+  /** Returns the first element of `objectValue`, without building the others. */
+  expiresAtMs(cell: CellRow): number {
+    return this.operations.has(cell) ? this.operations.expiresAtMs(cell) : this.objects.get(cell)![0]
   }
 
   /** Returns when the cell may be dropped, on the same clock as its expiry, or 0 for never. */
   keepUntilMs(cell: CellRow): number {
-    return this.keepUntil.get(cell) ?? this.objects.get(cell)![0]
+    return this.keepUntil.get(cell) ?? this.expiresAtMs(cell)
   }
 
   batchRestOf(cell: CellRow): number {
-    return this.batchRest.size === 0 ? 0 : (this.batchRest.get(cell) ?? 0)
+    return this.batchRest.get(cell)
   }
 
   setBatchRest(cell: CellRow, rest: number): void {
-    if (rest > 0) this.batchRest.set(cell, rest)
-    else if (this.batchRest.size > 0) this.batchRest.delete(cell)
+    this.batchRest.set(cell, rest)
   }
 
   /** Overwrites a counter cell of another replica; the entry's total and rights follow. */
@@ -385,7 +393,10 @@ export class CellTable implements EntryRows {
 
   setObject(cell: CellRow, number: number, value: ObjectValue, keepUntilMs: number | undefined): void {
     this.cellNumber.set(cell, number)
-    this.objects.set(cell, value)
+    this.operations.delete(cell)
+    const isOperation = this.namespaceOf(this.cellEntry.get(cell)).kind === CellKind.operation
+    if (isOperation && this.operations.add(cell, value)) this.objects.delete(cell)
+    else this.objects.set(cell, value)
     if (keepUntilMs === undefined) this.keepUntil.delete(cell)
     else this.keepUntil.set(cell, keepUntilMs)
   }
@@ -397,7 +408,7 @@ export class CellTable implements EntryRows {
     const number = this.cellNumber.get(cell)
     const key = pageKey(this.pages.of(cell), this.entryKey.get(entry))
     if (kind === 0) return { kind, number, namespace: name, key, value: this.counterValue(cell) }
-    const object = { kind, number, namespace: name, key, value: this.objects.get(cell)! }
+    const object = { kind, number, namespace: name, key, value: this.objectValue(cell) }
     const keepUntilMs = this.keepUntil.get(cell)
     return keepUntilMs === undefined ? object : { ...object, keepUntilMs }
   }
@@ -410,10 +421,8 @@ export class CellTable implements EntryRows {
     const entry = this.cellEntry.get(cell)
     const seed = this.entryHash.get(entry) + this.pages.of(cell)
     const number = this.cellNumber.get(cell)
-    if (this.namespaceOf(entry).kind !== CellKind.counter) {
-      const value = this.objects.get(cell)!
-      return this.keepUntilMs(cell) === 0 ? hashObject(seed, number, value) : 0
-    }
+    if (this.namespaceOf(entry).kind !== CellKind.counter)
+      return this.keepUntilMs(cell) === 0 ? hashObject(seed, number, this.objectValue(cell)) : 0
     return this.counters.hash(cell, seed, number)
   }
 
@@ -425,8 +434,18 @@ export class CellTable implements EntryRows {
     return this.cells.length - this.freeCells.size
   }
 
-  /** Object cells only, for expiry. */
-  objectCells(): IterableIterator<[CellRow, ObjectValue]> {
-    return this.objects.entries()
+  get operationCount(): number {
+    return this.operations.size
+  }
+
+  /** Whether the keys, or the texts of the operation cells, are close to the most that a column can address. */
+  get isNearlyFull(): boolean {
+    return this.entryKey.isNearlyFull || this.operations.isNearlyFull
+  }
+
+  /** Object cells only, for expiry. Cells may come and go meanwhile. */
+  *objectCells(): IterableIterator<CellRow> {
+    yield* this.objects.keys()
+    yield* this.operations.rows()
   }
 }

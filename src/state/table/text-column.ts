@@ -19,6 +19,8 @@ const ROOM_BITS = 10
 const UNIT_FACTOR = 2 ** (LENGTH_BITS + ROOM_BITS)
 const MAX_TEXT_BYTES = 2 ** (LENGTH_BITS - 1) - 1
 const MAX_UNITS = 2 ** 30
+/** A text of this many characters always fits. */
+export const LONGEST_TEXT = MAX_TEXT_BYTES >>> 1
 
 /**
  * Stores short strings by row in large buffers, which the garbage collector neither traces nor moves. As JavaScript
@@ -101,6 +103,11 @@ export class TextColumn {
   /** Whether the column has grown enough since the last `repack` to be worth repacking. */
   get isScattered(): boolean {
     return this.chunks.length - this.vacant.length >= this.packed + 2
+  }
+
+  /** Whether 6 of the 8 GiB that the column can address are in use. */
+  get isNearlyFull(): boolean {
+    return (this.chunks.length - this.vacant.length) * CHUNK_UNITS >= 0.75 * MAX_UNITS
   }
 
   /** Rebuilds the buffers with only the texts of these rows. */
