@@ -303,8 +303,11 @@ export class DurableState {
         ...events,
         environment: this.environment,
         directory: dataDir,
-        replay: (records) => {
-          for (const record of records) replay.take(record)
+        replay: (records, source) => {
+          for (const record of records) {
+            if (source === 'snapshot') this.lastSnapshotBytes += record.length
+            replay.take(record)
+          }
         },
       })
       this.journal = opened.journal
