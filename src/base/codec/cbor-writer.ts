@@ -14,6 +14,7 @@ const MAJOR_ARRAY = 0x80
 const UINT32_LIMIT = 0x1_0000_0000
 const FALSE = 0xf4
 const TRUE = 0xf5
+const NULL = 0xf6
 const DOUBLE = 0xfb
 
 /**
@@ -65,7 +66,7 @@ export class CborWriter {
       return
     }
     if (value < 0) throw new InvalidArgumentError(`${value} is no safe integer of 0 or more`)
-    this.double(value)
+    this.largeInteger(value)
   }
 
   /** @throws InvalidArgumentError unless a safe integer */
@@ -76,12 +77,23 @@ export class CborWriter {
     }
     this.reserve(MAX_HEAD_BYTES)
     if (Number.isInteger(value) && value >= -UINT32_LIMIT) this.head(MAJOR_NEGATIVE, -1 - value)
-    else this.double(value)
+    else this.largeInteger(value)
   }
 
   /** An integer that needs more than 32 bits. */
-  private double(value: number): void {
+  private largeInteger(value: number): void {
     if (!Number.isSafeInteger(value)) throw new InvalidArgumentError(`${value} is no safe integer`)
+    this.double(value)
+  }
+
+  /** @throws InvalidArgumentError for an integer that is not safe */
+  number(value: number): void {
+    if (Number.isInteger(value)) this.integer(value)
+    else this.double(value)
+  }
+
+  private double(value: number): void {
+    this.reserve(MAX_HEAD_BYTES)
     this.bytes[this.length] = DOUBLE
     this.view.setFloat64(this.length + 1, value)
     this.length += 9
@@ -90,6 +102,11 @@ export class CborWriter {
   boolean(value: boolean): void {
     this.reserve(1)
     this.bytes[this.length++] = value ? TRUE : FALSE
+  }
+
+  null(): void {
+    this.reserve(1)
+    this.bytes[this.length++] = NULL
   }
 
   byteString(value: Uint8Array): void {

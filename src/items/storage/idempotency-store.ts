@@ -95,7 +95,9 @@ export class IdempotencyStore {
   private lookUp(storage: string, operationId: string): Remembered | undefined {
     requireOperationId(operationId)
     const { table, own } = this.partition
-    const entry = table.findNamespace(CellKind.operation, storage)?.entries.get(operationId)
+    const entries = table.findNamespace(CellKind.operation, storage)?.entries
+    // `get` would try the cache of recent keys, which has no use for keys that come once.
+    const entry = entries?.find(operationId, entries.hashOf(operationId))
     if (entry === undefined) return undefined
     const pending = own.pendingObject(entry)
     const found = pending ? { value: pending, position: undefined } : this.remembered(entry)

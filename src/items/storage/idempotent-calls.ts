@@ -53,7 +53,8 @@ export class IdempotentCalls {
    * call it only once the operation is certain to happen.
    */
   record(call: NamedCall, withdrawalId = '', amount?: number | bigint): OwnWrite {
-    return this.log.write({ ...call, storage: this.storage }, withdrawalId, amount)
+    const { content, isReversible = false, operationId } = call
+    return this.log.write({ storage: this.storage, operationId, content, isReversible }, withdrawalId, amount)
   }
 
   /** Whether the id has taken effect, even while a call that reserved it is still waiting. */

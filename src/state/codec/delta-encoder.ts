@@ -2,8 +2,16 @@ import { CborWriter } from '../../base/codec/cbor-writer.js'
 import { encodeMessage } from '../../base/codec/encode.js'
 import { bigintToWire } from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'
-import { MAX_PARTED_BYTES } from '../../base/codec/wire-value.js'
-import { type Cell, type CounterCell, type CounterValue, type Delta, isCounterCell } from '../model/cell.js'
+import { MAX_PARTED_BYTES, type WireValue } from '../../base/codec/wire-value.js'
+import {
+  type Cell,
+  CellKind,
+  type CounterCell,
+  type CounterValue,
+  type Delta,
+  isCounterCell,
+  type ObjectCell,
+} from '../model/cell.js'
 import type { Quantity } from '../model/rights.js'
 import { cellToTuple } from './delta-codec.js'
 
@@ -42,7 +50,33 @@ export function encodeDelta(delta: Delta): Uint8Array {
 
 function writeCell(cell: Cell): void {
   if (isCounterCell(cell)) writeCounter(cell)
+  else if (cell.kind === CellKind.operation && cell.keepUntilMs === undefined) writeOperation(cell)
   else writer.encoded(encodeMessage(cellToTuple(cell)))
+}
+
+/** Operation cells can be as frequent as counters. */
+function writeOperation(cell: ObjectCell): void {
+  const { kind, number, namespace, key, value } = cell
+  if (!value.every(isScalar)) {
+    writer.encoded(encodeMessage(cellToTuple(cell)))
+    return
+  }
+  writer.array(5)
+  writer.uint(kind)
+  writer.uint(number)
+  writer.text(namespace)
+  writer.text(key)
+  writer.array(value.length)
+  for (const field of value) {
+    if (typeof field === 'string') writer.text(field)
+    else if (typeof field === 'number') writer.number(field)
+    else if (typeof field === 'boolean') writer.boolean(field)
+    else writer.null()
+  }
+}
+
+function isScalar(value: WireValue): boolean {
+  return value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
 }
 
 function writeCounter({ kind, number, namespace, key, value }: CounterCell): void {

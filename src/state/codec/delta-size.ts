@@ -34,13 +34,11 @@ function quantityBytes(value: number | bigint): number {
 /** About how many bytes a value takes on the wire. */
 export function valueBytes(value: WireValue): number {
   if (typeof value === 'string') return 3 + 3 * value.length
+  if (typeof value !== 'object' || value === null) return 9
   if (value instanceof Uint8Array) return 5 + value.length
-  if (typeof value === 'object' && value !== null) {
-    let bytes = 3
-    for (const element of value) bytes += valueBytes(element)
-    return bytes
-  }
-  return 9
+  let bytes = 3
+  for (let position = 0; position < value.length; position++) bytes += valueBytes(value[position]!)
+  return bytes
 }
 
 /**

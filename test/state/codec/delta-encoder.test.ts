@@ -5,7 +5,7 @@ import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { deltaToTuple } from '../../../src/state/codec/delta-codec.js'
 import { encodeDelta } from '../../../src/state/codec/delta-encoder.js'
-import type { Cell, Delta } from '../../../src/state/model/cell.js'
+import { type Cell, CellKind, type Delta } from '../../../src/state/model/cell.js'
 import { delta } from '../arbitraries.js'
 
 const plain = (given: Delta) => encodeMessage(deltaToTuple(given))
@@ -43,6 +43,29 @@ t.test('the bytes are those of the plain encoder', async (t) => {
   const many = Array.from({ length: 3000 }, (_, row) => one({ number: row + 1, key: `k${row}` }).cells[0]!)
   const given = one({}, { cells: many, to: 3000, horizon: 70_000, repair: true })
   t.equal(hex(encodeDelta(given)), hex(plain(given)), 'a long one')
+})
+
+t.test('an operation cell has the bytes of the plain encoder, whatever its fields', async () => {
+  const edges = fc.constantFrom(
+    -0,
+    2 ** 32 - 1,
+    2 ** 32,
+    -(2 ** 31) - 1,
+    -(2 ** 32),
+    -(2 ** 32) - 1,
+    0.5,
+    [1],
+  )
+  const fraction = fc.double().filter((value) => !Number.isInteger(value))
+  const text = fc.string({ unit: 'grapheme', maxLength: 300, size: 'max' })
+  const field = fc.oneof(edges, fraction, fc.maxSafeInteger(), fc.nat(), text, fc.option(fc.boolean()))
+  fc.assert(
+    fc.property(fc.array(field), (fields) => {
+      const given = one({ kind: CellKind.operation, value: [1.5, ...fields] } as Partial<Cell>)
+      assert.equal(hex(encodeDelta(given)), hex(plain(given)))
+    }),
+    { numRuns: 1000 },
+  )
 })
 
 t.test('the result is the caller’s own', async (t) => {
