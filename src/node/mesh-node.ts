@@ -110,7 +110,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   /** This node behind the backend-independent `SyncProvider` interface. It is connected while the node runs. */
   readonly provider: SyncProvider
   /** Storages are held weakly unless they are watched, because an application may open one for every player. */
-  readonly #storages = new WeakValues<Storage>()
+  /** By partition and id. Those that are watched are pinned. */
+  readonly #storages = new Map<string, WeakValues<Storage>>()
   readonly #config: NodeConfig
   readonly #core: NodeCore
   readonly #settings: ItemSettings
@@ -236,8 +237,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     const partition = this.#core.partition(name)
     if (!partition || (world !== undefined && !this.worlds.list().includes(world)))
       throw new WorldNotHostedError(world ?? '')
-    const key = `${name}\n${id}`
-    let storage = this.#storages.get(key)
+    const storages = this.#storages.get(name) ?? this.#addStorages(name)
+    let storage = storages.get(id)
     if (!storage) {
       storage = new Storage({
         id,
@@ -251,12 +252,18 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
         settings: this.#settings,
         capacityOf: (other) => this.storages.capacityOf({ storage: other, world }),
         checkpoints: this.#core.durableState.checkpoints,
-        onWatched: (isWatched) => this.#storages.setPinned(key, isWatched),
+        onWatched: (isWatched) => storages.setPinned(id, isWatched),
       })
-      this.#storages.set(key, storage)
+      storages.set(id, storage)
       if (this.#core.stopping) storage.end()
     }
     return storage
+  }
+
+  #addStorages(partition: string): WeakValues<Storage> {
+    const storages = new WeakValues<Storage>()
+    this.#storages.set(partition, storages)
+    return storages
   }
 
   /**
@@ -339,7 +346,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     try {
       await this.#core.stop(options.depart ?? false)
     } finally {
-      for (const storage of this.#storages.values()) storage.end()
+      for (const storages of this.#storages.values()) for (const storage of storages.values()) storage.end()
       this.#letProcessEnd()
       letProcessEnd()
     }
@@ -362,12 +369,14 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   }
 
   #dropped({ name }: Partition): void {
-    for (const storage of this.#storages.take(`${name}\n`)) storage.end()
+    const storages = this.#storages.get(name)
+    this.#storages.delete(name)
+    for (const storage of storages?.values() ?? []) storage.end()
   }
 
   #entryChanged(partition: Partition, entry: EntryRow): void {
     const { name } = partition.table.namespaceOf(entry)
-    this.#storages.get(`${partition.name}\n${name}`)?.changed(entry)
+    this.#storages.get(partition.name)?.getPinned(name)?.changed(entry)
     if (!this.storages.hasCapacities) return
     const place = { storage: name, world: worldOfPartition(partition.name) }
     if (this.storages.capacityOf(place)) this.#capacityAlarm.itemChanged(place, partition.table.keyOf(entry))

@@ -27,14 +27,8 @@ export class WeakValues<Value extends object> {
     else this.pinned.set(key, value)
   }
 
-  /** Removes the entries whose keys begin with `prefix`, and returns their values. */
-  take(prefix: string): Value[] {
-    return [...this.references].flatMap(([key, reference]) => {
-      if (!key.startsWith(prefix)) return []
-      this.references.delete(key)
-      this.pinned.delete(key)
-      return reference.deref() ?? []
-    })
+  getPinned(key: string): Value | undefined {
+    return this.pinned.get(key)
   }
 
   *values(): Iterable<Value> {

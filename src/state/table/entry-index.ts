@@ -57,7 +57,6 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   private moves = 0
   size = 0
   private readonly recent: RecentKeys
-  private readonly keyOf: (entry: EntryRow) => string
 
   constructor(
     private readonly rows: EntryRows,
@@ -66,7 +65,6 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     private readonly follower?: KeyFollower,
   ) {
     this.recent = new RecentKeys(budget)
-    this.keyOf = (entry) => rows.keyOf(entry)
   }
 
   /** The hash under which a key belongs here. */
@@ -83,7 +81,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     const known = this.recent.get(key)
     if (known !== undefined) return known
     const entry = this.find(key, hashString(this.seed, key))
-    if (entry !== undefined) this.recent.found(entry, this.keyOf)
+    if (entry !== undefined) this.recent.found(entry, this.rows)
     return entry
   }
 

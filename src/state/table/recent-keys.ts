@@ -7,6 +7,9 @@ const REMEMBERED_ONE_IN = 8
 const LOOKS = 4_096
 const PAUSE = 32_768
 
+/** Shared by the caches that hold nothing, which most do on a server with many storages. It is never written. */
+const NO_KEYS: Record<string, EntryRow | undefined> = Object.create(null)
+
 /** The size budget and hit statistics that the `RecentKeys` caches of one table share. */
 export class RecentBudget {
   /** Incrementing the generation invalidates every cache. */
@@ -68,7 +71,7 @@ export class RecentBudget {
  * built string costs 0.1 us more.
  */
 export class RecentKeys {
-  private entries: Record<string, EntryRow | undefined> = Object.create(null)
+  private entries = NO_KEYS
   private generation = 0
 
   constructor(private readonly budget: RecentBudget) {}
@@ -95,18 +98,19 @@ export class RecentKeys {
    * Offers an entry found in the index. `keyOf` builds a fresh string, so the cache cannot retain a larger parent
    * string.
    */
-  found(entry: EntryRow, keyOf: (entry: EntryRow) => string): void {
+  found(entry: EntryRow, rows: { keyOf(entry: EntryRow): string }): void {
     if (!this.budget.mayRemember()) return
     if (this.generation !== this.budget.generation) this.begin()
-    this.entries[keyOf(entry)] = entry
+    if (this.entries === NO_KEYS) this.entries = Object.create(null)
+    this.entries[rows.keyOf(entry)] = entry
   }
 
   forget(key: string): void {
-    delete this.entries[key]
+    if (this.entries !== NO_KEYS) delete this.entries[key]
   }
 
   private begin(): void {
-    this.entries = Object.create(null)
+    this.entries = NO_KEYS
     this.generation = this.budget.generation
   }
 }

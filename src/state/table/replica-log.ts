@@ -13,6 +13,8 @@ interface Segment {
   numbers: Float64Array
   rows: Int32Array
   length: number
+  /** A copy of the last of `numbers`, which spares the search for a segment two cache misses at each step. */
+  last: number
   live: number
 }
 
@@ -27,8 +29,7 @@ export class ReplicaLog {
   constructor(private readonly isLive: LivenessCheck) {}
 
   get lastNumber(): number {
-    const last = this.segments.at(-1)
-    return last ? last.numbers[last.length - 1]! : 0
+    return this.segments.at(-1)?.last ?? 0
   }
 
   /** Appends a write whose number is above all others. */
@@ -44,9 +45,7 @@ export class ReplicaLog {
       // Compact the old tail now, because if all its rows are already stale, no later write would trigger it.
       if (isSparse) this.compact(before)
     } else if (tail.length === tail.rows.length) enlarge(tail)
-    tail.numbers[tail.length] = number
-    tail.rows[tail.length] = row
-    tail.length += 1
+    push(tail, number, row)
     tail.live += 1
   }
 
@@ -101,9 +100,7 @@ export class ReplicaLog {
   ): Segment {
     const segment = emptySegment()
     for (let slot = from; slot < to; slot++) {
-      segment.numbers[segment.length] = numbers[slot]!
-      segment.rows[segment.length] = rows[slot]!
-      segment.length += 1
+      push(segment, numbers[slot]!, rows[slot]!)
       if (this.isLive(rows[slot]!, numbers[slot]!)) segment.live += 1
     }
     return segment
@@ -127,8 +124,7 @@ export class ReplicaLog {
     let high = this.segments.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      const segment = this.segments[middle]!
-      if (segment.numbers[segment.length - 1]! < number) low = middle + 1
+      if (this.segments[middle]!.last < number) low = middle + 1
       else high = middle
     }
     return low
@@ -153,17 +149,21 @@ export class ReplicaLog {
     for (let slot = 0; slot < from.length; slot++) {
       const number = from.numbers[slot]!
       const row = from.rows[slot]! as CellRow
-      if (!this.isLive(row, number)) continue
-      to.numbers[to.length] = number
-      to.rows[to.length] = row
-      to.length += 1
+      if (this.isLive(row, number)) push(to, number, row)
     }
     to.live = to.length
   }
 }
 
 function emptySegment(rows = SEGMENT_ROWS): Segment {
-  return { numbers: new Float64Array(rows), rows: new Int32Array(rows), length: 0, live: 0 }
+  return { numbers: new Float64Array(rows), rows: new Int32Array(rows), length: 0, last: 0, live: 0 }
+}
+
+function push(segment: Segment, number: number, row: CellRow): void {
+  segment.numbers[segment.length] = number
+  segment.rows[segment.length] = row
+  segment.length += 1
+  segment.last = number
 }
 
 function enlarge(segment: Segment): void {

@@ -124,7 +124,7 @@ t.test('a memory of keys is bounded, shared by all, and left alone where it is o
   const [first, second] = [new RecentKeys(budget), new RecentKeys(budget)]
   const rememberAll = (memory: RecentKeys, keys: readonly string[]) => {
     for (const [entry, key] of keys.entries())
-      for (let time = 0; time < 8; time++) memory.found(entry as EntryRow, () => key)
+      for (let time = 0; time < 8; time++) memory.found(entry as EntryRow, { keyOf: () => key })
   }
   const held = (memory: RecentKeys, keys: readonly string[]) =>
     keys.filter((key) => memory.get(key) !== undefined).length
