@@ -19,6 +19,7 @@ import type { Logger } from '../../base/model/logger.js'
 import { TAKE_OVER_REMEDY } from '../../base/model/remedies.js'
 import type { DirectoryPlace, Environment } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
+import { nextTurn } from '../../base/util/next-turn.js'
 import { uuidV7, uuidV7Ms } from '../../base/util/uuid.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
@@ -325,6 +326,7 @@ export class DurableState {
       this.requireOwnJournal(replay.incarnation)
       const move = await this.findMove(replay.incarnation)
       await this.openLedger()
+      if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)
       this.begin(replay, move)
       if (move === 'moved') await this.endMove()
     } catch (error) {
@@ -366,6 +368,16 @@ export class DurableState {
     const { environment } = this
     const { dataDir: directory, ledger: settings, logger } = this.config
     if (settings) this.ledger = await Ledger.open({ ...settings, environment, directory, logger })
+  }
+
+  /** Does the scan of `writeAs` ahead of it and in slices. At once, it would stall a game for 70 ms a million cells. */
+  private async countOwnRights(replica: ReplicaId): Promise<void> {
+    for (const partition of this.partitions.byName.values()) {
+      const state = partition.replica(replica)
+      if (!state) continue
+      for (const _pause of partition.table.settingSelf(state.index, replica))
+        await nextTurn(this.environment.scheduler)
+    }
   }
 
   private begin(replay: Replay, move: Move): void {

@@ -28,6 +28,8 @@ import { TextColumn } from './text-column.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
 
 const NONE = -1
+/** Cells whose rights are counted in about two milliseconds. */
+const CELLS_A_SLICE = 32_768
 /**
  * What released rows read as. The offsets select the fields below that hold -1: an entry's head and slot, and a
  * cell's entry.
@@ -183,19 +185,32 @@ export class CellTable implements EntryRows {
     this.entryElsewhere.add(entry, amount)
   }
 
-  /** Sets the replica whose rights count as local. It costs a scan of all cells. */
+  /** Sets the replica whose rights count as local. A change costs a scan of all cells. */
   setSelf(index: ReplicaIndex, replica: ReplicaId): void {
-    this.addDurableRights(1)
+    for (const _pause of this.settingSelf(index, replica));
+  }
+
+  /** Does what `setSelf` does, with a pause after every few milliseconds. Nothing may use the table until the end. */
+  *settingSelf(index: ReplicaIndex, replica: ReplicaId): IterableIterator<undefined> {
+    if (index === this.self && replica === this.selfReplica) return
+    if (this.selfReplica !== undefined) yield* this.addingDurableRights(1)
     this.self = index
     this.selfReplica = replica
-    this.addDurableRights(-1)
+    yield* this.addingDurableRights(-1)
+  }
+
+  private *addingDurableRights(sign: 1 | -1): IterableIterator<undefined> {
+    const { length } = this.cells
+    for (let from = 0; from < length; from += CELLS_A_SLICE) {
+      if (from > 0) yield
+      this.addDurableRights(sign, from as CellRow, Math.min(length, from + CELLS_A_SLICE))
+    }
   }
 
   /** Counts what the table holds for the own replica as held elsewhere (sign 1), or takes that back (-1). */
-  private addDurableRights(sign: 1 | -1): void {
+  private addDurableRights(sign: 1 | -1, from: CellRow, end: number): void {
     const { self } = this
-    if (this.selfReplica === undefined) return
-    for (let cell = 0 as CellRow; cell < this.cells.length; cell++) {
+    for (let cell = from; cell < end; cell++) {
       const entry = this.cellEntry.get(cell)
       const isOwn = this.replicaOf(cell) === self
       if (entry === NO_ENTRY || !(isOwn || this.counters.hasExtras(cell))) continue
