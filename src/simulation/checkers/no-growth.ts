@@ -33,6 +33,10 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   // Its member cell, a clock cell, and the fields of both.
   'CellTable.objects': 2,
   'CellTable.objects[]': 19,
+  // The origin and a description of its operation ids, until these expire.
+  'SharedTexts.byText': 2,
+  'SharedTexts.byNumber': 2,
+  'SharedTexts.freeNumbers': 2,
 }
 /** Most entries for each server name until it is retired. A name known only from other servers counts for one day. */
 const FOR_A_NAME: Readonly<Record<string, number>> = {
