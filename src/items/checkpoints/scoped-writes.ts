@@ -43,11 +43,11 @@ export function withdrawalCaller({ by, operationId, scope }: Caller = {}): Withd
   return { by, operationId, scopes: scope === undefined ? [] : scopeKeys(scope) }
 }
 
+/** A node has one series of ids. A storage's handle can be collected at any time, which must not cost random bytes. */
+const SERIES = new WeakMap<CheckpointLog, { readonly prefix: string; made: number }>()
+
 /** Enters the scoped operations of one storage into the undo log. */
 export class ScopedWrites {
-  private series: string | undefined
-  private made = 0
-
   constructor(
     private readonly storage: string,
     private readonly partition: Partition,
@@ -144,8 +144,8 @@ export class ScopedWrites {
 
   /** Ids share one random prefix, because drawing random bytes would cost more than the rest of an operation. */
   private nextId(): string {
-    this.series ??= uuidV7(this.environment)
-    this.made += 1
-    return `${this.series}-${this.made}`
+    const series = SERIES.get(this.log) ?? { prefix: uuidV7(this.environment), made: 0 }
+    if (series.made++ === 0) SERIES.set(this.log, series)
+    return `${series.prefix}-${series.made}`
   }
 }

@@ -15,6 +15,8 @@ import type { Checker } from './checker.js'
  */
 export function foldsComplete(run: Run): Checker {
   const joinedLate = watchLateMembers(run)
+  const restores = new Map<number, number>()
+  run.onRestored((server) => restores.set(server, (restores.get(server) ?? 0) + 1))
   run.probes.on('foldBegun', ({ partition: name, last }, server) => {
     const node = run.cluster.servers[server]?.node
     const partition = node && inspect(node).partitions.get(name)
@@ -33,7 +35,9 @@ export function foldsComplete(run: Run): Checker {
       if (!isOwn && (!known.has(holderId) || joinedLate(last, holderId))) continue
       const holder = run.options.names[held.server]!
       const folder = run.options.names[number]!
-      if (known.has(holder)) {
+      if ((restores.get(held.server) ?? 0) > 1)
+        run.endWithout(`${holder} has reported from one backup, and may have been given a newer one since`)
+      else if (known.has(holder)) {
         const here = partition.known(replica)
         run.fail('F3', `${folder} folds ${replica} up to ${here}, ${holder} has ${held.number}`, number)
       } else run.endWithout(`${folder} folds a replica of which ${holder} has more, whom nobody there knows`)

@@ -173,7 +173,8 @@ function writtenUpToUs(run: Run, server: number, atUs: number): number {
 
 function suffers(run: Run, server: number, kinds: ReadonlySet<FaultKind>): boolean {
   return run.options.faults.some(
-    (fault) => kinds.has(fault.kind) && 'server' in fault && fault.server === server,
+    (fault) =>
+      kinds.has(fault.kind) && (fault.kind === 'ambush' || ('server' in fault && fault.server === server)),
   )
 }
 

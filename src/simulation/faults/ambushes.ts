@@ -36,10 +36,10 @@ const BLOWS = ['cut', 'power', 'slow-disk', 'slow-disk-then-power'] as const
 
 export interface Ambush {
   readonly kind: 'ambush'
-  /** The server that is struck. */
+  /** The server that counts as the opposite side of a phase that names none. */
   readonly server: number
   readonly phase: Phase
-  /** Whether `server` is the one that reaches the phase, or is struck when another one does. */
+  /** Whether the server that reaches the phase is struck, or the one on the other side. */
   readonly side: 'here' | 'opposite'
   readonly blow: (typeof BLOWS)[number]
   /** The time between the phase and the blow, so that the blow also meets the messages and writes that follow. */
@@ -60,7 +60,7 @@ export function withAmbushes(
     { length: random.integer(2, 8) },
     (_, index): Fault => ({
       id: firstId + index,
-      atMs: random.integer(0, Math.floor(run.safetyMs / 2)),
+      atMs: random.integer(0, Math.floor(run.safetyMs / 4)),
       kind: 'ambush',
       server: random.integer(0, servers - 1),
       phase: random.pick(phases),

@@ -58,11 +58,12 @@ export class FaultInjector {
   phaseReached(phase: Phase, here: number, opposite: readonly number[]): boolean {
     const waiting = this.#ambushes.size
     for (const ambush of this.#ambushes) {
-      const { server, side } = ambush
-      const isOpposite = server !== here && (opposite.length === 0 || opposite.includes(server))
-      if (this.#over || ambush.phase !== phase || !(side === 'here' ? server === here : isOpposite)) continue
+      if (this.#over || ambush.phase !== phase) continue
+      const others = opposite.length === 0 ? [ambush.server] : opposite
+      const server = ambush.side === 'here' ? here : others.find((other) => other !== here && other >= 0)
+      if (server === undefined) continue
       this.#ambushes.delete(ambush)
-      this.#later(ambush.afterMs, () => this.#strike(ambush))
+      this.#later(ambush.afterMs, () => this.#strike({ ...ambush, server }))
     }
     return this.#ambushes.size < waiting
   }
