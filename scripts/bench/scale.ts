@@ -3,7 +3,8 @@ import type { Benchmark } from './benchmark.js'
 import { type Report, rounded } from './report.js'
 import { type FleetServer, VirtualFleet } from './virtual-fleet.js'
 
-const SIZES = (process.env.SILO_BENCH_SERVERS ?? '10,100,1000').split(',').map(Number)
+/** Every node learns of every other in this one process, so a thousand take well over a quarter of an hour and 6 GB. */
+const SIZES = (process.env.SILO_BENCH_SERVERS ?? '10,100,300').split(',').map(Number)
 /** Signatures are repeated once within twenty seconds of a write, so a mesh is at rest only after that. */
 const SETTLING_SECONDS = 21
 const IDLE_SECONDS = 5
@@ -15,7 +16,7 @@ const OF_A_WRITE = ['delta', 'acknowledge', 'acknowledgeRequest', 'holdings', 's
 
 /** Meshes of whole nodes in virtual time, beside the cost of linking every server with every other. */
 export const scale: Benchmark = {
-  description: 'links, traffic and healing of meshes of 10, 100 and 1,000 servers, in virtual time',
+  description: 'links, traffic and healing of meshes of 10, 100 and 300 servers, in virtual time',
   defaultSeconds: 1,
   async run({ report }) {
     let last = {}
