@@ -20,7 +20,11 @@ function stateOf(one: Server, other: Server): LinkState {
   return reports.includes(true) ? 'open' : 'unknown'
 }
 
-export function MeshPicture({ overview: { leader, servers, tier } }: { readonly overview: Overview }): JSX.Element {
+export function MeshPicture({
+  overview: { leader, servers, tier },
+}: {
+  readonly overview: Overview
+}): JSX.Element {
   const placed = servers.map((server, index) => {
     const angle = (2 * Math.PI * index) / servers.length
     const reach = servers.length === 1 ? 0 : 1
@@ -48,7 +52,9 @@ export function MeshPicture({ overview: { leader, servers, tier } }: { readonly 
     ? `Split: ${names(false)} cannot reach ${names(true)}.`
     : cut.length > 0
       ? `No link: ${cut.slice(0, 6).join(', ')}${cut.length > 6 ? ' and more' : ''}. Other servers relay their writes.`
-      : tier === 'flat' ? 'All servers are linked.' : `All servers are reached through hubs. This server is ${tier === 'core' ? 'a hub' : 'an edge'}.`
+      : tier === 'flat'
+        ? 'All servers are linked.'
+        : `All servers are reached through hubs. This server is ${tier === 'core' ? 'a hub' : 'an edge'}.`
   return (
     <>
       <svg id="mesh" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={summary}>

@@ -39,7 +39,7 @@ t.test('what a card costs does not grow with the incarnations and servers before
   for (let restart = 2; restart <= 1_100; restart++) shared.merge(joins('mini-1', restart, `ws://${restart}`))
   for (let other = 0; other < 1_100; other++) shared.merge(joins(`other-${other}`, 1, 'ws://other'))
   t.equal(visitsOf(joins('mini-1', 1_101, 'ws://last')), first, 'cells read for one card')
-  t.equal(first, 1)
+  t.equal(first, 2, 'one for the checksum, and one for the directory')
   t.equal(directory.get('mini-1')?.address, 'ws://last')
   t.equal(directory.all().size, 1_101)
 })
