@@ -63,6 +63,11 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
   unknown: 'no heartbeat since this server started',
 }
 
+/**
+ * By this time the feeder would have noticed a real departure. If it still says that the server is alive, the report was
+ * a late one about an earlier run.
+ */
+const DISPUTED_DEPARTURE_MS = 10_000
 /** A tick that is later than planned by more than this counts as a local stall. */
 const LAG_TOLERANCE_MS = 50
 /** Dead and departed servers are forgotten after this; their member cells remain until they are retired. */
@@ -269,6 +274,8 @@ export class Membership {
     this.plannedTickMs = nextTickMs
     for (const [server, record] of this.records) {
       if (lagMs > LAG_TOLERANCE_MS) record.history?.forgive(lagMs, nowMs)
+      const isDisputed = record.status === 'left' && record.hearsay === 'alive'
+      if (isDisputed && nowMs - record.sinceMs > DISPUTED_DEPARTURE_MS) this.move(record, 'alive', nowMs)
       if (isHeard(record.status)) {
         if (record.history) this.judge(record, nowMs)
       } else if (nowMs - record.changedMs > FORGET_AFTER_MS) this.records.delete(server)
