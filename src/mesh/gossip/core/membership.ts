@@ -64,8 +64,8 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
 }
 
 /**
- * By this time the feeder would have noticed a real departure. If it still says that the server is alive, the report was
- * a late one about an earlier run.
+ * A server that has really left falls silent within this time. If its link or the feeder still says that it is alive, the
+ * report of its departure was a late one about an earlier run.
  */
 const DISPUTED_DEPARTURE_MS = 10_000
 /** A tick that is later than planned by more than this counts as a local stall. */
@@ -236,7 +236,8 @@ export class Membership {
     if (!isNews && !isBack) return
     // If this same process has announced that it left, its later heartbeats were merely still in flight.
     const restarted = !isSameStart || isBack
-    if (record.status === 'left' && !restarted) return
+    const isRefuted = isDirect && nowMs - record.sinceMs > DISPUTED_DEPARTURE_MS
+    if (record.status === 'left' && !restarted && !isRefuted) return
     record.isLinkedAgain = false
     if (!restarted && record.status !== 'alive') record.flaps += 1
     record.heardMs = nowMs

@@ -338,3 +338,22 @@ t.test('names that are gone make space for those that come', async (t) => {
   t.equal([...membership.servers()].length, MAX_SERVERS - 1)
   t.equal(membership.status('s0'), 'unknown', 'the one that has been gone for the longest time')
 })
+
+t.test('a late report of a departure is refuted by the link or by the feeder', async (t) => {
+  const { membership } = watched()
+  const verdict = (server: string, status: 'alive' | 'left') => ({
+    replica: `${server}@1`,
+    starts: 1,
+    status,
+  })
+  membership.hear(sign('linked', 1), 0, 'linked')
+  membership.adopt([verdict('far', 'alive')], false, 0)
+  for (const server of ['linked', 'far']) membership.leftElsewhere(verdict(server, 'left'), 0)
+  const statusesAt = (nowMs: number) => {
+    membership.hear(sign('linked', nowMs), nowMs, 'linked')
+    membership.tick(nowMs, 11_000)
+    return [membership.status('linked'), membership.status('far')]
+  }
+  t.same(statusesAt(1_000), ['left', 'left'], 'these may have been in flight')
+  t.same(statusesAt(11_000), ['alive', 'alive'])
+})
