@@ -8,14 +8,13 @@ import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import type { Environment } from '../base/ports/environment.js'
 import { INSPECT, inspected } from '../base/util/inspection.js'
-import { WeakValues } from '../base/util/weak-values.js'
-import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../durable/commit/partitions.js'
+import { partitionOfWorld, worldOfPartition } from '../durable/commit/partitions.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import { Containers } from '../items/containers/containers.js'
 import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
-import { Storage } from '../items/storage/storage.js'
+import type { Storage } from '../items/storage/storage.js'
 import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { EntryRow } from '../state/model/rows.js'
@@ -52,8 +51,8 @@ import type { NodeEvents } from './node-events.js'
 import { MeshSyncProvider } from './provider/mesh-sync-provider.js'
 import type { NodeStatus } from './status/status.js'
 import { statusOf } from './status/status.js'
+import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
-import { worldStorageHost } from './worlds/world-storage-host.js'
 
 /** `URL.port` is empty for a scheme's default port. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'ws:': 80, 'wss:': 443 }
@@ -109,9 +108,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   readonly saves: Saves
   /** This node behind the backend-independent `SyncProvider` interface. It is connected while the node runs. */
   readonly provider: SyncProvider
-  /** Storages are held weakly unless they are watched, because an application may open one for every player. */
-  /** By partition and id. Those that are watched are pinned. */
-  readonly #storages = new Map<string, WeakValues<Storage>>()
+  readonly #storages: StorageHandles
   readonly #config: NodeConfig
   readonly #core: NodeCore
   readonly #settings: ItemSettings
@@ -148,10 +145,11 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.invites = new Invites(core)
     this.keys = new Keys(core)
     this.audit = callable(new Audits(core), super.audit.bind(this))
-    this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#dropped(partition)))
+    this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#storages.dropped(partition)))
     this.ledger = callable(new LedgerView(core, config.itemNamespace), super.ledger.bind(this))
     this.provider = MeshSyncProvider.of(this)
     this.#settings = itemSettings(config.itemNamespace, config.itemScales)
+    this.#storages = new StorageHandles(core, this.#settings, config.durability === 'sync')
     const { checkpoints, saves } = createCheckpoints(core, this.#settings)
     this.checkpoints = checkpoints
     this.saves = saves
@@ -221,49 +219,20 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
    * only the servers that host the world have.
    * @throws InvalidArgumentError for a malformed id; WorldNotHostedError
    */
-  storage(id: string, options: { readonly world?: string } = {}): Storage {
-    return this.#storage(checkStorageId(id), options)
+  storage(id: string, options?: { readonly world?: string }): Storage {
+    if (options === undefined) return this.#storages.shared(id)
+    checkStorageId(id)
+    requireKnownOptions('storage', options, { world: true })
+    if (options.world === undefined) return this.#storages.shared(id)
+    const world = checkWorldId(options.world)
+    const partition = this.#core.partition(partitionOfWorld(world))
+    if (!partition || !this.worlds.list().includes(world)) throw new WorldNotHostedError(world)
+    return this.#storages.of(partition, id)
   }
 
   /** The storage that an anchor opens. @throws WorldNotHostedError when it belongs to a world that is not hosted here */
   storageOf({ ownWorld, storage, world }: Pick<Anchor, 'ownWorld' | 'storage' | 'world'>): Storage {
     return this.storage(storage, ownWorld ? { world } : {})
-  }
-
-  #storage(id: string, options: { readonly world?: string }): Storage {
-    requireKnownOptions('storage', options, { world: true })
-    const world = options.world === undefined ? undefined : checkWorldId(options.world)
-    const name = world === undefined ? SHARED_PARTITION : partitionOfWorld(world)
-    const partition = this.#core.partition(name)
-    if (!partition || (world !== undefined && !this.worlds.list().includes(world)))
-      throw new WorldNotHostedError(world ?? '')
-    const storages = this.#storages.get(name) ?? this.#addStorages(name)
-    let storage = storages.get(id)
-    if (!storage) {
-      storage = new Storage({
-        id,
-        world,
-        partition,
-        host: world === undefined ? this.#core : worldStorageHost(this.#core, partition, world),
-        withdrawals: this.#core.settlements.of(partition),
-        operations: this.#core.operations(partition),
-        awaitsDisk: this.#config.durability === 'sync',
-        recorder: this.#core.recorder,
-        settings: this.#settings,
-        capacityOf: (other) => this.storages.capacityOf({ storage: other, world }),
-        checkpoints: this.#core.durableState.checkpoints,
-        onWatched: (isWatched) => storages.setPinned(id, isWatched),
-      })
-      storages.set(id, storage)
-      if (this.#core.stopping) storage.end()
-    }
-    return storage
-  }
-
-  #addStorages(partition: string): WeakValues<Storage> {
-    const storages = new WeakValues<Storage>()
-    this.#storages.set(partition, storages)
-    return storages
   }
 
   /**
@@ -346,7 +315,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     try {
       await this.#core.stop(options.depart ?? false)
     } finally {
-      for (const storages of this.#storages.values()) for (const storage of storages.values()) storage.end()
+      this.#storages.end()
       this.#letProcessEnd()
       letProcessEnd()
     }
@@ -368,15 +337,9 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     return inspected(this, options, inspect)
   }
 
-  #dropped({ name }: Partition): void {
-    const storages = this.#storages.get(name)
-    this.#storages.delete(name)
-    for (const storage of storages?.values() ?? []) storage.end()
-  }
-
   #entryChanged(partition: Partition, entry: EntryRow): void {
     const { name } = partition.table.namespaceOf(entry)
-    this.#storages.get(partition.name)?.getPinned(name)?.changed(entry)
+    this.#storages.watched(partition, name)?.changed(entry)
     if (!this.storages.hasCapacities) return
     const place = { storage: name, world: worldOfPartition(partition.name) }
     if (this.storages.capacityOf(place)) this.#capacityAlarm.itemChanged(place, partition.table.keyOf(entry))

@@ -469,9 +469,12 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       case CellKind.provisional:
         this.settlements.changed(partition, entry)
         return
-      case CellKind.operation:
       case CellKind.duplicate:
-        this.duplicates.changed(partition, entry)
+        this.operationContested(
+          partition,
+          partition.table.namespaceOf(entry).name,
+          partition.table.keyOf(entry),
+        )
         return
       case CellKind.member:
         this.directory.changed(entry, writer)
@@ -484,6 +487,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         this.events.publications.arrived(partition, entry)
         return
     }
+  }
+
+  operationContested(partition: Partition, storage: string, operationId: string): void {
+    this.duplicates.changed({ partition, storage, operationId })
   }
 
   membersChanged(): void {

@@ -36,7 +36,8 @@ function entriesOf(node: MeshNode, kind: number, namespace: string): number {
   return coreOf(node).partition('')!.table.findNamespace(kind, namespace)?.entries.size ?? 0
 }
 
-const idsOf = (node: MeshNode) => entriesOf(node, CellKind.operation, 'vault')
+const idsOf = (node: MeshNode) =>
+  entriesOf(node, CellKind.operation, 'vault') + coreOf(node).partition('')!.table.operationCount
 const eventsOf = (node: MeshNode) => entriesOf(node, CellKind.event, '')
 
 const CLOCKS = [
@@ -226,7 +227,7 @@ t.test(
       })
       await cluster.pass(lifeMs - 2_000)
       const { table } = coreOf(a!.node!).partition('')!
-      isKept = table.findNamespace(CellKind.operation, 'vault')!.entries.has('op-0')
+      isKept = table.operations.find('vault', 'op-0').length > 0
       // One for each start, and that of the other server.
       t.ok(entriesOf(a!.node!, CellKind.clock, '') <= ranMs / lifeMs + 2)
       m!.kill()

@@ -66,9 +66,8 @@ class Virtual {
 
   /** Number of operation ids that use memory. */
   keptIds(): number {
-    return (
-      coreOf(this.node).partition('')!.table.findNamespace(CellKind.operation, 'vault')?.entries.size ?? 0
-    )
+    const { table } = coreOf(this.node).partition('')!
+    return table.operationCount + (table.findNamespace(CellKind.operation, 'vault')?.entries.size ?? 0)
   }
 }
 

@@ -1,5 +1,11 @@
-/** A map that does not keep its values alive: an entry goes when nobody else holds its value any more. */
+/**
+ * A map that keeps only its newest values alive. An older entry goes when nobody else holds its value any more. The
+ * newest are held strongly because following a `WeakRef` costs several times as much as a lookup.
+ */
 export class WeakValues<Value extends object> {
+  private readonly newest = new Map<string, Value>()
+  /** One iterator serves all evictions, since a new one would first skip every deleted slot of the map. */
+  private oldest: Iterator<[string, Value]> | undefined
   private readonly references = new Map<string, WeakRef<Value>>()
   private readonly pinned = new Map<string, Value>()
   private readonly collected = new FinalizationRegistry<string>((key) => {
@@ -7,15 +13,26 @@ export class WeakValues<Value extends object> {
     if (this.references.get(key)?.deref() === undefined) this.references.delete(key)
   })
 
+  constructor(private readonly mostHeld: number) {}
+
   get size(): number {
-    return this.references.size
+    return this.newest.size + this.references.size
   }
 
   get(key: string): Value | undefined {
-    return this.references.get(key)?.deref()
+    return this.newest.get(key) ?? this.references.get(key)?.deref()
   }
 
+  /** Adds a value for a key that has none. */
   set(key: string, value: Value): void {
+    this.newest.set(key, value)
+    if (this.newest.size <= this.mostHeld) return
+    this.oldest ??= this.newest.entries()
+    this.weaken(...(this.oldest.next().value as [string, Value]))
+  }
+
+  private weaken(key: string, value: Value): void {
+    this.newest.delete(key)
     this.references.set(key, new WeakRef(value))
     this.collected.register(value, key)
   }
@@ -32,6 +49,7 @@ export class WeakValues<Value extends object> {
   }
 
   *values(): Iterable<Value> {
+    yield* this.newest.values()
     for (const reference of this.references.values()) {
       const value = reference.deref()
       if (value !== undefined) yield value

@@ -69,6 +69,8 @@ export interface DurableStateOptions {
 export interface DurableStateOwner {
   /** `writer` is the replica whose cell changed, if the change came from a single cell. */
   entryChanged(partition: Partition, entry: EntryRow, writer?: ReplicaState): void
+  /** More than one replica has written the operation id. */
+  operationContested(partition: Partition, storage: string, operationId: string): void
   /** Called when local writes are durable and may be replicated. */
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void
   /** Everything journalled up to this position survives a crash. */
@@ -112,7 +114,11 @@ export class DurableState {
     private readonly environment: Environment,
   ) {
     this.runningTime = new RunningTime(environment.clock)
-    this.partitions = new Partitions((...change) => this.owner?.entryChanged(...change), this.runningTime)
+    this.partitions = new Partitions(
+      (...change) => this.owner?.entryChanged(...change),
+      this.runningTime,
+      (...id) => this.owner?.operationContested(...id),
+    )
     this.checkpoints = new CheckpointLog(this.partitions.definitions, () => this.hasOtherCopy)
     this.committer = new Committer({
       journal: () => this.openJournal,

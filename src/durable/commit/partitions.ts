@@ -38,6 +38,7 @@ export class Partitions {
   constructor(
     private readonly onChange: (partition: Partition, entry: EntryRow, writer?: ReplicaState) => void,
     private readonly runningTime?: { nowMs(): number },
+    private readonly onContested?: (partition: Partition, storage: string, operationId: string) => void,
   ) {}
 
   get shared(): Partition {
@@ -105,6 +106,9 @@ export class Partitions {
         if (this.byName.get(name) === partition) this.onChange(partition, entry, writer)
       },
       this.definitions,
+      (storage, operationId) => {
+        if (this.byName.get(name) === partition) this.onContested?.(partition, storage, operationId)
+      },
     )
     partition.folds.gone = this.gone
     partition.clocks.own = this.runningTime

@@ -50,13 +50,21 @@ export class UnnumberedQueue {
     const { cells, generation } = taken
     let last = this.held.findLast(({ origin }) => origin.partition === partition)
     if (!last?.takes(generation, replica)) {
-      last = new UnnumberedBuffer({ partition, replica, ...this.nextId(), isAdopted: false })
-      this.held.push(last)
+      last = this.addBuffer({ partition, replica, ...this.nextId(), isAdopted: false })
     }
     const { numbered, origin } = last
     const records = cutCells(cells, DELTA_BYTES).map((run) => asRecord(origin, run))
     last.add(generation)
     return { generation, numbered, records }
+  }
+
+  private addBuffer(origin: UnnumberedBuffer['origin']): UnnumberedBuffer {
+    const { partition } = origin
+    const buffer = new UnnumberedBuffer(origin)
+    this.held.push(buffer)
+    partition.isHeld ??= (entry) =>
+      this.held.some((each) => each.origin.partition === partition && each.has(entry))
+    return buffer
   }
 
   /** What an earlier run had journalled without a number; call before any write of this run. */
@@ -72,12 +80,17 @@ export class UnnumberedQueue {
     if (areNumbered(table, id)) return
     // The server may have stopped partway through numbering these writes.
     const isNumbered = numberedPart(table, id)
-    const left = cells.filter((cell) => cell !== mark && !isNumbered(table.entryFor(cell)))
+    const left = cells.filter((cell) => {
+      if (cell === mark) return false
+      const entry = table.entryFor(cell)
+      if (!isNumbered(entry)) return true
+      partition.releaseOperation(entry)
+      return false
+    })
     if (left.length === 0) return
     let held = this.held.findLast(({ origin }) => origin.id === id && origin.partition === partition)
     if (!held) {
-      held = new UnnumberedBuffer({ partition, replica, id, expiresAtMs, isAdopted: true })
-      this.held.push(held)
+      held = this.addBuffer({ partition, replica, id, expiresAtMs, isAdopted: true })
     }
     partition.readoptUnnumbered(left)
     held.add(partition.own.take())

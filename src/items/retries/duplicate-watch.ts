@@ -2,7 +2,6 @@ import { SiloMeshError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { CellKind } from '../../state/model/cell.js'
-import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import {
   type Application,
@@ -56,7 +55,7 @@ export class DuplicateWatch {
   private readonly watched = new Map<string, Watched>()
   private readonly takeBack: TakeBack
   /** The scan of the cells that were replayed from the journal, which `changed` has not seen. */
-  private scan: IterableIterator<[Partition, EntryRow]> | undefined
+  private scan: IterableIterator<OperationPlace | undefined> | undefined
   private pass: IterableIterator<Watched> | undefined
   private timer: Timer | undefined
   private takingBack = 0
@@ -64,7 +63,7 @@ export class DuplicateWatch {
 
   constructor(private readonly ports: DuplicateWatchPorts) {
     this.takeBack = new TakeBack(ports)
-    this.scan = operationEntries([...ports.partitions.values()])
+    this.scan = suspectIds([...ports.partitions.values()])
   }
 
   start(): void {
@@ -76,13 +75,9 @@ export class DuplicateWatch {
     this.timer?.cancel()
   }
 
-  /** An operation cell or a report cell has been merged. */
-  changed(partition: Partition, entry: EntryRow): void {
-    const { own, table } = partition
-    const { kind, name: storage } = table.namespaceOf(entry)
-    const cells = table.cellsOf(entry).length + (own.pendingObject(entry) ? 1 : 0)
-    if (kind === CellKind.operation && cells < 2) return
-    const place = { partition, storage, operationId: table.keyOf(entry) }
+  /** A report cell has been merged, or an operation cell under an id that has another one. */
+  changed(place: OperationPlace): void {
+    const { partition } = place
     const key = keyOf(place)
     if (this.watched.get(key)?.partition === partition) return
     this.watched.set(key, { ...place, sinceMs: this.nowMs(), announced: '', isTakingBack: false })
@@ -120,7 +115,7 @@ export class DuplicateWatch {
     for (let left = limit; this.scan && left > 0; left--) {
       const next = this.scan.next()
       if (next.done) this.scan = undefined
-      else this.changed(...next.value)
+      else if (next.value) this.changed(next.value)
     }
   }
 
@@ -237,11 +232,25 @@ function keyOf({ operationId, partition, storage }: OperationPlace): string {
   return `${partition.name}\n${storage}\n${operationId}`
 }
 
-function* operationEntries(partitions: readonly Partition[]): IterableIterator<[Partition, EntryRow]> {
+/** Yields the ids that have a report or more than one cell, and undefined for each other step of the search. */
+function* suspectIds(partitions: readonly Partition[]): IterableIterator<OperationPlace | undefined> {
   for (const partition of partitions) {
-    for (const { entries, kind } of partition.table.namespaces.values()) {
+    const { table } = partition
+    for (const { entries, kind, name: storage } of table.namespaces.values()) {
       if (kind !== CellKind.operation && kind !== CellKind.duplicate) continue
-      for (const entry of entries.values()) yield [partition, entry]
+      for (const [operationId, entry] of entries) {
+        const isSuspect = kind === CellKind.duplicate || table.operationsOf(entry).length > 0
+        yield isSuspect ? { partition, storage, operationId } : undefined
+      }
+    }
+    for (const chunk of table.operations.allChunks()) {
+      yield undefined
+      for (const { cell } of chunk.hasRivals ? table.operations.cellsOf(chunk) : []) {
+        const { key: operationId, namespace: storage } = cell
+        yield table.operations.find(storage, operationId).length > 1
+          ? { partition, storage, operationId }
+          : undefined
+      }
     }
   }
 }

@@ -10,7 +10,7 @@ import { ReceivedWrite } from '../levels/received-writes.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
-import { entryOf, examine, type Findings, type OperationPlace, twinOf } from './core/applications.js'
+import { examine, type Findings, type OperationPlace, twinOf } from './core/applications.js'
 import { depositOf, type OperationCell, operationToValue } from './core/operation-cell.js'
 
 /** The actor of the ledger line for a deposit that was taken back. */
@@ -109,7 +109,10 @@ export class TakeBack {
 
   /** Returns the write that records how much was taken back. The id keeps its expiry, and stays used. */
   note(place: OperationPlace, cell: OperationCell, takenBack: bigint) {
-    return { entry: entryOf(place, CellKind.operation)!, object: operationToValue({ ...cell, takenBack }) }
+    return {
+      entry: place.partition.table.operationEntry(place.storage, place.operationId),
+      object: operationToValue({ ...cell, takenBack }),
+    }
   }
 
   private itemEntry({ partition, storage }: OperationPlace, item: string): EntryRow | undefined {

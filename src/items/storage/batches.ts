@@ -22,13 +22,13 @@ import type { TransactionPorts } from './item-transaction.js'
 import { operationsOf } from './ledger-recorder.js'
 import { Receipt } from './receipt.js'
 import { Room } from './room.js'
-import type { StorageParts } from './storage-parts.js'
+import type { PartitionParts } from './storage-parts.js'
 
 /** Executes or dry-runs the batches of one storage. */
 export class Batches implements TransactionPorts {
   constructor(
     readonly place: BatchPlace,
-    private readonly parts: StorageParts,
+    private readonly parts: PartitionParts,
     private readonly named: IdempotentCalls,
     private readonly scoped: ScopedWrites,
   ) {}

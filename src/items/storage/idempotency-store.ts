@@ -4,11 +4,12 @@ import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
-import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import type { ObjectValue } from '../../state/model/cell.js'
 import type { Quantity } from '../../state/model/rights.js'
-import type { EntryRow } from '../../state/model/rows.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { operationHash } from '../../state/table/hash.js'
+import type { StoredOperation } from '../../state/table/operation-log.js'
 import { operationFromValue, operationToValue, UNDONE } from '../retries/core/operation-cell.js'
 
 /** Longest operation id. */
@@ -94,24 +95,26 @@ export class IdempotencyStore {
 
   private lookUp(storage: string, operationId: string): Remembered | undefined {
     requireOperationId(operationId)
-    const { table, own } = this.partition
-    const entries = table.findNamespace(CellKind.operation, storage)?.entries
-    // `get` would try the cache of recent keys, which has no use for keys that come once.
-    const entry = entries?.find(operationId, entries.hashOf(operationId))
-    if (entry === undefined) return undefined
-    const pending = own.pendingObject(entry)
-    const found = pending ? { value: pending, position: undefined } : this.remembered(entry)
+    const hash = operationHash(storage, operationId)
+    const pending = this.partition.pendingOperation(storage, operationId, hash)
+    const found = pending
+      ? { value: pending, position: undefined }
+      : this.remembered(this.partition.table.operations.find(storage, operationId, hash))
     return found && found.value[1] !== UNDONE ? found : undefined
   }
 
-  private remembered(entry: EntryRow): Remembered | undefined {
-    const { name: partition, ownReplica, table } = this.partition
+  private remembered(cells: readonly StoredOperation[]): Remembered | undefined {
+    if (cells.length === 0) return undefined
+    const { name: partition, ownReplica } = this.partition
     const values = new Map<string, Remembered>()
-    for (const cell of table.cellsOf(entry)) {
-      if (this.partition.isForgotten(cell)) continue
-      const replica = this.partition.replicaAt(table.replicaOf(cell))
-      const position = { partition, replica, number: table.numberOf(cell) + table.batchRestOf(cell) }
-      values.set(replica, { value: table.objectValue(cell), position })
+    for (const stored of cells) {
+      if (this.partition.hasExpired(stored)) continue
+      const { batchRest, cell } = stored
+      const replica = this.partition.replicaAt(stored.replica)
+      values.set(replica, {
+        value: cell.value,
+        position: { partition, replica, number: cell.number + batchRest },
+      })
     }
     // Prefer the current replica's cell: it may have undone an operation that a former incarnation still records as
     // done.
@@ -130,7 +133,7 @@ export class IdempotencyStore {
   /** Returns the write that records an operation. It belongs in the same batch as the operation. */
   write(call: NamedWrite, withdrawalId: string, amount?: Quantity): OwnWrite {
     const { ownReplica, table } = this.partition
-    const entry = table.entry(table.namespace(CellKind.operation, call.storage), call.operationId)
+    const entry = table.operationEntry(call.storage, call.operationId)
     const object = operationToValue({
       expiresAtMs: this.time.nowMs() + this.retentionMs,
       content: shortened(call.content),

@@ -20,7 +20,7 @@ export interface NamedCall {
 /** Ensures that each operation id on a storage takes effect only once. */
 export class IdempotentCalls {
   /** The operation ids of withdrawals that are waiting for rights, and therefore have no record yet. */
-  private readonly underWay = new Set<string>()
+  private underWay: Set<string> | undefined
 
   constructor(
     private readonly storage: string,
@@ -65,6 +65,7 @@ export class IdempotentCalls {
   /** Reserves the operation id while `work` runs, so that a concurrent call cannot use it. */
   async alone<Result>(call: NamedCall | undefined, work: () => Promise<Result>): Promise<Result> {
     if (call === undefined) return work()
+    this.underWay ??= new Set()
     this.underWay.add(call.operationId)
     try {
       return await work()
@@ -74,7 +75,8 @@ export class IdempotentCalls {
   }
 
   private find({ operationId, content }: NamedCall) {
-    if (this.underWay.has(operationId)) throw new ConflictError(`operation ${operationId} is still under way`)
+    if (this.underWay?.has(operationId))
+      throw new ConflictError(`operation ${operationId} is still under way`)
     return this.log.find({ storage: this.storage, operationId, content })
   }
 

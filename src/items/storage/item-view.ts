@@ -20,9 +20,8 @@ import {
   selectPage,
 } from './item-listing.js'
 import { PageWatch, type WatchOptions } from './page-watch.js'
-import { SearchIndex } from './search-index.js'
 import type { ItemQuantity, QuantityChange } from './storage-host.js'
-import type { StorageParts } from './storage-parts.js'
+import type { PartitionParts } from './storage-parts.js'
 
 /** Which changes to report, and for how long. */
 export interface ChangeOptions extends ItemFilter {
@@ -38,15 +37,14 @@ interface Watcher {
 
 /** The read side of a storage: iteration, filters, sorted pages and change streams. */
 export class ItemView {
-  readonly #parts: StorageParts
+  readonly #parts: PartitionParts
+  readonly #id: string
   /** Streams track item keys rather than rows, because a row may be reused before a slow reader gets to it. */
   readonly #streams = new Set<Watcher>()
-  readonly #search: SearchIndex
-  #hasEnded = false
 
-  constructor(parts: StorageParts) {
+  constructor(parts: PartitionParts, id: string) {
+    this.#id = id
     this.#parts = parts
-    this.#search = new SearchIndex(parts.settings.itemNamespace, parts.partition.definitions.textOf)
   }
 
   /** Whether any change stream is open. */
@@ -136,7 +134,7 @@ export class ItemView {
       const quantity = entries.total(current)
       if (quantity <= 0 || !partition.isShown(current)) continue
       if (isSearch) {
-        const { key, text } = this.#search.of(partition.table, current)
+        const { key, text } = this.#parts.search.of(partition.table, current)
         yield { key, quantity, text }
       } else yield { key: partition.table.keyOf(current), quantity }
     }
@@ -145,27 +143,26 @@ export class ItemView {
   changes({ signal, ...filter }: ChangeOptions): AsyncIterableIterator<QuantityChange> {
     requireKnownOptions('changes', filter, ITEM_FILTER)
     const test = this.#testOf(filter)
-    const { id } = this.#parts
     const read = (item: string): QuantityChange | undefined => {
       if (test?.matches(item) === false) return undefined
       const entry = this.#namespace?.entries.get(item)
-      return jsonSafe({ storage: id, item, quantity: entry === undefined ? 0n : this.visible(entry) })
+      return jsonSafe({ storage: this.#id, item, quantity: entry === undefined ? 0n : this.visible(entry) })
     }
     const stream = new ChangeStream(read, (ended) => this.#unwatch(ended), signal)
     return this.#begin(stream, signal)
   }
 
   #begin<Stream extends Watcher>(stream: Stream, signal: AbortSignal | undefined): Stream {
-    if (this.#hasEnded || signal?.aborted) stream.end()
+    if (this.#parts.hasEnded() || signal?.aborted) stream.end()
     else {
       this.#streams.add(stream)
-      this.#parts.onWatched(true)
+      this.#parts.onWatched(this.#id, true)
     }
     return stream
   }
 
   #unwatch(stream: Watcher): void {
-    if (this.#streams.delete(stream)) this.#parts.onWatched(this.isWatched)
+    if (this.#streams.delete(stream)) this.#parts.onWatched(this.#id, this.isWatched)
   }
 
   changed(entry: EntryRow): void {
@@ -178,7 +175,6 @@ export class ItemView {
   }
 
   end(): void {
-    this.#hasEnded = true
     for (const stream of [...this.#streams]) stream.end()
   }
 
@@ -193,13 +189,13 @@ export class ItemView {
   }
 
   #testOf(filter: ItemFilter): ItemTest | undefined {
-    const { partition, settings, withdrawals } = this.#parts
+    const { partition, search, settings, withdrawals } = this.#parts
     const { textOf } = partition.definitions
-    this.#search.trim(this.#namespace?.entries.size ?? 0)
-    return itemTest(filter, settings.itemNamespace, withdrawals.entries.names, textOf, this.#search)
+    search.trim(partition.table.entryCount)
+    return itemTest(filter, settings.itemNamespace, withdrawals.entries.names, textOf, search)
   }
 
   get #namespace(): Namespace | undefined {
-    return this.#parts.partition.table.findNamespace(CellKind.counter, this.#parts.id)
+    return this.#parts.partition.table.findNamespace(CellKind.counter, this.#id)
   }
 }

@@ -7,9 +7,9 @@ import type { CellTable } from '../../state/table/cell-table.js'
 
 /** The longest search text, and the most of a custom name that is searched. */
 export const MAX_SEARCH_LENGTH = 256
-/** Cached texts that a storage may keep beyond twice its number of kinds. */
+/** Cached texts that a partition may keep beyond twice its number of entries. */
 const SPARE_TEXTS = 1_024
-/** The most cached texts of one storage. Further kinds are searched without the cache. */
+/** The most cached texts of one partition. Further kinds are searched without the cache, and the next search empties it. */
 export const MAX_SEARCH_TEXTS = 262_144
 
 /** Where games keep the name that a player sees: components since 1.20.5, NBT before, and Luanti's metadata. */
@@ -33,7 +33,7 @@ export interface Searchable {
 }
 
 /**
- * Searches a storage's items as a player expects it. Reading a custom name means parsing the item, which is far too
+ * Searches the items of a partition's storages as a player expects it. Reading a custom name means parsing the item, which is far too
  * slow to repeat on every keystroke, so the searchable text of each entry is cached.
  */
 export class SearchIndex {
@@ -75,9 +75,9 @@ export class SearchIndex {
     return searchable
   }
 
-  /** Empties the cache once most of it describes items that have left the storage. */
-  trim(kinds: number): void {
-    if (this.byRow.size > 2 * kinds + SPARE_TEXTS) this.byRow.clear()
+  /** Empties the cache once it is full, or most of it describes items that are gone. */
+  trim(entries: number): void {
+    if (this.byRow.size >= Math.min(MAX_SEARCH_TEXTS, 2 * entries + SPARE_TEXTS)) this.byRow.clear()
   }
 
   private textOf(key: string): string {

@@ -5,11 +5,11 @@ import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { ItemSettings } from './amounts.js'
 import type { IdempotencyStore } from './idempotency-store.js'
 import type { LedgerRecorder } from './ledger-recorder.js'
+import type { SearchIndex } from './search-index.js'
 import type { StorageHost } from './storage-host.js'
 
-/** The dependencies of a storage. */
-export interface StorageParts {
-  readonly id: string
+/** The dependencies that all storages of a partition share. */
+export interface PartitionParts {
   /** The world whose partition holds the storage, or undefined for the shared partition. */
   readonly world: string | undefined
   readonly partition: Partition
@@ -17,6 +17,7 @@ export interface StorageParts {
   readonly withdrawals: WithdrawalDriver
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
+  readonly search: SearchIndex
   /** The present limits of a storage in the same partition. */
   readonly capacityOf: (storage: string) => StorageCapacity | undefined
   /** Records the operations that carry a checkpoint scope. */
@@ -25,9 +26,16 @@ export interface StorageParts {
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
+  /** Whether the node is stopping or has dropped the partition, so that no change stream may open any more. */
+  readonly hasEnded: () => boolean
   /**
    * Called when a change stream opens or closes. The node must keep a watched storage alive, because the application
    * may hold no reference to it.
    */
-  readonly onWatched: (isWatched: boolean) => void
+  readonly onWatched: (storage: string, isWatched: boolean) => void
+}
+
+/** The dependencies of one storage. */
+export interface StorageParts extends PartitionParts {
+  readonly id: string
 }

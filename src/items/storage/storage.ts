@@ -24,7 +24,7 @@ import {
 import { Withdrawal } from '../withdrawals/withdrawal.js'
 import type { MadeWithdrawal, WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { type Amount, countOf } from './amounts.js'
-import { type BatchOptions, type BatchPlace, type BatchWrite, rightsNeeded } from './batch.js'
+import { type BatchOptions, type BatchWrite, rightsNeeded } from './batch.js'
 import { Batches } from './batches.js'
 import { type DrainOptions, type DrainResult, drain } from './drain.js'
 import { IdempotentCalls, type NamedCall, withdrawCall } from './idempotent-calls.js'
@@ -33,12 +33,12 @@ import type { ItemPage, ItemQuery } from './item-listing.js'
 import { ItemLookup } from './item-lookup.js'
 import { ItemTransaction } from './item-transaction.js'
 import { type ChangeOptions, ItemView } from './item-view.js'
-import type { Attribution, LedgerRecorder, Operation } from './ledger-recorder.js'
+import type { Attribution, Operation } from './ledger-recorder.js'
 import type { WatchOptions } from './page-watch.js'
 import { Receipt } from './receipt.js'
 import type { StorageTotals } from './room.js'
 import type { ItemQuantity, QuantityChange, StorageHost } from './storage-host.js'
-import type { StorageParts } from './storage-parts.js'
+import type { PartitionParts, StorageParts } from './storage-parts.js'
 import { readOnce } from './stored-key.js'
 
 /** A named collection of items. All servers that host its partition share it. */
@@ -47,36 +47,64 @@ export class Storage {
   readonly id: string
   /** The world whose partition holds the storage, or undefined for the partition that all servers share. */
   readonly world: string | undefined
-  readonly #partition: Partition
-  readonly #host: StorageHost
-  readonly #withdrawals: WithdrawalDriver
-  readonly #awaitsDisk: boolean
-  readonly #recorder: LedgerRecorder | undefined
-  readonly #view: ItemView
-  readonly #batches: Batches
-  readonly #named: IdempotentCalls
-  readonly #place: BatchPlace
+  // A server has a handle for each of its players' storages, so a handle is small and builds its helpers on first use.
+  readonly #shared: PartitionParts
   readonly #lookup: ItemLookup
-  readonly #scoped: ScopedWrites
-  readonly #parts: StorageParts
+  #madeView: ItemView | undefined
+  #madeBatches: Batches | undefined
+  #madeNamed: IdempotentCalls | undefined
+  #madeScoped: ScopedWrites | undefined
 
   /** @internal */
-  constructor(parts: StorageParts) {
-    const { id, world, partition, host, withdrawals, settings } = parts
+  constructor(id: string, shared: PartitionParts) {
     this.id = id
-    this.world = world
-    this.#parts = parts
-    this.#partition = partition
-    this.#host = host
-    this.#withdrawals = withdrawals
-    this.#awaitsDisk = parts.awaitsDisk
-    this.#recorder = parts.recorder
-    this.#place = { partition, entries: withdrawals.entries, world, storage: id, ...settings }
-    this.#lookup = new ItemLookup(this.#place)
-    this.#view = new ItemView(parts)
-    this.#named = new IdempotentCalls(id, partition, host, withdrawals, parts.operations)
-    this.#scoped = new ScopedWrites(id, partition, parts.checkpoints, host.environment)
-    this.#batches = new Batches(this.#place, parts, this.#named, this.#scoped)
+    this.world = shared.world
+    this.#shared = shared
+    this.#lookup = new ItemLookup(shared, id)
+  }
+
+  get #partition(): Partition {
+    return this.#shared.partition
+  }
+
+  get #host(): StorageHost {
+    return this.#shared.host
+  }
+
+  get #withdrawals(): WithdrawalDriver {
+    return this.#shared.withdrawals
+  }
+
+  get #parts(): StorageParts {
+    return { id: this.id, ...this.#shared }
+  }
+
+  get #view(): ItemView {
+    this.#madeView ??= new ItemView(this.#shared, this.id)
+    return this.#madeView
+  }
+
+  get #batches(): Batches {
+    const { partition, settings, withdrawals, world } = this.#shared
+    this.#madeBatches ??= new Batches(
+      { partition, entries: withdrawals.entries, world, storage: this.id, ...settings },
+      this.#shared,
+      this.#named,
+      this.#scoped,
+    )
+    return this.#madeBatches
+  }
+
+  get #named(): IdempotentCalls {
+    const { host, operations, partition, withdrawals } = this.#shared
+    this.#madeNamed ??= new IdempotentCalls(this.id, partition, host, withdrawals, operations)
+    return this.#madeNamed
+  }
+
+  get #scoped(): ScopedWrites {
+    const { checkpoints, host, partition } = this.#shared
+    this.#madeScoped ??= new ScopedWrites(this.id, partition, checkpoints, host.environment)
+    return this.#madeScoped
   }
 
   /**
@@ -96,7 +124,7 @@ export class Storage {
   }
 
   #depositWith(item: string | ItemKey, amount: Amount, options?: OperationOptions): Receipt {
-    const quantity = countOf(this.#place, item, amount)
+    const quantity = countOf(this.#shared.settings, item, amount)
     if (options) checkOperationOptions('deposit', options)
     this.#requireWritable('deposit', item, quantity, options)
     if (options?.operationId !== undefined) return this.#depositOnce(item, quantity, options)
@@ -131,8 +159,8 @@ export class Storage {
    * @throws what `deposit` throws. Nothing was added.
    */
   insert(given: string | ItemKey, most: Amount, options: OperationOptions = {}): Receipt {
-    const item = readOnce(given, this.#place.itemNamespace)
-    const offered = countOf(this.#place, item, most)
+    const item = readOnce(given, this.#shared.settings.itemNamespace)
+    const offered = countOf(this.#shared.settings, item, most)
     checkOperationOptions('insert', options)
     this.#requireWritable('deposit', item, offered, options)
     const call = this.#callOf('insert', item, offered, options)
@@ -161,7 +189,7 @@ export class Storage {
    */
   async take(item: string | ItemKey, most: Amount, options: BorrowOptions = {}): Promise<Withdrawal> {
     const { limit, operation } = checkBorrowOptions('take', options)
-    const amount = countOf(this.#place, item, most)
+    const amount = countOf(this.#shared.settings, item, most)
     const key = this.#lookup.key(item)
     this.#requireWritable('withdraw', key, amount, operation)
     const call = this.#callOf('take', key, amount, operation)
@@ -171,7 +199,7 @@ export class Storage {
     const withdrawal =
       this.#named.withdrawal(call, amount) ??
       (await this.#withdrawals.acquisitions.acquire(wanted, limit, takeNow))
-    if (this.#awaitsDisk) await whenDurable(withdrawal)
+    if (this.#shared.awaitsDisk) await whenDurable(withdrawal)
     return withdrawal
   }
 
@@ -193,7 +221,7 @@ export class Storage {
    * @throws InvalidArgumentError
    */
   requestRights(item: string | ItemKey, most: Amount): void {
-    const amount = countOf(this.#place, item, most)
+    const amount = countOf(this.#shared.settings, item, most)
     const entry = this.#lookup.find(item)
     if (entry !== undefined && this.#host.isWritable) this.#withdrawals.prefetch(entry, amount)
   }
@@ -266,7 +294,7 @@ export class Storage {
     options: OperationOptions | undefined,
     isPoll: boolean,
   ): Withdrawal | undefined {
-    const quantity = countOf(this.#place, item, amount)
+    const quantity = countOf(this.#shared.settings, item, amount)
     if (options) checkOperationOptions('tryWithdraw', options)
     this.#requireWritable('withdraw', item, quantity, options)
     const operationId = options?.operationId
@@ -309,7 +337,7 @@ export class Storage {
     const { clock } = this.#host.environment
     const { level, timeoutMs, signal, ...checked } = checkWithdrawOptions(options)
     const untilMs = clock.monotonicMs() + timeoutMs
-    const quantity = countOf(this.#place, item, amount)
+    const quantity = countOf(this.#shared.settings, item, amount)
     const key = this.#lookup.key(item)
     let withdrawal: Withdrawal
     try {
@@ -322,10 +350,10 @@ export class Storage {
       withdrawal = await this.#withdrawInMode(key, quantity, { ...checked, timeoutMs, signal })
     } catch (error) {
       if (!checked.simulate)
-        this.#recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
+        this.#shared.recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
       throw error
     }
-    if (this.#awaitsDisk) await whenDurable(withdrawal)
+    if (this.#shared.awaitsDisk) await whenDurable(withdrawal)
     if (level === undefined) return withdrawal
     if (level === 'STRONG' && withdrawal.kind === 'provisional')
       throw new ConflictError(`operation ${options.operationId} was made before, and is not backed`)
@@ -383,14 +411,14 @@ export class Storage {
    * @throws what `withdraw` throws when nothing was taken
    */
   withdrawNow(item: string | ItemKey, amount: Amount, options?: OperationOptions): Withdrawal {
-    const quantity = countOf(this.#place, item, amount)
+    const quantity = countOf(this.#shared.settings, item, amount)
     const taken = this.#tryWithdrawWith(item, quantity, options, false)
     if (taken) return taken
     const key = this.#lookup.key(item)
     try {
       return this.#withdrawAtOnce(key, quantity, withdrawCall(options?.operationId, quantity, key), options)
     } catch (error) {
-      this.#recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
+      this.#shared.recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
       throw error
     }
   }
@@ -415,7 +443,7 @@ export class Storage {
    */
   async borrowingBatch(writes: readonly BatchWrite[], options: BorrowOptions = {}): Promise<Receipt> {
     const receipt = await this.#batches.borrowAndWrite(writes, options)
-    if (this.#awaitsDisk) await whenDurable(receipt)
+    if (this.#shared.awaitsDisk) await whenDurable(receipt)
     return receipt
   }
 
@@ -449,8 +477,8 @@ export class Storage {
     made: MadeWithdrawal | undefined,
     who: Attribution | undefined,
   ): Withdrawal {
-    if (this.#view.isWatched) this.changed(entry)
-    if (this.#recorder) this.#recorder.made(this.#operationOn('withdraw', entry, quantity), who, group, made)
+    if (this.#madeView?.isWatched) this.changed(entry)
+    this.#shared.recorder?.made(this.#operationOn('withdraw', entry, quantity), who, group, made)
     return new Withdrawal(this.#host, group, quantity, made)
   }
 
@@ -546,7 +574,7 @@ export class Storage {
   /** @internal Throws what a write with these options would throw now, whatever its item. */
   requireWritable({ scope }: OperationOptions): void {
     this.#host.requireWritable()
-    if (scope !== undefined) this.#parts.checkpoints.admit(scope)
+    if (scope !== undefined) this.#shared.checkpoints.admit(scope)
   }
 
   /**
@@ -558,7 +586,7 @@ export class Storage {
     timeoutMs: number,
     write: () => void,
   ): Promise<void> {
-    const items = rightsNeeded(this.#place, wanted.writes)
+    const items = rightsNeeded(this.#batches.place, wanted.writes)
     return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, { timeoutMs }, write)
   }
 
@@ -570,18 +598,18 @@ export class Storage {
 
   /** @internal The node saw an entry of this storage change. */
   changed(entry: EntryRow): void {
-    this.#view.changed(entry)
+    this.#madeView?.changed(entry)
   }
 
   /** @internal */
   end(): void {
-    this.#view.end()
+    this.#madeView?.end()
   }
 
   #deposited(entry: EntryRow, quantity: number | bigint, who: Attribution | undefined): Receipt {
-    if (this.#view.isWatched) this.changed(entry)
+    if (this.#madeView?.isWatched) this.changed(entry)
     const group = this.#host.groupOf(this.#partition)
-    if (this.#recorder) this.#recorder.made(this.#operationOn('deposit', entry, quantity), who, group)
+    this.#shared.recorder?.made(this.#operationOn('deposit', entry, quantity), who, group)
     return new Receipt(this.#host, group, quantity)
   }
 
@@ -595,7 +623,7 @@ export class Storage {
     try {
       this.#host.requireWritable()
     } catch (error) {
-      this.#recorder?.refused([this.#operation(type, this.#lookup.key(item), amount)], who, error)
+      this.#shared.recorder?.refused([this.#operation(type, this.#lookup.key(item), amount)], who, error)
       throw error
     }
   }

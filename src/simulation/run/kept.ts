@@ -16,5 +16,9 @@ export function* keptOf(node: MeshNode): Generator<string> {
           yield `${kind === CellKind.event ? 'event' : 'operation'} ${key}`
       }
     }
+    for (const chunk of table.operations.allChunks()) {
+      for (const stored of table.operations.cellsOf(chunk))
+        if (!partition.hasExpired(stored)) yield `operation ${stored.cell.key}`
+    }
   }
 }

@@ -57,7 +57,7 @@ function writeCell(cell: Cell): void {
 /** Operation cells can be as frequent as counters. */
 function writeOperation(cell: ObjectCell): void {
   const { kind, number, namespace, key, value } = cell
-  if (!value.every(isScalar)) {
+  if (!areScalars(value)) {
     writer.encoded(encodeMessage(cellToTuple(cell)))
     return
   }
@@ -75,8 +75,12 @@ function writeOperation(cell: ObjectCell): void {
   }
 }
 
-function isScalar(value: WireValue): boolean {
-  return value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
+function areScalars(values: readonly WireValue[]): boolean {
+  for (const value of values) {
+    if (typeof value === 'number' ? !Number.isFinite(value) : typeof value === 'object' && value !== null)
+      return false
+  }
+  return true
 }
 
 function writeCounter({ kind, number, namespace, key, value }: CounterCell): void {

@@ -3,6 +3,7 @@ import { CellKind, type ObjectValue } from '../model/cell.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
+import { keptUntilMs, type OperationChunk, type StoredOperation } from '../table/operation-log.js'
 
 /**
  * Whether a register has expired. Registers are the only kind that expires by wall time; an expiry of 0 means never.
@@ -20,6 +21,7 @@ export class ExpirySweep {
   readonly waiting = new Map<ReplicaState, number>()
   removed = 0
   private readonly rows: IterableIterator<CellRow>
+  private readonly chunks: IterableIterator<OperationChunk>
 
   /**
    * `wallMs` is the cut-off for registers. It must lie as far in the past as a network partition may last, or an
@@ -30,6 +32,7 @@ export class ExpirySweep {
     private readonly wallMs: number,
   ) {
     this.rows = partition.table.objectCells()
+    this.chunks = partition.table.operations.allChunks()
   }
 
   /** Looks at up to `limit` cells. Returns false when all have been seen. */
@@ -38,7 +41,7 @@ export class ExpirySweep {
     const { table } = partition
     for (let left = limit; left > 0; left--) {
       const next = this.rows.next()
-      if (next.done) return false
+      if (next.done) return this.workOnOperations(left)
       const row = next.value
       const untilMs = table.keepUntilMs(row)
       if (untilMs === 0) continue
@@ -54,9 +57,53 @@ export class ExpirySweep {
     return true
   }
 
+  /** Skips the chunks in which nothing is due, so a pass costs little however many ids there are. */
+  private workOnOperations(limit: number): boolean {
+    const { clocks, stateAt } = this.partition
+    for (let left = limit; left > 0; left--) {
+      const { done, value: chunk } = this.chunks.next()
+      if (done) return false
+      const state = stateAt(chunk.replica)
+      // No later write of a replica has a later running time than an earlier one (see `WriterClocks.timeOf`).
+      if (clocks.isPast(state.replica, chunk.firstNumber, chunk.earliestMs))
+        left -= this.sweepChunk(chunk, state)
+      else this.wait(state, chunk.earliestMs)
+    }
+    return true
+  }
+
+  /** Returns how many cells it has looked at. */
+  private sweepChunk(chunk: OperationChunk, state: ReplicaState): number {
+    const { operations } = this.partition.table
+    let seen = 0
+    chunk.earliestMs = Number.POSITIVE_INFINITY
+    for (const stored of operations.cellsOf(chunk)) {
+      seen += 1
+      const untilMs = keptUntilMs(stored.cell)
+      const isPast = this.isOperationPast(stored)
+      if (isPast && this.isWholeIdPast(stored)) {
+        operations.remove(stored)
+        this.removed += 1
+        continue
+      }
+      if (!isPast) this.wait(state, untilMs)
+      chunk.earliestMs = Math.min(chunk.earliestMs, untilMs)
+    }
+    return seen
+  }
+
+  private isOperationPast({ cell, replica }: StoredOperation): boolean {
+    return this.partition.clocks.isPast(this.partition.replicaAt(replica), cell.number, keptUntilMs(cell))
+  }
+
+  private isWholeIdPast({ cell: { key, namespace } }: StoredOperation): boolean {
+    const { partition } = this
+    if (partition.pendingOperation(namespace, key)) return false
+    return partition.table.operations.find(namespace, key).every((stored) => this.isOperationPast(stored))
+  }
+
   private wait(state: ReplicaState, untilMs: number): void {
-    const earliest = this.waiting.get(state)
-    if (earliest === undefined || untilMs < earliest) this.waiting.set(state, untilMs)
+    if (untilMs < (this.waiting.get(state) ?? Number.POSITIVE_INFINITY)) this.waiting.set(state, untilMs)
   }
 
   private isPast(row: CellRow, isWall: boolean): boolean {
@@ -85,5 +132,8 @@ export function earliestStampMs(partition: Partition, replica: ReplicaId): numbe
     if (isCounted && partition.replicaAt(table.replicaOf(row)) === replica)
       earliest = Math.min(earliest, stampMs)
   }
+  const state = partition.replica(replica)
+  for (const { cell } of state ? table.operations.after(state.index, 0) : [])
+    if (cell.value[0] !== 0) earliest = Math.min(earliest, cell.value[0])
   return earliest
 }

@@ -2,11 +2,12 @@ import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../bas
 import { CellKind, type ObjectValue } from '../model/cell.js'
 import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
-import type { CellRow, EntryRow } from '../model/rows.js'
+import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { isAmong } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { provisionalToValue, readProvisional } from '../partition/provisional.js'
 import type { ReplicaState } from '../partition/replica-state.js'
+import type { StoredOperation } from '../table/operation-log.js'
 import { isExpired } from './expiry.js'
 import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 
@@ -37,7 +38,7 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
 export class FoldWriter {
   /** The sequence number at which this replica's cells include everything folded. Undefined while work remains. */
   doneAt: number | undefined
-  private pass: IterableIterator<CellRow> | undefined
+  private pass: IterableIterator<CellRow | StoredOperation> | undefined
   private found = 0
   private replica: ReplicaId | undefined
   /**
@@ -101,7 +102,8 @@ export class FoldWriter {
         this.found = 0
         return
       }
-      if (this.take(next.value, nowMs)) this.found += 1
+      const { value: cell } = next
+      if (typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell)) this.found += 1
     }
   }
 
@@ -155,11 +157,19 @@ export class FoldWriter {
     this.found = 0
   }
 
-  /** Yields the rows that may need work. Cells that arrive during the scan are queued in `foldWork`. */
-  private *rows(): IterableIterator<CellRow> {
+  /** Yields the rows and operation cells that may need work. Cells that arrive during the scan are queued in `foldWork`. */
+  private *rows(): IterableIterator<CellRow | StoredOperation> {
     const { table, ownReplica } = this.partition
     const isTaken = ({ coveredBy }: ReplicaState) => coveredBy.some(({ by }) => by === ownReplica)
-    yield* rowsOf(this.partition, this.partition.replicas().filter(isTaken))
+    const taken = this.partition.replicas().filter(isTaken)
+    yield* rowsOf(this.partition, taken)
+    for (const state of taken) {
+      for (const stored of table.operations.after(state.index, 0)) {
+        // The index of a replica that was dropped meanwhile may belong to another one by now.
+        if (this.partition.replica(state.replica) !== state) break
+        yield stored
+      }
+    }
     for (const row of table.counters.rowsWithGrants()) {
       if (ownReplica.folds.length > 0 || table.replicaOf(row) === ownReplica.index) yield row
     }
@@ -184,6 +194,24 @@ export class FoldWriter {
     return true
   }
 
+  /** Copies an operation cell, unless this replica has its own under the id. Returns whether it did. */
+  private takeOperation(stored: StoredOperation): boolean {
+    const { partition } = this
+    const { own, ownReplica, table } = partition
+    const { key, namespace, value } = stored.cell
+    if (partition.hasExpired(stored) || partition.pendingOperation(namespace, key)) return false
+    if (table.operations.find(namespace, key).some(({ replica }) => replica === ownReplica.index))
+      return false
+    own.setObject(table.operationEntry(namespace, key), this.inOwnTime(value, stored.replica))
+    return true
+  }
+
+  /** Converts the expiry of a former replica's value to this replica's running time. */
+  private inOwnTime([stampMs, ...rest]: ObjectValue, writer: ReplicaIndex): ObjectValue {
+    const { partition } = this
+    return [stampMs === 0 ? 0 : partition.inOwnTime(stampMs, partition.replicaAt(writer)), ...rest]
+  }
+
   private touch(entry: EntryRow): boolean {
     if (!this.partition.folds.isUnfinished(entry)) return false
     this.partition.own.touch(entry)
@@ -200,10 +228,7 @@ export class FoldWriter {
     const former = table.objectValue(row)
     if (kind === CellKind.register)
       return present === undefined || isLater(former, present) ? former : undefined
-    if (present !== undefined) return undefined
-    const [stampMs, ...rest] = former
-    const writer = this.partition.replicaAt(table.replicaOf(row))
-    return [stampMs === 0 ? 0 : this.partition.inOwnTime(stampMs, writer), ...rest]
+    return present === undefined ? this.inOwnTime(former, table.replicaOf(row)) : undefined
   }
 
   /**

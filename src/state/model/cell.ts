@@ -103,6 +103,10 @@ export function isCounterCell(cell: Cell): cell is CounterCell {
   return cell.kind === CellKind.counter
 }
 
+export function isOperationCell(cell: Cell): cell is ObjectCell & { readonly kind: 5 } {
+  return cell.kind === CellKind.operation
+}
+
 /**
  * Everything that one replica wrote with numbers in (from, to], without the cells that it has overwritten since.
  * `horizon` is the highest number that the sender knew when it made the delta. Cells overwritten by writes in (to,

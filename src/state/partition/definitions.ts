@@ -1,7 +1,7 @@
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { definitionHash, LARGE_KEY_ENDING } from '../../base/model/items/large-item.js'
 import { encodeDefinition } from '../codec/definition-codec.js'
-import type { KeyFollower } from '../table/entry-index.js'
+import type { KeyFollower } from '../table/cell-table.js'
 
 /**
  * The most bytes of local definitions that may await the journal before writes are briefly refused. They must fit

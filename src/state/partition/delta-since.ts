@@ -18,7 +18,7 @@ export interface DeltaRequest {
  */
 export function deltaSince(
   table: CellTable,
-  { horizon, known, log, replica }: ReplicaState,
+  { horizon, index, known, log, replica }: ReplicaState,
   { from, maxBytes, partition, repair }: DeltaRequest,
 ): Delta | undefined {
   if (known <= from) return undefined
@@ -28,23 +28,39 @@ export function deltaSince(
   let to = known
   let last = from
   let batchEnd = 0
-  log.forEachAfter(from, (number, row) => {
-    if (number > batchEnd && cells.length > 0 && (bytes >= maxBytes || cells.length >= DELTA_CELLS)) {
-      to = Math.max(last, batchEnd)
-      return false
-    }
+  /** Returns false if the delta ends before this number. */
+  const admits = (number: number): boolean => {
     assertInvariant(number <= known, 'D1', 'a replica holds a write above its last number')
-    const cell = table.export(row)
+    if (number <= batchEnd || cells.length === 0 || (bytes < maxBytes && cells.length < DELTA_CELLS))
+      return true
+    to = Math.max(last, batchEnd)
+    return false
+  }
+  const add = (cell: Cell, batchRest: number): void => {
     bytes += cellBytes(cell)
     cells.push(cell)
-    last = number
-    const rest = table.batchRestOf(row)
-    if (rest > 0 && number > batchEnd) {
-      batchEnd = number + rest
-      batches.push([number, batchEnd])
+    last = cell.number
+    if (batchRest === 0 || last <= batchEnd) return
+    batchEnd = last + batchRest
+    batches.push([last, batchEnd])
+  }
+  // Rows and operation cells are stored apart, each in the order of their numbers, and are merged here.
+  const operations = table.operations.after(index, from)
+  let next = operations.next().value
+  const addsOperationsBelow = (number: number): boolean => {
+    for (; next && next.cell.number < number; next = operations.next().value) {
+      if (!admits(next.cell.number)) return false
+      add(next.cell, next.batchRest)
     }
     return true
+  }
+  let hasRoom = true
+  log.forEachAfter(from, (number, row) => {
+    hasRoom = addsOperationsBelow(number) && admits(number)
+    if (hasRoom) add(table.export(row), table.batchRestOf(row))
+    return hasRoom
   })
+  if (hasRoom) addsOperationsBelow(Number.POSITIVE_INFINITY)
   const delta = { partition, replica, from, to, horizon: Math.max(horizon, known), repair, cells }
   return batches.length > 0 ? { ...delta, batches } : delta
 }

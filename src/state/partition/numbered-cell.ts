@@ -83,6 +83,10 @@ function numberedObject(table: CellTable, folds: FoldIndex, change: OwnChange, n
  * Returns until when the entry's local and folded values must be kept: 0 means for ever, and -1 that there are none.
  */
 function keepAtLeast(table: CellTable, folds: FoldIndex, entry: EntryRow, kind: number): number {
+  if (kind === CellKind.operation) {
+    const own = table.operationsOf(entry).find(({ replica }) => replica === folds.self!.index)
+    return own ? (own.cell.keepUntilMs ?? own.cell.value[0]) : -1
+  }
   let keep = -1
   for (const row of table.cellsOf(entry)) {
     // Former replicas count another running time; only registers count in wall time.

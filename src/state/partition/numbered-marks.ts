@@ -1,5 +1,5 @@
 import { CellKind } from '../model/cell.js'
-import type { CellRow, EntryRow } from '../model/rows.js'
+import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 
 /**
@@ -22,10 +22,15 @@ export function areNumbered(table: CellTable, id: string): boolean {
 export function numberedPart(table: CellTable, id: string): (entry: EntryRow) => boolean {
   const marks = marksOf(table, CellKind.numberedFrom, id)
   return (entry) =>
-    marks.some((mark) => {
-      const cell = table.findCell(entry, table.replicaOf(mark))
-      return cell >= 0 && table.numberOf(cell) > table.numberOf(mark)
-    })
+    marks.some((mark) => numberOfCell(table, entry, table.replicaOf(mark)) > table.numberOf(mark))
+}
+
+/** Returns the sequence number of a replica's cell under an entry, or 0 if it has none. */
+function numberOfCell(table: CellTable, entry: EntryRow, replica: ReplicaIndex): number {
+  if (table.namespaceOf(entry).kind === CellKind.operation)
+    return table.operationsOf(entry).find((stored) => stored.replica === replica)?.cell.number ?? 0
+  const cell = table.findCell(entry, replica)
+  return cell < 0 ? 0 : table.numberOf(cell)
 }
 
 function marksOf(table: CellTable, kind: number, id: string): readonly CellRow[] {

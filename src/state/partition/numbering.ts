@@ -4,12 +4,14 @@ import { type BatchSpan, type Cell, CellKind, type CounterValue, type Delta } fr
 import { MAX_DELTA_CELLS, MAX_SPAN_CELLS } from '../model/limits.js'
 import { addGrants } from '../model/rights.js'
 import type { CellTable } from '../table/cell-table.js'
+import { lookAheadOfChanges, RUN_CELLS } from '../table/look-ahead.js'
 import { emptyChange, type Generation, type OwnChange } from './own-writes.js'
 
 /** The cell count at which a delta is cut. It leaves room below the hard limit for a batch that runs past it. */
 export const DELTA_CELLS = MAX_DELTA_CELLS - MAX_SPAN_CELLS
 
 export interface NumberingOptions {
+  readonly table: CellTable
   readonly partition: string
   readonly replica: ReplicaId
   /** The last sequence number that the replica has assigned. */
@@ -26,7 +28,7 @@ export interface NumberingOptions {
  */
 export function numberGeneration(
   generation: Generation,
-  { partition, replica, after, maxBytes, cellOf }: NumberingOptions,
+  { table, partition, replica, after, maxBytes, cellOf }: NumberingOptions,
 ): { deltas: Delta[]; changes: readonly OwnChange[] } {
   const changes = numberingOrder(generation)
   const deltas: Delta[] = []
@@ -40,6 +42,7 @@ export function numberGeneration(
   /** The last number of the newest batch. */
   let batchEnd = 0
   for (let position = 0; position < changes.length; position++) {
+    if (position % RUN_CELLS === 0) lookAheadOfChanges(table, changes, position)
     const change = changes[position]!
     const { span } = change
     if (number >= batchEnd && (bytes >= maxBytes || cells.length >= DELTA_CELLS)) {

@@ -226,7 +226,7 @@ export class OwnWrites {
     for (const write of writes) bytes += additionBytes(write)
     const most = writes.length * MAX_COUNTER_BYTES + bytes
     assertInvariant(most <= MAX_SPAN_BYTES, 'D4', 'a batch larger than a message may be')
-    const entries = new Set(writes.map(({ entry }) => entry))
+    const entries = writes.map(({ entry }) => entry)
     if (!this.roomFor(entries, bytes)) this.seal()
     this.joinSpan(entries)
     for (const write of writes) this.write(write)
@@ -246,7 +246,7 @@ export class OwnWrites {
    * and stay in one, which the committer takes as a whole.
    */
   readopt(entries: readonly EntryRow[], cells: readonly Cell[]): void {
-    this.joinSpan(new Set(entries))
+    this.joinSpan(entries)
     for (const [position, cell] of cells.entries()) {
       const entry = entries[position]!
       if (!isCounterCell(cell)) {
@@ -283,34 +283,33 @@ export class OwnWrites {
     }
   }
 
-  /** Brings the open changes of all entries into one span. */
-  private joinSpan(entries: ReadonlySet<EntryRow>): void {
-    if (entries.size < 2) return
+  /** Brings the open changes of all entries, which may repeat, into one span. */
+  private joinSpan(entries: readonly EntryRow[]): void {
+    if (entries.every((entry) => entry === entries[0])) return
     const span: ChangeSpan = { members: [], bytes: 0 }
     for (const entry of entries) {
       const change = this.changeOf(entry)
       if (change.span === span) continue
-      const joined = change.span ?? { members: [change], bytes: changeBytes(change) }
-      for (const member of joined.members) {
+      span.bytes += change.span?.bytes ?? changeBytes(change)
+      for (const member of change.span?.members ?? [change]) {
         member.span = span
         span.members.push(member)
       }
-      span.bytes += joined.bytes
     }
   }
 
   /** Whether the open generation has room for these entries' changes as one span, plus `bytes`. */
-  private roomFor(entries: ReadonlySet<EntryRow>, bytes: number): boolean {
+  private roomFor(entries: readonly EntryRow[], bytes: number): boolean {
     if (this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) return false
-    const spans = new Set<ChangeSpan>()
+    const spans: ChangeSpan[] = []
     let fresh = 0
     let sum = bytes
     for (const entry of entries) {
       const slot = this.table.openSlot.get(entry)
       const change = slot >= 0 ? this.open[slot]! : undefined
       if (!change) fresh += 1
-      if (change?.span) spans.add(change.span)
-      else sum += changeBytes(change)
+      if (!change?.span) sum += changeBytes(change)
+      else if (!spans.includes(change.span)) spans.push(change.span)
     }
     for (const span of spans) sum += span.bytes
     return this.open.length + fresh <= MAX_GENERATION_CHANGES && sum <= MAX_SPAN_BYTES

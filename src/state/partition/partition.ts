@@ -19,12 +19,17 @@ import {
   CellKind,
   type Delta,
   isCounterCell,
+  isOperationCell,
   type ObjectCell,
+  type ObjectValue,
 } from '../model/cell.js'
 import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { haveSameValue } from '../model/same-cell.js'
 import { CellTable } from '../table/cell-table.js'
+import { operationHash } from '../table/hash.js'
+import { lookAheadOfCells, lookAheadOfChanges, RUN_CELLS } from '../table/look-ahead.js'
+import type { StoredOperation } from '../table/operation-log.js'
 import { CellWatchers } from './cell-watchers.js'
 import { CellZeroing } from './cell-zeroing.js'
 import { CounterWrites } from './counter-writes.js'
@@ -91,6 +96,8 @@ export class Partition {
   writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // This server's replicas that another process may still write.
   /** Returns the replica of another process that may still number the unnumbered local write of this entry. */
   leftTo: ((entry: EntryRow) => ReplicaId | undefined) | undefined
+  /** Whether the entry has a local write that is journalled and still waits for its sequence number. */
+  isHeld: ((entry: EntryRow) => boolean) | undefined
   private flying: Generation | undefined
   takes: 'everything' | 'merges' | 'nothing' = 'everything' // Restricted while the partition is being dropped.
   divergences = 0 // Counts merges that saw one dot with two values, which always indicates a fault.
@@ -100,6 +107,8 @@ export class Partition {
     readonly onChange: ChangeListener = () => undefined,
     /** The texts of large items, which all partitions of a server share. */
     readonly definitions = new Definitions(),
+    /** Called when a merge brings an operation id that another replica, or a pending local write, has too. */
+    private readonly onContested: (storage: string, operationId: string) => void = () => undefined,
   ) {
     this.table.followers.set(CellKind.counter, definitions)
   }
@@ -154,16 +163,33 @@ export class Partition {
     if (delta.from > state.known) return 'gap'
     if (delta.to <= state.known && !delta.repair) return 'known'
     const restAt = batchRests(delta.batches)
-    for (const cell of delta.cells) {
+    const { cells } = delta
+    let hashes: number[] = []
+    for (let position = 0; position < cells.length; position++) {
+      if (position % RUN_CELLS === 0) hashes = lookAheadOfCells(this.table, cells, position)
+      const cell = cells[position]!
       // Seen before; if it is not here any more it has expired, and must not come back.
       if (cell.number <= state.known && (!delta.repair || this.hasForgotten(state, cell))) continue
-      const entry = this.table.entryFor(cell)
-      if (this.apply(state, entry, cell, restAt(cell.number))) this.onChange(entry, state)
+      const hash = hashes[position % RUN_CELLS]!
+      if (isOperationCell(cell)) this.mergeOperation(state, cell, restAt(cell.number), hash)
+      else {
+        const entry = this.table.entryFor(cell, hash)
+        if (this.apply(state, entry, cell, restAt(cell.number))) this.onChange(entry, state)
+      }
     }
     this.advance(state, delta)
     this.states.dropReleased()
     if (state.removedTo < state.sweptTo) this.swept.remove(SWEPT_AT_ONCE)
     return 'applied'
+  }
+
+  private mergeOperation(state: ReplicaState, cell: ObjectCell, batchRest: number, hash: number): void {
+    // No checksum covers operation cells, so a repair has nothing to mend in them.
+    if (cell.number <= state.known) return
+    const { key, namespace } = cell
+    state.agreedAt = 0
+    const hasRival = this.table.operations.set(state.index, cell, batchRest, hash)
+    if (hasRival || this.pendingOperation(namespace, key, hash)) this.onContested(namespace, key)
   }
 
   /**
@@ -209,6 +235,7 @@ export class Partition {
     const generation = unnumbered ?? this.own.takeToNumber()
     const { replica, known } = this.ownReplica
     const { deltas, changes } = numberGeneration(generation, {
+      table: this.table,
       partition: this.name,
       replica,
       after: known,
@@ -223,17 +250,23 @@ export class Partition {
   completeFlush(flush: PreparedFlush): void {
     assertInvariant(this.flying === flush.generation, 'J1', 'an unknown flush was completed')
     const self = this.ownReplica
+    const { table } = this
     let position = 0
     for (const delta of flush.deltas) {
       const restAt = batchRests(delta.batches)
       for (const cell of delta.cells) {
+        if (position % RUN_CELLS === 0) lookAheadOfChanges(table, flush.changes, position)
         const change = flush.changes[position++]!
-        this.apply(self, change.entry, cell, restAt(cell.number), change)
+        const rest = restAt(cell.number)
+        if (isOperationCell(cell))
+          table.operations.set(self.index, cell, rest, table.entryHashOf(change.entry))
+        else this.apply(self, change.entry, cell, rest, change)
       }
       assertInvariant(delta.to >= self.known, 'V1', `a flush ends at ${delta.to}, below ${self.known}`)
       this.advance(self, delta)
     }
     this.own.merged(flush.generation)
+    for (const { entry, object } of flush.generation) if (object) this.releaseOperation(entry)
     this.flying = undefined
     this.states.dropReleased()
     if (self.removedTo < self.sweptTo) this.swept.remove(SWEPT_AT_ONCE)
@@ -260,7 +293,15 @@ export class Partition {
     for (const { entry } of generation) {
       const { kind } = this.table.namespaceOf(entry)
       if (kind === CellKind.counter || kind === CellKind.provisional) this.onChange(entry)
+      this.releaseOperation(entry)
     }
+  }
+
+  /** Removes the entry of an operation id, unless a local write still refers to it. Other entries stay. */
+  releaseOperation(entry: EntryRow): void {
+    const { own, table } = this
+    if (table.namespaceOf(entry).kind !== CellKind.operation) return
+    if (!own.pendingObject(entry) && !this.isHeld?.(entry)) table.removeEntry(entry)
   }
 
   /** Restores, after a restart, the writes that an earlier run journalled without sequence numbers. */
@@ -287,6 +328,17 @@ export class Partition {
     const stampMs = this.table.expiresAtMs(row)
     const { replica } = this.stateAt(this.table.replicaOf(row))
     return stampMs !== 0 && this.clocks.isPast(replica, this.table.numberOf(row), stampMs)
+  }
+
+  /** Returns the local write of an operation id that is on its way to the journal. */
+  pendingOperation(storage: string, id: string, hash = operationHash(storage, id)): ObjectValue | undefined {
+    const entry = this.table.findByHash(hash, CellKind.operation, storage, id)
+    return entry === undefined ? undefined : this.own.pendingObject(entry)
+  }
+
+  /** Like `isForgotten`, for an operation cell. */
+  hasExpired({ cell: { number, value }, replica }: StoredOperation): boolean {
+    return value[0] !== 0 && this.clocks.isPast(this.replicaAt(replica), number, value[0])
   }
 
   /** Converts an expiry from `writer`'s running time to this server's, erring on the late side. */
@@ -323,6 +375,7 @@ export class Partition {
     const { table } = this
     const state = this.ownReplica
     for (const cell of delta.cells) {
+      if (isOperationCell(cell)) continue
       const entry = table.entryFor(cell)
       const row = table.findRowFor(entry, state.index, cell)
       if (row < 0 || table.numberOf(row) !== cell.number) continue

@@ -107,6 +107,11 @@ export class Replicas {
       state.log.forEachAfter(0, (_, row) => rows.push(row) < left)
       left -= rows.length
       for (const row of rows) removeRow(state, row)
+      for (const stored of this.table.operations.after(state.index, 0)) {
+        if (left <= 0) break
+        this.table.operations.remove(stored)
+        left -= 1
+      }
       if (left <= 0) break
       this.leaving.shift()
       this.places[state.index] = undefined

@@ -15,17 +15,23 @@ import {
 import { Float64Column, Int32Column, Quantities } from './column.js'
 import { CounterCells } from './counter-cells.js'
 import { grantedToSelf, ownDurableRights } from './durable-rights.js'
-import { EntryIndex, type EntryRows, type KeyFollower } from './entry-index.js'
+import { EntryIndex, type EntryRows } from './entry-index.js'
 import { FreeRows } from './free-rows.js'
 import { itemKeyOf, markedAsPage, PageRows, pageKey, pageOf, withoutMark } from './grant-pages.js'
-import { hashObject } from './hash.js'
+import { entryHashFor, hashObject } from './hash.js'
+import { HashSlots, NO_SLOT } from './hash-slots.js'
+import { KeyColumn } from './key-column.js'
 import type { Namespace } from './namespace.js'
-import { OperationCells } from './operation-cells.js'
-import { RecentBudget } from './recent-keys.js'
+import { OperationLog, type StoredOperation } from './operation-log.js'
 import { GoneRows, RowBlock } from './row-block.js'
 import { SparseColumn } from './sparse-column.js'
-import { TextColumn } from './text-column.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
+
+/** Observes the keys that are added to and removed from the namespaces of one kind. */
+export interface KeyFollower {
+  added(key: string): void
+  removed(key: string): void
+}
 
 const NONE = -1
 /** Cells whose rights are counted in about two milliseconds. */
@@ -52,11 +58,12 @@ export class CellTable implements EntryRows {
   /** By kind and name. Joining the two into one key would build and hash a string for every cell. */
   private readonly byKind: (Map<string, Namespace> | undefined)[] = []
   private lastNamespace: Namespace | undefined
-  private readonly recentKeys = new RecentBudget()
+  /** The entries of all namespaces, by the hash of kind, namespace and key. */
+  readonly slots = new HashSlots()
   readonly followers = new Map<number, KeyFollower>() // By kind. Set before the first entry.
   /** The entry fields that a write touches, packed two entries to a cache line. */
   private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)
-  private readonly entryKey = new TextColumn(this.entries.float64(0))
+  private readonly entryKey = new KeyColumn(this.entries.float64(0))
   private readonly entryTotal = new Quantities(this.entries.float64(8))
   private readonly entryHash = this.entries.int32(16)
   private readonly entryHead = this.entries.int32<CellRow>(20)
@@ -75,8 +82,9 @@ export class CellTable implements EntryRows {
   readonly cellEntry = this.cells.int32<EntryRow>(16)
   private readonly cellNext = this.cells.int32<CellRow>(20)
   private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
-  private readonly operations = new OperationCells()
-  /** The values of all other cells that are no counters. */
+  /** Operation cells have no rows. An id has an entry only while a local write of it is on its way to the journal. */
+  readonly operations = new OperationLog(this)
+  /** The values of the rows that are no counters. */
   private readonly objects = new Map<CellRow, ObjectValue>()
   /** Retention times, for the cells that must be kept beyond their value's expiry. */
   private readonly keepUntil = new Map<CellRow, number>()
@@ -105,31 +113,77 @@ export class CellTable implements EntryRows {
 
   private addNamespace(kind: number, given: string): Namespace {
     // A decoded name may be a slice of its whole message, which it would keep alive.
-    const name = Buffer.from(given).toString()
-    const entries = new EntryIndex(this, hashString(kind, name), this.recentKeys, this.followers.get(kind))
-    const namespace = { kind, name, index: this.namespaces.length, entries, totalItems: 0, totalKinds: 0 }
+    const name = this.findNamespace(CellKind.counter, given)?.name ?? Buffer.from(given).toString()
+    const index = this.namespaces.length
+    const entries = new EntryIndex(this, index)
+    const namespace = {
+      kind,
+      name,
+      index,
+      seed: hashString(kind, name),
+      entries,
+      ofOperations: undefined,
+      totalItems: 0,
+      totalKinds: 0,
+    }
     this.namespaces.push(namespace)
     this.byKind[kind] ??= new Map()
     this.byKind[kind].set(name, namespace)
     return namespace
   }
 
-  /** The entry for a key, made when absent. */
-  entry(namespace: Namespace, key: string): EntryRow {
-    const hash = namespace.entries.hashOf(key)
-    const known = namespace.entries.find(key, hash)
-    if (known !== undefined) return known
-    const entry = this.freeEntries.take() ?? this.pushEntry()
-    this.entryKey.set(entry, key)
-    this.entryNamespace.set(entry, namespace.index)
-    this.entryHash.set(entry, hash)
-    namespace.entries.add(entry, hash, key)
-    return entry
+  find(namespace: Namespace, key: string): EntryRow | undefined {
+    return this.findByHash(hashString(namespace.seed, key), namespace.kind, namespace.name, key)
   }
 
-  /** The entry that a cell belongs to, made when absent. */
-  entryFor(cell: Cell): EntryRow {
-    return this.entry(this.namespace(cell.kind, cell.namespace), itemKeyOf(cell))
+  findIn(namespace: number, key: string): EntryRow | undefined {
+    return this.find(this.namespaces[namespace]!, key)
+  }
+
+  /** `hash` is that of the other three arguments (see `entryHashFor`). */
+  findByHash(hash: number, kind: number, name: string, key: string): EntryRow | undefined {
+    const { slots } = this
+    for (let slot = slots.first(hash); slot !== NO_SLOT; slot = slots.next(hash, slot)) {
+      const entry = slots.valueAt(hash, slot) as EntryRow
+      const namespace = this.namespaceOf(entry)
+      if (namespace.name !== name || namespace.kind !== kind || !this.entryKey.equals(entry, key)) continue
+      this.lastNamespace = namespace
+      return entry
+    }
+    return undefined
+  }
+
+  /** The entry for a key, made when absent. */
+  entry(namespace: Namespace, key: string): EntryRow {
+    const hash = hashString(namespace.seed, key)
+    return this.findByHash(hash, namespace.kind, namespace.name, key) ?? this.addEntry(namespace, key, hash)
+  }
+
+  /** The entry that a cell belongs to, made when absent. `hash` is the entry's, if the caller has it. */
+  entryFor(cell: Cell, hash = entryHashFor(cell)): EntryRow {
+    const { kind, namespace } = cell
+    const key = itemKeyOf(cell)
+    return (
+      this.findByHash(hash, kind, namespace, key) ?? this.addEntry(this.namespace(kind, namespace), key, hash)
+    )
+  }
+
+  /** Returns the entry under which an operation id is written. The caller must write it in this turn. */
+  operationEntry(storage: string, id: string): EntryRow {
+    const items = this.namespace(CellKind.counter, storage)
+    items.ofOperations ??= this.namespace(CellKind.operation, storage)
+    return this.entry(items.ofOperations, id)
+  }
+
+  private addEntry({ entries, index, kind }: Namespace, key: string, hash: number): EntryRow {
+    const entry = this.freeEntries.take() ?? this.pushEntry()
+    this.entryKey.set(entry, key, kind === CellKind.counter)
+    this.entryNamespace.set(entry, index)
+    this.entryHash.set(entry, hash)
+    this.slots.add(hash, entry)
+    entries.add(entry)
+    this.followers.get(kind)?.added(key)
+    return entry
   }
 
   private pushEntry(): EntryRow {
@@ -149,12 +203,25 @@ export class CellTable implements EntryRows {
     return this.entryKey.get(entry)
   }
 
-  entryHasKey(entry: EntryRow, key: string): boolean {
-    return this.entryKey.equals(entry, key)
-  }
-
   entryHashOf(entry: EntryRow): number {
     return this.entryHash.get(entry)
+  }
+
+  /** Reads an entry's fields, to bring them into the processor's cache (see look-ahead.ts). */
+  touchEntry(entry: EntryRow): number {
+    return this.entryHash.get(entry) + this.elsewhereColumn.get(entry)
+  }
+
+  /** Like `touchEntry`, for the cell that a search of the entry meets first. */
+  touchFirstCell(entry: EntryRow): number {
+    const cell = this.entryHead.get(entry)
+    if (cell === NO_CELL) return 0
+    return (
+      this.cellNumber.get(cell) +
+      this.cellNext.get(cell) +
+      this.cellReplica.get(cell) +
+      this.counters.touch(cell)
+    )
   }
 
   /** A counter entry's visible quantity: a number when safe, else a bigint; may be negative. */
@@ -268,6 +335,14 @@ export class CellTable implements EntryRows {
     return row
   }
 
+  /** Returns the stored cells under the operation id that the entry stands for. */
+  operationsOf(entry: EntryRow): readonly StoredOperation[] {
+    const hash = this.entryHash.get(entry)
+    // Nearly every id is new, and then its key need not be decoded.
+    if (this.operations.slots.first(hash) === NO_SLOT) return []
+    return this.operations.find(this.namespaceOf(entry).name, this.keyOf(entry), hash)
+  }
+
   cellsOf(entry: EntryRow): CellRow[] {
     const all: CellRow[] = []
     for (let row = this.entryHead.get(entry); row !== NO_CELL; row = this.cellNext.get(row)) all.push(row)
@@ -323,7 +398,7 @@ export class CellTable implements EntryRows {
       this.cellNext.set(before, next)
     }
     if (!this.wide.isEmpty) this.wide.unlinked(entry, this.cellReplica.get(cell), cell, [before, next])
-    if (!this.operations.delete(cell) && !this.objects.delete(cell)) this.counters.clear(cell)
+    if (!this.objects.delete(cell)) this.counters.clear(cell)
     this.keepUntil.delete(cell)
     this.batchRest.set(cell, 0)
     this.pages.delete(cell)
@@ -339,7 +414,10 @@ export class CellTable implements EntryRows {
   }
 
   removeEntry(entry: EntryRow): void {
-    this.namespaceOf(entry).entries.remove(entry)
+    const { entries, kind } = this.namespaceOf(entry)
+    this.slots.remove(this.entryHash.get(entry), entry)
+    entries.remove(entry)
+    this.followers.get(kind)?.removed(this.keyOf(entry))
     this.freeEntries.add(entry)
   }
 
@@ -350,7 +428,7 @@ export class CellTable implements EntryRows {
       for (const column of [this.cells, this.cellReplica, this.counters]) column.truncate(cells)
     const entries = this.freeEntries.dropLast(this.entries.length)
     if (entries !== undefined) {
-      for (let entry = entries; entry < this.entries.length; entry++) this.entryKey.drop(entry)
+      for (let entry = entries as EntryRow; entry < this.entries.length; entry++) this.entryKey.drop(entry)
       for (const column of [this.entries, this.entryPosition, this.elsewhereColumn]) column.truncate(entries)
     }
     // The remaining keys are scattered over many buffers. Repack them only when they are few enough to take a
@@ -364,12 +442,11 @@ export class CellTable implements EntryRows {
   }
 
   objectValue(cell: CellRow): ObjectValue {
-    return this.operations.get(cell) ?? this.objects.get(cell)!
+    return this.objects.get(cell)!
   }
 
-  /** Returns the first element of `objectValue`, without building the others. */
   expiresAtMs(cell: CellRow): number {
-    return this.operations.has(cell) ? this.operations.expiresAtMs(cell) : this.objects.get(cell)![0]
+    return this.objects.get(cell)![0]
   }
 
   /** Returns when the cell may be dropped, on the same clock as its expiry, or 0 for never. */
@@ -408,10 +485,7 @@ export class CellTable implements EntryRows {
 
   setObject(cell: CellRow, number: number, value: ObjectValue, keepUntilMs: number | undefined): void {
     this.cellNumber.set(cell, number)
-    this.operations.delete(cell)
-    const isOperation = this.namespaceOf(this.cellEntry.get(cell)).kind === CellKind.operation
-    if (isOperation && this.operations.add(cell, value)) this.objects.delete(cell)
-    else this.objects.set(cell, value)
+    this.objects.set(cell, value)
     if (keepUntilMs === undefined) this.keepUntil.delete(cell)
     else this.keepUntil.set(cell, keepUntilMs)
   }
@@ -446,21 +520,20 @@ export class CellTable implements EntryRows {
   }
 
   get cellCount(): number {
-    return this.cells.length - this.freeCells.size
+    return this.cells.length - this.freeCells.size + this.operations.size
   }
 
   get operationCount(): number {
     return this.operations.size
   }
 
-  /** Whether the keys, or the texts of the operation cells, are close to the most that a column can address. */
+  /** Whether the keys or the operation cells are close to the most that can be addressed. */
   get isNearlyFull(): boolean {
     return this.entryKey.isNearlyFull || this.operations.isNearlyFull
   }
 
-  /** Object cells only, for expiry. Cells may come and go meanwhile. */
-  *objectCells(): IterableIterator<CellRow> {
-    yield* this.objects.keys()
-    yield* this.operations.rows()
+  /** The rows of object cells, for expiry. Cells may come and go meanwhile. */
+  objectCells(): IterableIterator<CellRow> {
+    return this.objects.keys()
   }
 }

@@ -32,6 +32,11 @@ export class CounterCells implements Shrinkable {
     this.withdrawnColumn.truncate(length)
   }
 
+  /** Reads the part of a value that lies outside the cell's row (see look-ahead.ts). */
+  touch(row: CellRow): number {
+    return this.withdrawnColumn.get(row)
+  }
+
   /** No cell has granted or compensated anything. */
   get areSimple(): boolean {
     return this.extras.size === 0

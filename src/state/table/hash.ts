@@ -1,6 +1,7 @@
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { hashString, mix } from '../../base/util/text-hash.js'
-import type { CounterValue } from '../model/cell.js'
+import { type Cell, CellKind, type CounterValue } from '../model/cell.js'
+import { itemKeyOf } from './grant-pages.js'
 
 /**
  * Hashes for the checksum that servers compare per replica. They detect defects and bit rot, not attackers, so
@@ -11,6 +12,16 @@ export function hashNumber(seed: number, value: number): number {
   if (value >= 0 && value <= 0x7fffffff) return mix(Math.imul(seed, 31) ^ mix(value))
   const high = Math.floor(value / 0x1_0000_0000)
   return mix(Math.imul(seed, 31) ^ mix((value | 0) ^ Math.imul(high, 0x9e3779b1)))
+}
+
+/** The hash of the entry to which a cell belongs. */
+export function entryHashFor(cell: Cell): number {
+  return hashString(hashString(cell.kind, cell.namespace), itemKeyOf(cell))
+}
+
+/** What `entryHashFor` returns for the cell of an operation id. */
+export function operationHash(storage: string, id: string): number {
+  return hashString(hashString(CellKind.operation, storage), id)
 }
 
 function hashQuantity(seed: number, value: number | bigint): number {

@@ -12,8 +12,12 @@ export interface Namespace {
   readonly kind: number
   readonly name: string
   readonly index: number
+  /** The hash of kind and name, from which the hashes of its keys continue. */
+  readonly seed: number
   /** Key → entry row. */
   readonly entries: EntryIndex
+  /** For a storage's items, the namespace of its operation ids once there is one. Following it spares a lookup by name. */
+  ofOperations: Namespace | undefined
   /** The sum of its counters that are above 0. `CellTable` keeps it current, so totals need no scan. */
   totalItems: number | bigint
   /** How many of its counters are above 0. */

@@ -1,4 +1,4 @@
-/** The most texts that the operation cells of a partition share. Each cell stores a further text for itself. */
+/** The most item keys, and the most texts of operation ids, that a partition interns. Further ones are stored in full. */
 export const MAX_SHARED_TEXTS = 32_767
 /** Longer texts rarely repeat, and would fill the heap. */
 const LONGEST_SHARED_TEXT = 160

@@ -35,17 +35,6 @@ export class SparseColumn<Row extends number = number> implements Float64Rows<Ro
     else if (value === 0 && --page.used === 0) this.pages[position] = undefined
   }
 
-  /** Yields the rows that are not 0, in ascending order. Rows may be set meanwhile. */
-  *rows(): IterableIterator<Row> {
-    for (let position = 0; position < this.pages.length; position++) {
-      for (let offset = 0; offset < PAGE_ROWS; offset++) {
-        const page = this.pages[position]
-        if (page === undefined) break
-        if (page.values[offset] !== 0) yield (position * PAGE_ROWS + offset) as Row
-      }
-    }
-  }
-
   private addPage(position: number): Page {
     while (this.pages.length < position) this.pages.push(undefined)
     const page = { values: new this.Values(PAGE_ROWS), used: 0 }

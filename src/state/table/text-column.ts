@@ -19,8 +19,6 @@ const ROOM_BITS = 10
 const UNIT_FACTOR = 2 ** (LENGTH_BITS + ROOM_BITS)
 const MAX_TEXT_BYTES = 2 ** (LENGTH_BITS - 1) - 1
 const MAX_UNITS = 2 ** 30
-/** A text of this many characters always fits. */
-export const LONGEST_TEXT = MAX_TEXT_BYTES >>> 1
 
 /**
  * Stores short strings by row in large buffers, which the garbage collector neither traces nor moves. As JavaScript

@@ -295,9 +295,13 @@ t.test(
     look(10)
     machine.drain()
     const { shared } = machine.partitions
-    const kept = shared.table.findNamespace(CellKind.operation, 'vault')!.entries
-    t.ok(kept.get('late') !== undefined)
-    t.equal(kept.get('early-50'), undefined)
+    t.equal(shared.table.operations.find('vault', 'late').length, 1)
+    t.equal(shared.table.operationCount, 1)
+    t.equal(
+      shared.table.findNamespace(CellKind.operation, 'vault')!.entries.size,
+      0,
+      'a numbered id needs no entry',
+    )
     t.equal(shared.table.total(machine.entry('item_0')), 101)
   },
 )

@@ -1,148 +1,108 @@
+import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
+import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
-import { Int32Column } from '../../../src/state/table/column.js'
-import { EntryIndex, type EntryRows } from '../../../src/state/table/entry-index.js'
-import { MAX_RECENT_KEYS, RecentBudget, RecentKeys } from '../../../src/state/table/recent-keys.js'
+import { CellTable } from '../../../src/state/table/cell-table.js'
+import type { Namespace } from '../../../src/state/table/namespace.js'
+import { MAX_SHARED_TEXTS } from '../../../src/state/table/shared-texts.js'
 
-class Rows implements EntryRows {
-  readonly keys: string[] = []
-  readonly hashes: number[] = []
-  readonly entryPosition = new Int32Column<EntryRow>()
-
-  push(key: string, hash: number): EntryRow {
-    this.entryPosition.push(-1)
-    this.hashes.push(hash)
-    return (this.keys.push(key) - 1) as EntryRow
-  }
-
-  keyOf(entry: EntryRow): string {
-    return this.keys[entry]!
-  }
-
-  entryHasKey(entry: EntryRow, key: string): boolean {
-    return this.keys[entry] === key
-  }
-
-  entryHashOf(entry: EntryRow): number {
-    return this.hashes[entry]!
-  }
-}
-
-/** The index and the naive twin that it must not differ from. */
+/** A namespace and the naive twin from which it must not differ. */
 class Pair {
-  private readonly rows = new Rows()
-  readonly index = new EntryIndex(this.rows, 7)
   readonly twin = new Map<string, EntryRow>()
+  readonly namespace: Namespace
 
-  constructor(private readonly hashOf: (key: string) => number = (key) => this.index.hashOf(key)) {}
+  constructor(
+    private readonly table: CellTable,
+    kind: number,
+    name: string,
+  ) {
+    this.namespace = table.namespace(kind, name)
+  }
 
   toggle(key: string): void {
     const known = this.twin.get(key)
-    if (known === undefined) {
-      const entry = this.rows.push(key, this.hashOf(key))
-      this.index.add(entry, this.hashOf(key), key)
-      this.twin.set(key, entry)
-      return
+    if (known === undefined) this.twin.set(key, this.table.entry(this.namespace, key))
+    else {
+      this.table.removeEntry(known)
+      this.twin.delete(key)
     }
-    this.index.remove(known)
-    this.twin.delete(key)
   }
 
-  find(key: string): EntryRow | undefined {
-    return this.index.find(key, this.hashOf(key))
-  }
-
-  differences(keys: Iterable<string>): string[] {
-    const wrong: string[] = []
-    for (const key of keys) if (this.find(key) !== this.twin.get(key)) wrong.push(key)
-    const sorted = (entries: Iterable<number>) => [...entries].sort((left, right) => left - right).join()
-    if (this.index.size !== this.twin.size) wrong.push(`size ${this.index.size}`)
-    if (sorted(this.index.values()) !== sorted(this.twin.values())) wrong.push('values')
-    return wrong
+  check(keys: Iterable<string>): void {
+    const { entries } = this.namespace
+    for (const key of keys) assert.equal(entries.get(key), this.twin.get(key))
+    assert.equal(entries.size, this.twin.size)
+    assert.deepEqual([...entries], [...this.twin])
   }
 }
 
-t.test('an index is a map, whatever is added and removed, colliding or not', async () => {
-  const keys = Array.from({ length: 60 }, (_, number) => `key:${number}`)
-  const collide = (key: string) => key.length
-  for (const hash of [undefined, collide]) {
+t.test(
+  'each namespace is a map in the order of its additions, although all share rows and one index',
+  async () => {
+    const keys = ['', '石', 'x'.repeat(200), ...Array.from({ length: 40 }, (_, number) => `key:${number}`)]
+    const toggles = fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...keys)), { maxLength: 400, size: 'max' })
     fc.assert(
-      fc.property(fc.array(fc.constantFrom(...keys), { maxLength: 400 }), (toggles) => {
-        const pair = new Pair(hash)
-        for (const key of toggles) {
-          pair.toggle(key)
-          if (pair.find(key) !== pair.twin.get(key)) return false
-        }
-        return pair.differences(keys).length === 0
+      fc.property(toggles, (list) => {
+        const table = new CellTable()
+        const pairs = [
+          new Pair(table, CellKind.counter, 'vault'),
+          new Pair(table, CellKind.counter, 'chest'),
+          new Pair(table, CellKind.register, 'vault'),
+        ]
+        for (const [at, key] of list) pairs[at]!.toggle(key)
+        for (const pair of pairs) pair.check(keys)
       }),
     )
-  }
+  },
+)
+
+t.test('keys with one hash are told apart', async (t) => {
+  const table = new CellTable()
+  const cells = [
+    ['vault', 'a'],
+    ['vault', 'b'],
+    ['chest', 'a'],
+  ].map(([namespace, key]) => {
+    return { kind: CellKind.register, number: 1, namespace: namespace!, key: key!, value: [0] as const }
+  })
+  const entries = () =>
+    [...cells, { ...cells[0]!, kind: CellKind.event }].map((cell) => table.entryFor(cell, 7))
+  t.same(entries(), [0, 1, 2, 3])
+  t.same(entries(), [0, 1, 2, 3])
 })
 
-t.test('every key is found at every moment of growing, and after a great many removals', async (t) => {
-  const pair = new Pair()
-  const keys: string[] = []
-  for (let number = 0; number < 3000; number++) {
-    const key = `minecraft:item_${number}`
-    keys.push(key)
-    pair.toggle(key)
-    // Every one of them, each time, near a doubling and now and then.
-    if (number < 300 || number % 500 === 0) t.same(pair.differences(keys), [])
-  }
-  t.same([...pair.index].slice(0, 2), [
-    ['minecraft:item_0', 0],
-    ['minecraft:item_1', 1],
-  ])
-  t.equal(pair.index.get('minecraft:item_2999'), 2999)
-  t.notOk(pair.index.has('minecraft:item_3000'))
-  for (let round = 0; round < 5; round++) for (const key of keys) pair.toggle(key)
-  t.same(pair.differences(keys), [])
-  t.equal(pair.index.size, 0)
-})
+t.test(
+  'more item keys than can be interned are all found, also after most are gone and the rest repacked',
+  async (t) => {
+    const table = new CellTable()
+    const pair = new Pair(table, CellKind.counter, 'vault')
+    const keys = Array.from({ length: MAX_SHARED_TEXTS + 9_000 }, (_, number) =>
+      `minecraft:item_${number}`.padEnd(number % 7 === 0 ? 200 : 0, '_'),
+    )
+    for (const key of keys) pair.toggle(key)
+    pair.check(keys)
+    for (const key of keys.slice(100)) pair.toggle(key)
+    for (let round = 0; round < 20; round++) table.shrink()
+    pair.check(keys)
+    for (const key of keys.toReversed()) pair.toggle(key)
+    pair.check(keys)
+    t.equal(table.entryCount, keys.length - 100)
+  },
+)
 
-t.test('keys that are used all the time are remembered, and never wrongly', async () => {
-  const keys = Array.from({ length: 40 }, (_, number) => `key:${number}`)
-  const steps = fc.array(fc.record({ key: fc.constantFrom(...keys), times: fc.nat(20) }), { maxLength: 60 })
-  fc.assert(
-    fc.property(steps, (list) => {
-      const pair = new Pair()
-      return list.every(({ key, times }) => {
-        pair.toggle(key)
-        // Often enough to be remembered, present or not.
-        for (let time = 0; time < times; time++)
-          for (const other of keys.slice(0, 10))
-            if (pair.index.get(other) !== pair.twin.get(other)) return false
-        return pair.index.get(key) === pair.twin.get(key)
-      })
-    }),
+t.test('an iteration misses no entry that stays while others go', async (t) => {
+  const pair = new Pair(new CellTable(), CellKind.counter, 'vault')
+  const keys = Array.from({ length: 200 }, (_, number) => `key:${number}`)
+  for (const key of keys) pair.toggle(key)
+  const leaving = keys.filter((_, number) => number % 10 !== 9)
+  const seen = new Set<string>()
+  for (const [key] of pair.namespace.entries) {
+    seen.add(key)
+    for (const gone of leaving.splice(0, 15)) pair.toggle(gone)
+  }
+  t.same(
+    [...pair.twin.keys()].filter((key) => !seen.has(key)),
+    [],
   )
-})
-
-t.test('a memory of keys is bounded, shared by all, and left alone where it is of no use', async (t) => {
-  const budget = new RecentBudget()
-  const [first, second] = [new RecentKeys(budget), new RecentKeys(budget)]
-  const rememberAll = (memory: RecentKeys, keys: readonly string[]) => {
-    for (const [entry, key] of keys.entries())
-      for (let time = 0; time < 8; time++) memory.found(entry as EntryRow, { keyOf: () => key })
-  }
-  const held = (memory: RecentKeys, keys: readonly string[]) =>
-    keys.filter((key) => memory.get(key) !== undefined).length
-  rememberAll(first, ['a'])
-  t.equal(first.get('a'), 0)
-  t.equal(second.get('a'), undefined)
-  rememberAll(
-    second,
-    Array.from({ length: MAX_RECENT_KEYS }, (_, number) => `b:${number}`),
-  )
-  t.equal(first.get('a'), undefined, 'forgotten with all that was remembered before')
-  const last = [`b:${MAX_RECENT_KEYS - 1}`]
-  t.equal(held(second, last), 1)
-  for (let look = 0; look < 4_096; look++) second.get('absent')
-  t.equal(held(second, last), 0, 'nobody looks for a while')
-  for (let look = 0; look < 32_768; look++) second.get(last[0]!)
-  t.equal(held(second, last), 1)
-  first.forget('a')
-  second.forget(last[0]!)
-  t.equal(held(second, last), 0)
 })

@@ -11,7 +11,6 @@ import type { WireValue } from '../../../base/codec/wire-value.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { CellKind, type ObjectValue } from '../../../state/model/cell.js'
 import { isUpTo } from '../../../state/model/fold.js'
-import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { outcomeOf, readProvisional } from '../../../state/partition/provisional.js'
 import type { ReplicaState } from '../../../state/partition/replica-state.js'
@@ -140,13 +139,6 @@ export function identityOf({ madeAtMs, origin }: Application): string {
   return madeAtMs === 0 ? serverOfReplica(origin) : `${origin} ${madeAtMs}`
 }
 
-export function entryOf(
-  { operationId, partition, storage }: OperationPlace,
-  kind: number,
-): EntryRow | undefined {
-  return partition.table.findNamespace(kind, storage)?.entries.get(operationId)
-}
-
 function isWhollyTakenBack({ amount, takenBack }: Application): boolean {
   return takenBack !== undefined && takenBack === amount
 }
@@ -198,39 +190,53 @@ function hasBecomeVoid(
   return found !== undefined && outcomeOf(found.withdrawal.state) === 'compensated'
 }
 
-function liveCells(place: OperationPlace): LiveCell[] {
-  return valuesOf(place, CellKind.operation)
+function liveCells({ operationId, partition, storage }: OperationPlace): LiveCell[] {
+  const stored = partition.table.operations.find(storage, operationId).map((each) => ({
+    value: each.cell.value,
+    writer: partition.stateAt(each.replica),
+    number: each.cell.number + each.batchRest,
+    isExpired: partition.hasExpired(each),
+  }))
+  return latestValues(partition, stored, partition.pendingOperation(storage, operationId))
     .filter(({ isExpired }) => !isExpired)
     .map(({ number, value, writer }) => ({ ...operationFromValue(value), writer, number }))
 }
 
 /** Includes expired reports. They are all removed together, so an open one cannot outlast the one that closed it. */
-function reportsOf(place: OperationPlace): Report[] {
-  return valuesOf(place, CellKind.duplicate).map(({ value: [expiresAtMs, listed], writer }) => ({
-    writer: writer.replica,
-    expiresAtMs,
-    applications: Array.isArray(listed) ? listed.flatMap((each) => fromWire(each) ?? []) : [],
-  }))
+function reportsOf({ operationId, partition, storage }: OperationPlace): Report[] {
+  const { own, table } = partition
+  const entry = table.findNamespace(CellKind.duplicate, storage)?.entries.get(operationId)
+  if (entry === undefined) return []
+  const stored = table
+    .cellsOf(entry)
+    .map((row) => ({ value: table.objectValue(row), writer: partition.stateAt(table.replicaOf(row)) }))
+  return latestValues(partition, stored, own.pendingObject(entry)).map(
+    ({ value: [expiresAtMs, listed], writer }) => ({
+      writer: writer.replica,
+      expiresAtMs,
+      applications: Array.isArray(listed) ? listed.flatMap((each) => fromWire(each) ?? []) : [],
+    }),
+  )
 }
 
-/** Returns each replica's latest value under the id, including this server's write on its way to the journal. */
-function valuesOf(place: OperationPlace, kind: number) {
-  const entry = entryOf(place, kind)
-  if (entry === undefined) return []
-  const { partition } = place
-  const { own, ownReplica, table } = partition
-  const pending = own.pendingObject(entry)
-  const stored = table.cellsOf(entry).map((row) => ({
-    value: table.objectValue(row),
-    writer: partition.stateAt(table.replicaOf(row)),
-    number: (table.numberOf(row) + table.batchRestOf(row)) as number | undefined,
-    isExpired: partition.isForgotten(row),
-  }))
+interface WrittenValue {
+  readonly value: ObjectValue
+  readonly writer: ReplicaState
+  readonly number?: number
+  readonly isExpired?: boolean
+}
+
+/** Returns each replica's latest value, including this server's write on its way to the journal. */
+function latestValues(
+  partition: Partition,
+  stored: readonly WrittenValue[],
+  pending: ObjectValue | undefined,
+): WrittenValue[] {
+  const { ownReplica } = partition
   // The cells of a dropped replica are removed in slices, and its successor already holds what counts of them.
   const present = stored.filter(({ writer }) => partition.replica(writer.replica) === writer)
   if (!pending) return present
-  const others = present.filter(({ writer }) => writer !== ownReplica)
-  return [...others, { value: pending, writer: ownReplica, number: undefined, isExpired: false }]
+  return [...present.filter(({ writer }) => writer !== ownReplica), { value: pending, writer: ownReplica }]
 }
 
 function toWire(application: Application): WireValue {
