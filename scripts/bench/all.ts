@@ -7,6 +7,7 @@ import { churn } from './churn.js'
 import { crowd } from './crowd.js'
 import { databases } from './databases.js'
 import { gameApi } from './game-api.js'
+import { large } from './large.js'
 import { listing } from './listing.js'
 import { local } from './local.js'
 import { network } from './network.js'
@@ -31,6 +32,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['crowd', crowd],
   ['databases', databases],
   ['game-api', gameApi],
+  ['large', large],
   ['local', local],
   ['network', network],
   ['previous', previous],

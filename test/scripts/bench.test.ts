@@ -1,3 +1,6 @@
+import { execFile } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import t from 'tap'
 import { BENCHMARKS } from '../../scripts/bench/all.js'
 import { Contender } from '../../scripts/bench/contender.js'
@@ -120,4 +123,18 @@ t.test('every benchmark describes itself and has a time of its own', async (t) =
     t.match(name, /^[a-z-]+$/)
     t.ok(description.length > 0 && defaultSeconds > 0)
   }
+})
+
+t.test('the short form of the large benchmark goes through every step', async (t) => {
+  const program = fileURLToPath(import.meta.resolve('../../scripts/bench.js'))
+  const { stdout } = await promisify(execFile)(process.execPath, [program, 'large', '--json'], {
+    env: { ...process.env, SILO_BENCH_STORAGES: '150' },
+  })
+  const figures = JSON.parse(stdout) as Record<string, number>
+  t.equal(figures.entries, 4_500)
+  t.same(
+    Object.keys(figures).filter((name) => name.endsWith('_turn_ms')),
+    ['load_turn_ms', 'snapshot_turn_ms', 'catch_up_turn_ms', 'serve_turn_ms'],
+  )
+  for (const [name, value] of Object.entries(figures)) t.ok(Number.isFinite(value), name)
 })
