@@ -8,4 +8,4 @@ if (found[0] < 20 || (found[0] === 20 && found[1] < 19)) {
   )
   process.exit(78)
 }
-import('../dist/src/cli/main.js').then((program) => program.main())
+import('../dist/bundle/cli/main.js').then((program) => program.main())

@@ -138,7 +138,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
 }
 
-/** Runs an example as it was compiled with the tests. The package's own name leads to dist/src. */
+/** Runs an example as it was compiled with the tests. The package's own name leads to dist/bundle. */
 function runAlone(file: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [file], {

@@ -72,6 +72,11 @@ t.test('a game server embeds the library without the packages of the command lin
     [],
     'no simulator, no source maps, no tests',
   )
+  t.same(
+    paths.filter((path) => path.startsWith('dist/src/') && !path.endsWith('.d.ts')),
+    [],
+    'no second copy of the code beside the bundle',
+  )
   if (!install(t, folder, '--omit=optional', archive)) {
     t.comment('npm can reach neither its cache nor a registry')
     return
@@ -82,7 +87,7 @@ t.test('a game server embeds the library without the packages of the command lin
   for (const name of optional) t.notOk(existsSync(join(folder, 'node_modules', name)), `${name} is not there`)
   writeFileSync(join(folder, 'server.js'), EMBED)
   t.equal(execFileSync(process.execPath, ['server.js'], { cwd: folder, encoding: 'utf8' }), '3\n')
-  const inner = spawnSync(process.execPath, ['--eval', "import('silo-mesh/dist/src/cli/main.js')"], {
+  const inner = spawnSync(process.execPath, ['--eval', "import('silo-mesh/dist/bundle/cli/main.js')"], {
     cwd: folder,
     encoding: 'utf8',
   })

@@ -1,5 +1,6 @@
 /** Test tools of the main package. They are not among its exports, so they are loaded by their place in its build. */
-const load = (file: string) => import(new URL(`platform/${file}`, import.meta.resolve('silo-mesh')).href)
+const load = (file: string) =>
+  import(new URL(`dist/src/platform/${file}`, import.meta.resolve('silo-mesh/package.json')).href)
 
 export const { freePort }: typeof import('../../../dist/src/platform/free-port.js') =
   await load('free-port.js')

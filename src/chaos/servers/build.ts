@@ -1,6 +1,6 @@
 import type * as Errors from '../../base/model/errors.js'
 import type * as Node from '../../node/mesh-node.js'
-import { loadModule } from '../../platform/load-module.js'
+import { loadBuiltModule } from '../../platform/load-module.js'
 import type * as Platform from '../../platform/real-environment.js'
 
 /**
@@ -14,7 +14,7 @@ export type Build = Pick<typeof Errors, 'DiskFullError' | 'SiloMeshError'> &
 /** Loads the built package in `directory`, or this package if there is none. */
 export async function loadBuild(directory: string | undefined): Promise<Build> {
   const modules = directory
-    ? ['index.js', 'platform/real-environment.js'].map((file) => loadModule(`${directory}/dist/src/${file}`))
+    ? ['index.js', 'platform/real-environment.js'].map((file) => loadBuiltModule(directory, file))
     : [
         import('../../base/model/errors.js'),
         import('../../node/mesh-node.js'),
