@@ -143,5 +143,5 @@ export const MAX_RECORD_BYTES = 1024 * 1024 + 4096
 export const MAX_PENDING_BYTES = 64 * 1024 * 1024
 /** Records in one replay call: about a millisecond of decoding and merging. */
 export const REPLAY_BATCH_RECORDS = 512
-/** A replay call ends at the record that reaches this many bytes. */
-export const REPLAY_BATCH_BYTES = 256 * 1024
+/** A replay call ends at the record that reaches this many bytes. A full delta has more, and so gets a call of its own. */
+export const REPLAY_BATCH_BYTES = 16 * 1024

@@ -8,7 +8,7 @@ import {
   type ReplaySource,
 } from './journal.js'
 
-/** Hands records to the owner in small batches, with a turn of the event loop after each. */
+/** Hands records to the owner in small batches, each in a turn of the event loop of its own. */
 export class Replayer {
   readonly #scheduler: Scheduler
   readonly #replay: JournalOptions['replay']
@@ -46,7 +46,8 @@ export class Replayer {
     const batch = this.#batch
     this.#batch = []
     this.#batchBytes = 0
-    await this.#replay(batch, this.#source)
+    // Waiting after the batch instead would let one that follows a read share its turn with the next.
     await nextTurn(this.#scheduler)
+    await this.#replay(batch, this.#source)
   }
 }

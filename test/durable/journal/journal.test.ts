@@ -8,6 +8,7 @@ import {
   NotRunningError,
   OverloadedError,
 } from '../../../src/base/model/errors.js'
+import { FrameBuilder, parseFrame } from '../../../src/durable/journal/frame.js'
 import {
   MAX_PENDING_BYTES,
   MAX_RECORD_BYTES,
@@ -16,6 +17,8 @@ import {
 } from '../../../src/durable/journal/journal.js'
 import { MemoryJournal } from '../../../src/durable/journal/memory-journal.js'
 import { openJournal } from '../../../src/durable/journal/open-journal.js'
+import { Replayer } from '../../../src/durable/journal/replayer.js'
+import { DELTA_BYTES } from '../../../src/state/model/limits.js'
 import { Turns } from './fake-disk.js'
 import { at, decode, encode, World } from './world.js'
 
@@ -143,6 +146,22 @@ t.test('the largest record comes back, and replay comes in bounded batches, in o
   t.ok(batches.every((batch) => batch.length <= REPLAY_BATCH_RECORDS))
   const bytes = (batch: readonly Uint8Array[]) => batch.reduce((sum, record) => sum + record.length, 0)
   t.ok(batches.every((batch) => bytes(batch.slice(0, -1)) < REPLAY_BATCH_BYTES))
+})
+
+t.test('a batch of the replay never shares its turn with the read before it', async (t) => {
+  const tasks: (() => void)[] = []
+  const scheduler = { soon: (task: () => void) => tasks.push(task), after: () => t.fail('no timer') as never }
+  const batches: number[] = []
+  const replayer = new Replayer(scheduler, (records) => void batches.push(records.length))
+  const frame = new FrameBuilder()
+  for (let count = 0; count < 3; count++) frame.add(new Uint8Array(DELTA_BYTES / 2))
+  const taken = replayer.take(parseFrame(frame.seal(1, { flags: 0, part: 0, sequence: 1 }))!.payload)
+  for (const expected of [[], [1], [1, 1], [1, 1, 1]]) {
+    await new Promise(setImmediate)
+    t.same(batches, expected, 'a turn replays one large delta')
+    tasks.shift()?.()
+  }
+  t.ok(await taken)
 })
 
 t.test('an error of the replay callback ends the opening and frees the directory', async (t) => {
