@@ -312,8 +312,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   }
 
   /**
-   * Resolves when everything that was written here so far has reached the level. Rejects as `Receipt.reached` does; the
-   * writes remain.
+   * Resolves when everything that was written here so far has reached the level. It does not wait for later writes.
+   * Rejects as `Receipt.reached` does; the writes remain.
    */
   async flush(
     level: ConsistencyLevel = 'LOCAL',

@@ -450,8 +450,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   async flush(level: ConsistencyLevel, options: ReachOptions): Promise<void> {
     this.requireWritable()
-    await Promise.all(this.durableState.openGroups().map((group) => this.reached(group, level, options)))
-    await this.durableState.committer.whenIdle()
+    const { committer, partitions } = this.durableState
+    // Writes reach a level in their order, so the newest group of a partition stands for all before it.
+    const newest = [...partitions.byName.values()]
+      .filter((partition) => partition.ownReplica.known > 0 || committer.unnumberedEntries(partition) > 0)
+      .map((partition) => this.groupOf(partition))
+    // The commit under way may hold writes for which nobody has asked for a group.
+    await Promise.all([committer.whenLanded(), ...newest.map((group) => this.reached(group, level, options))])
   }
 
   stop(depart = false): Promise<void> {

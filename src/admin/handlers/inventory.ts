@@ -7,7 +7,6 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import { scanStorages } from '../../node/status/storage-scan.js'
 import { presentKeys } from '../../node/status/storage-search.js'
 import type { Handlers } from '../handler.js'
-import { journalled } from '../journalled.js'
 import type { inventoryRoutes } from '../routes/inventory.js'
 import { definitionOf, openStorage } from './items.js'
 
@@ -72,7 +71,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
     },
     flush: async () => {
       // A server that refuses writes has none waiting that could still become durable.
-      if (core.isWritable) await journalled(node)
+      if (core.isWritable) await node.flush()
       return { flushed: true }
     },
   }

@@ -8,7 +8,6 @@ import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { readFilter } from '../filter-texts.js'
 import type { Handlers, StreamHandler } from '../handler.js'
-import { journalled } from '../journalled.js'
 import type { HandlerInput } from '../route.js'
 import type { itemRoutes } from '../routes/items.js'
 import { toWire } from '../wire.js'
@@ -69,13 +68,13 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
     conflicts: each(() => node.withdrawals.conflicts()),
     conflict_resolve: async ({ id, decision }) => {
       if (!node.withdrawals.resolve(id, decision)) throw unknown('conflict', id, node)
-      await journalled(node)
+      await node.flush()
       return { id, decision }
     },
     compensations: each(() => node.withdrawals.compensations()),
     compensation_acknowledge: async ({ id }) => {
       if (!node.withdrawals.acknowledge(id)) throw unknown('compensation', id, node)
-      await journalled(node)
+      await node.flush()
       return { id, acknowledged: true }
     },
   }

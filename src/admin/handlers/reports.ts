@@ -5,7 +5,6 @@ import { NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
-import { journalled } from '../journalled.js'
 import type { reportRoutes } from '../routes/reports.js'
 import { toWire } from '../wire.js'
 import { watch } from './watch.js'
@@ -78,7 +77,7 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
         throw new NotFoundError(
           `${storage} has no open duplicate ${JSON.stringify(operationId)}: see \`silo-mesh duplicate list\`, and give --world for a storage in a world`,
         )
-      await journalled(node)
+      await node.flush()
       return toWire({ storage, world, operationId, resolved: true })
     },
     watch: watch(node, scheduler),
