@@ -26,6 +26,7 @@ import {
   type ScopeMarks,
 } from './scope-marks.js'
 import { encodeOperation, isUndone, operationFromTuple, type ScopedOperation } from './scoped-operation.js'
+import { SingleChange } from './single-change.js'
 
 /**
  * The most item changes that are retained since the oldest mark of one scope: 1,000 a second for almost eleven
@@ -132,7 +133,8 @@ export class CheckpointLog {
 
   /** Logs an operation that is about to be written. The caller attaches the returned note to that write. */
   add(operation: ScopedOperation): JournalNote {
-    const kept: Kept = { operation: this.interner.intern(operation), journalled: undefined }
+    const compact = operation instanceof SingleChange ? operation : this.interner.intern(operation)
+    const kept: Kept = { operation: compact, journalled: undefined }
     this.keep(kept)
     return noteOf(kept)
   }

@@ -2,6 +2,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import { uuidV7 } from '../../base/util/uuid.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { type CheckpointScope, scopeKeys } from '../../durable/checkpoints/scope.js'
+import { OperationSeries, SingleChange } from '../../durable/checkpoints/single-change.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
@@ -44,7 +45,7 @@ export function withdrawalCaller({ by, operationId, scope }: Caller = {}): Withd
 }
 
 /** A node has one series of ids. A storage's handle can be collected at any time, which must not cost random bytes. */
-const SERIES = new WeakMap<CheckpointLog, { readonly prefix: string; made: number }>()
+const SERIES = new WeakMap<CheckpointLog, OperationSeries>()
 
 /** Enters the scoped operations of one storage into the undo log. */
 export class ScopedWrites {
@@ -122,30 +123,33 @@ export class ScopedWrites {
     if (!this.log.isFollowed(scopes)) return undefined
     const { environment, partition } = this
     const { table } = partition
-    return this.log.add({
+    const facts = {
       number: this.log.nextNumber,
-      undone: 0,
-      id: withdrawalId ?? this.nextId(),
       madeAtMs: Math.floor(environment.clock.wallMs()),
       scopes,
       by: caller.by,
       operationId: caller.operationId,
-      isWithdrawal: withdrawalId !== undefined,
       partition: partition.name,
       storage: this.storage,
-      changes: writes.map(({ deposited = 0, entry, withdrawn = 0 }) => ({
-        storage: table.namespaceOf(entry).name,
-        item: table.keyOf(entry),
-        deposited,
-        withdrawn,
-      })),
-    })
+    }
+    const changes = writes.map(({ deposited = 0, entry, withdrawn = 0 }) => ({
+      storage: table.namespaceOf(entry).name,
+      item: table.keyOf(entry),
+      deposited,
+      withdrawn,
+    }))
+    if (withdrawalId === undefined && changes.length === 1 && changes[0]!.storage === this.storage)
+      return this.log.add(new SingleChange(this.series(), facts, changes[0]!))
+    const id = withdrawalId ?? this.series().idOf(this.series().nextSerial())
+    return this.log.add({ id, isWithdrawal: withdrawalId !== undefined, changes, undone: 0, ...facts })
   }
 
-  /** Ids share one random prefix, because drawing random bytes would cost more than the rest of an operation. */
-  private nextId(): string {
-    const series = SERIES.get(this.log) ?? { prefix: uuidV7(this.environment), made: 0 }
-    if (series.made++ === 0) SERIES.set(this.log, series)
-    return `${series.prefix}-${series.made}`
+  private series(): OperationSeries {
+    let series = SERIES.get(this.log)
+    if (series === undefined) {
+      series = new OperationSeries(uuidV7(this.environment))
+      SERIES.set(this.log, series)
+    }
+    return series
   }
 }
