@@ -36,7 +36,10 @@ async function run(context: BenchmarkContext): Promise<Figures> {
   const results = new Results(context)
 
   const writer: Server = Child.start(workplace, SERVER)
+  // Every start loads the encryption's addon and runs cold code, which is the floor for the turns of a restart.
+  await writer.ask('watchTurns', TURN_LIMIT_MS)
   await writer.ask('start', options)
+  results.turns('empty_start', 'while an empty server starts', await writer.ask('turns'))
   await writer.ask('stock', STORAGES)
   results.memory('written', 'after writing', await writer.ask('memory'))
   await writer.stop()

@@ -134,7 +134,7 @@ t.test('the short form of the large benchmark goes through every step', async (t
   t.equal(figures.entries, 4_500)
   t.same(
     Object.keys(figures).filter((name) => name.endsWith('_turn_ms')),
-    ['load_turn_ms', 'snapshot_turn_ms', 'catch_up_turn_ms', 'serve_turn_ms'],
+    ['empty_start_turn_ms', 'load_turn_ms', 'snapshot_turn_ms', 'catch_up_turn_ms', 'serve_turn_ms'],
   )
   for (const [name, value] of Object.entries(figures)) t.ok(Number.isFinite(value), name)
 })
