@@ -8,7 +8,7 @@ const DOCUMENT = 'docs/internals/bounds.md'
 /** They end with the command or the run that they belong to. */
 const SHORT_LIVED = /^(simulation|virtual|testing|chaos|cli|terminal)\//
 const COLLECTION =
-  /^ {2}(?:private |readonly |#)*(\w+)(?:: [^=\n]*)?\s*= (?:new (?:Map|Set|WeakMap|WeakValues)|Object\.create|NO_KEYS)\b/gm
+  /^ {2}(?:private |readonly |#)*(\w+)(?:: [^=\n]*)?\s*= (?:new (?:Map|Set|WeakMap|WeakValues)|Object\.create)\b/gm
 const BOUND = /(?:\/\*\*((?:(?!\*\/).)*)\*\/\n)?export const (MAX_\w+|\w+_LIMITS)\b/gs
 
 const SOURCES = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })

@@ -51,6 +51,9 @@ interface Remembered extends Pick<OperationRecord, 'position'> {
  * running time of the server that accepted the operation.
  */
 export class IdempotencyStore {
+  /** The storages and ids of withdrawals that are waiting for rights, and therefore have no record yet. */
+  private readonly underWay = new Set<string>()
+
   constructor(
     private readonly partition: Partition,
     private readonly time: RunningTime,
@@ -60,10 +63,12 @@ export class IdempotencyStore {
 
   /**
    * Returns what an earlier call with this id did, or undefined if there was no such call.
-   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation;
-   * OverloadedError if the id is new and there is no room to record it
+   * @throws InvalidArgumentError for a malformed id; ConflictError if the id was used for a different operation, or is
+   * reserved; OverloadedError if the id is new and there is no room to record it
    */
   find({ storage, operationId, content }: NamedWrite): OperationRecord | undefined {
+    if (this.underWay.size > 0 && this.underWay.has(`${storage}\n${operationId}`))
+      throw new ConflictError(`operation ${operationId} is still under way`)
     const found = this.lookUp(storage, operationId)
     if (!found) {
       this.requireRoom()
@@ -81,6 +86,21 @@ export class IdempotencyStore {
   /** Whether the id has taken effect, whatever it was used for. @throws InvalidArgumentError for a malformed id */
   has(storage: string, operationId: string): boolean {
     return this.lookUp(storage, operationId) !== undefined
+  }
+
+  /** Reserves an operation id while `work` runs. */
+  async reserving<Result>(
+    storage: string,
+    operationId: string,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const key = `${storage}\n${operationId}`
+    this.underWay.add(key)
+    try {
+      return await work()
+    } finally {
+      this.underWay.delete(key)
+    }
   }
 
   /** Ids from other servers are always merged, so the count may pass the bound by those that are on their way. */

@@ -1,4 +1,3 @@
-import { ConflictError } from '../../base/model/errors.js'
 import { WriteGroup, type WritePosition } from '../../durable/commit/write-group.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -19,9 +18,6 @@ export interface NamedCall {
 
 /** Ensures that each operation id on a storage takes effect only once. */
 export class IdempotentCalls {
-  /** The operation ids of withdrawals that are waiting for rights, and therefore have no record yet. */
-  private underWay: Set<string> | undefined
-
   constructor(
     private readonly storage: string,
     private readonly partition: Partition,
@@ -63,20 +59,11 @@ export class IdempotentCalls {
   }
 
   /** Reserves the operation id while `work` runs, so that a concurrent call cannot use it. */
-  async alone<Result>(call: NamedCall | undefined, work: () => Promise<Result>): Promise<Result> {
-    if (call === undefined) return work()
-    this.underWay ??= new Set()
-    this.underWay.add(call.operationId)
-    try {
-      return await work()
-    } finally {
-      this.underWay.delete(call.operationId)
-    }
+  alone<Result>(call: NamedCall | undefined, work: () => Promise<Result>): Promise<Result> {
+    return call === undefined ? work() : this.log.reserving(this.storage, call.operationId, work)
   }
 
   private find({ operationId, content }: NamedCall) {
-    if (this.underWay?.has(operationId))
-      throw new ConflictError(`operation ${operationId} is still under way`)
     return this.log.find({ storage: this.storage, operationId, content })
   }
 
