@@ -33,6 +33,8 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   // Its member cell, a clock cell, and the fields of both.
   'CellTable.objects': 2,
   'CellTable.objects[]': 19,
+  // The entries of those two cells, and as many holes.
+  'EntryIndex.members': 4,
   // The origin and a description of its operation ids, until these expire.
   'SharedTexts.byText': 2,
   'SharedTexts.byNumber': 2,

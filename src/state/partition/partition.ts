@@ -188,7 +188,9 @@ export class Partition {
     if (cell.number <= state.known) return
     const { key, namespace } = cell
     state.agreedAt = 0
-    const hasRival = this.table.operations.set(state.index, cell, batchRest, hash)
+    // The operation's own cell has just used the namespace of the items, which is therefore found at once.
+    const storage = this.table.namespace(CellKind.counter, namespace)
+    const hasRival = this.table.operations.set(state.index, cell, batchRest, hash, storage)
     if (hasRival || this.pendingOperation(namespace, key, hash)) this.onContested(namespace, key)
   }
 
@@ -259,7 +261,13 @@ export class Partition {
         const change = flush.changes[position++]!
         const rest = restAt(cell.number)
         if (isOperationCell(cell))
-          table.operations.set(self.index, cell, rest, table.entryHashOf(change.entry))
+          table.operations.set(
+            self.index,
+            cell,
+            rest,
+            table.entryHashOf(change.entry),
+            table.namespaceOf(change.entry),
+          )
         else this.apply(self, change.entry, cell, rest, change)
       }
       assertInvariant(delta.to >= self.known, 'V1', `a flush ends at ${delta.to}, below ${self.known}`)

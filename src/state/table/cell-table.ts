@@ -70,7 +70,7 @@ export class CellTable implements EntryRows {
   private readonly entryNamespace = this.entries.int32(24)
   /** Slot in the open generation of own writes, or -1. Owned by `OwnWrites`. */
   readonly openSlot = this.entries.int32(28)
-  readonly entryPosition = new Int32Column<EntryRow>()
+  readonly entryPosition = new SparseColumn<EntryRow>(Int32Array)
   private readonly elsewhereColumn = new Float64Column<EntryRow>()
   private readonly entryElsewhere = new Quantities(this.elsewhereColumn)
 
@@ -190,7 +190,6 @@ export class CellTable implements EntryRows {
     const entry = this.entries.push()
     this.entryHead.set(entry, NO_CELL)
     this.openSlot.set(entry, NONE)
-    this.entryPosition.push(NONE)
     this.elsewhereColumn.push(0)
     return entry
   }
@@ -429,7 +428,7 @@ export class CellTable implements EntryRows {
     const entries = this.freeEntries.dropLast(this.entries.length)
     if (entries !== undefined) {
       for (let entry = entries as EntryRow; entry < this.entries.length; entry++) this.entryKey.drop(entry)
-      for (const column of [this.entries, this.entryPosition, this.elsewhereColumn]) column.truncate(entries)
+      for (const column of [this.entries, this.elsewhereColumn]) column.truncate(entries)
     }
     // The remaining keys are scattered over many buffers. Repack them only when they are few enough to take a
     // millisecond or two.

@@ -1,19 +1,24 @@
 import type { EntryRow } from '../model/rows.js'
-import type { Int32Column } from './column.js'
+import type { SparseColumn } from './sparse-column.js'
 
 /** What the index asks of the table that holds the entries. */
 export interface EntryRows {
   keyOf(entry: EntryRow): string
   /** Looks a key up in the namespace with that index. */
   findIn(namespace: number, key: string): EntryRow | undefined
-  /** A column reserved for the index, which stores each entry's position in it. */
-  readonly entryPosition: Int32Column<EntryRow>
+  /** A column reserved for the index, which stores the positions from `SHORT_LIST` on. */
+  readonly entryPosition: SparseColumn<EntryRow>
 }
 
 /** In `members`: the entry that was here has been removed. */
 const HOLE = -1 as EntryRow
 /** A list with fewer holes than this is not worth compacting. */
 const FEW_HOLES = 8
+/**
+ * Most storages have fewer kinds than this, so the start of a list is kept lean: it has no spare capacity, and its
+ * entries are found by a scan instead of a stored position.
+ */
+const SHORT_LIST = 64
 
 /**
  * The entries of one namespace, in the order in which they came. Keys are found through the table's one hash index,
@@ -39,13 +44,19 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   }
 
   add(entry: EntryRow): void {
-    this.rows.entryPosition.set(entry, this.members.push(entry) - 1)
+    const position = this.members.length
+    if (position < SHORT_LIST) this.members = this.members.toSpliced(position, 0, entry)
+    else {
+      this.members.push(entry)
+      this.rows.entryPosition.set(entry, position)
+    }
     this.size += 1
   }
 
   remove(entry: EntryRow): void {
     const { members } = this
-    members[this.rows.entryPosition.get(entry)] = HOLE
+    members[this.rows.entryPosition.get(entry) || members.indexOf(entry)] = HOLE
+    this.rows.entryPosition.set(entry, 0)
     this.size -= 1
     while (members.length > 0 && members[members.length - 1] === HOLE) members.pop()
     if (members.length > 2 * this.size + FEW_HOLES) this.compact()
@@ -55,7 +66,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
     this.members = this.members.filter((entry) => entry !== HOLE)
     this.moves += 1
     for (let position = 0; position < this.size; position++)
-      this.rows.entryPosition.set(this.members[position]!, position)
+      this.rows.entryPosition.set(this.members[position]!, position < SHORT_LIST ? 0 : position)
   }
 
   /** Iterates safely across turns of the event loop. No entry that stays is missed, but one may appear twice. */

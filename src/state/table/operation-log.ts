@@ -51,7 +51,6 @@ export interface StoredOperation {
 
 interface Namespaces {
   readonly namespaces: readonly Namespace[]
-  namespace(kind: number, name: string): Namespace
 }
 
 const NONE: readonly StoredOperation[] = []
@@ -73,7 +72,6 @@ export class OperationLog {
   private readonly codec = new RecordCodec(new SharedTexts())
   size = 0
 
-  /** A record names its storage by the namespace of the items, which the same batch has just used. */
   constructor(private readonly table: Namespaces) {}
 
   /** Whether 6 of the 8 GiB that the log can address are in use. */
@@ -94,9 +92,9 @@ export class OperationLog {
 
   /**
    * Stores a cell whose number is above all of its replica's, in place of that replica's earlier cell under the id.
-   * Returns whether another replica has a cell under the id too.
+   * Returns whether another replica has a cell under the id too. `storage` is any namespace with the storage's name.
    */
-  set(replica: ReplicaIndex, cell: ObjectCell, batchRest: number, hash: number): boolean {
+  set(replica: ReplicaIndex, cell: ObjectCell, batchRest: number, hash: number, storage: Namespace): boolean {
     const { key: id, number } = cell
     let hasRival = false
     for (const stored of this.find(cell.namespace, id, hash)) {
@@ -104,7 +102,7 @@ export class OperationLog {
       else hasRival = true
     }
     const value = cell.keepUntilMs === undefined && isUsual(cell.value) ? cell.value : undefined
-    const namespace = this.table.namespace(CellKind.counter, cell.namespace).index
+    const namespace = storage.index
     const chunk = this.chunkWithRoom(replica, cell, value)
     const position = (chunk.index << START_BITS) | (chunk.length / RECORD_UNIT)
     chunk.length = this.codec.write(

@@ -34,10 +34,11 @@ const UUID_LENGTH = 36
 const DASH = 0x2d
 /** Where the two digits of each byte of a UUID begin. */
 const UUID_DIGITS = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34]
+const DIGITS = '0123456789abcdef'
+/** The characters of the UUID that is being read. Only the digits are ever overwritten. */
+const uuidText = Buffer.alloc(UUID_LENGTH, DASH)
 /** By character code: the value of a lower-case hexadecimal digit, or -1. */
-const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) =>
-  '0123456789abcdef'.indexOf(String.fromCharCode(code)),
-)
+const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)))
 
 /** The value of nearly every operation cell. items/retries/core/operation-cell.ts explains the fields. */
 export type UsualValue = readonly [
@@ -267,8 +268,12 @@ export class RecordCodec {
     this.at += textBytes(tag)
     if (form !== Form.uuid)
       return this.bytes.toString(form === Form.wide ? 'utf16le' : 'latin1', start, this.at)
-    const hex = this.bytes.toString('hex', start, this.at)
-    return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`
+    for (let byte = 0; byte < UUID_DIGITS.length; byte++) {
+      const value = this.bytes[start + byte]!
+      uuidText[UUID_DIGITS[byte]!] = DIGITS.charCodeAt(value >>> 4)
+      uuidText[UUID_DIGITS[byte]! + 1] = DIGITS.charCodeAt(value & 0xf)
+    }
+    return uuidText.toString('latin1')
   }
 
   private releaseText(): void {

@@ -40,8 +40,11 @@ class Pair {
 t.test(
   'each namespace is a map in the order of its additions, although all share rows and one index',
   async () => {
-    const keys = ['', '石', 'x'.repeat(200), ...Array.from({ length: 40 }, (_, number) => `key:${number}`)]
-    const toggles = fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...keys)), { maxLength: 400, size: 'max' })
+    const keys = ['', '石', 'x'.repeat(200), ...Array.from({ length: 120 }, (_, number) => `key:${number}`)]
+    const toggles = fc.array(fc.tuple(fc.oneof(fc.constant(0), fc.nat(2)), fc.constantFrom(...keys)), {
+      maxLength: 1_000,
+      size: 'max',
+    })
     fc.assert(
       fc.property(toggles, (list) => {
         const table = new CellTable()

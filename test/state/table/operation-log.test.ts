@@ -42,8 +42,15 @@ function cellOf(number: number, namespace: string, key: string, value: ObjectVal
   return { kind: CellKind.operation, number, namespace, key, value }
 }
 
-function set({ operations }: CellTable, replica: number, cell: ObjectCell, batchRest = 0): boolean {
-  return operations.set(replica as ReplicaIndex, cell, batchRest, operationHash(cell.namespace, cell.key))
+function set(table: CellTable, replica: number, cell: ObjectCell, batchRest = 0): boolean {
+  const storage = table.namespace(CellKind.counter, cell.namespace)
+  return table.operations.set(
+    replica as ReplicaIndex,
+    cell,
+    batchRest,
+    operationHash(cell.namespace, cell.key),
+    storage,
+  )
 }
 
 t.test(

@@ -89,7 +89,7 @@ export class ActiveItems {
 
   /** Shrinks `taken` after the table has released rows. */
   private shrink(): void {
-    const { length } = this.partition.table.entryPosition
+    const { length } = this.partition.table.openSlot
     const kept = Math.ceil(length / CHUNK_ROWS) * CHUNK_ROWS
     if (this.taken.length > kept) this.taken.truncate(kept)
   }
