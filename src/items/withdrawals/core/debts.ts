@@ -29,20 +29,20 @@ export class Debts {
     return this.conditions.isCertain() ? rights : lesser(rights, 0)
   }
 
-  /** Returns the undecided withdrawals that this server may settle now, grouped by replica and sorted by id. */
-  undecided(entry: EntryRow): Map<ReplicaId, ProvisionalWithdrawal[]> {
-    const byMaker = new Map<ReplicaId, ProvisionalWithdrawal[]>()
-    for (const withdrawal of this.index.undecided(entry)) {
-      if (!this.maySettle(withdrawal)) continue
-      const made = byMaker.get(withdrawal.replica)
-      if (made) made.push(withdrawal)
-      else byMaker.set(withdrawal.replica, [withdrawal])
-    }
-    for (const made of byMaker.values()) made.sort(byId)
-    return byMaker
+  /** Returns the sums of the undecided withdrawals that this server may settle now, by replica. */
+  undecided(entry: EntryRow): [maker: ReplicaId, sum: Quantity][] {
+    return [...this.index.undecidedSums(entry)].filter(([replica]) => this.maySettle({ replica }))
   }
 
-  maySettle(withdrawal: ProvisionalWithdrawal): boolean {
+  /** Returns one replica's undecided withdrawals, sorted by id. */
+  undecidedOf(entry: EntryRow, maker: ReplicaId): ProvisionalWithdrawal[] {
+    return this.index
+      .undecided(entry)
+      .filter(({ replica }) => replica === maker)
+      .sort(byId)
+  }
+
+  maySettle(withdrawal: Pick<ProvisionalWithdrawal, 'replica'>): boolean {
     if (withdrawal.replica === this.self) return true
     const { folds, writtenElsewhere } = this.partition
     if (writtenElsewhere.has(withdrawal.replica) || folds.isTakenElsewhere(withdrawal.replica)) return false
@@ -62,7 +62,7 @@ export class Debts {
   missing(entry: EntryRow): Quantity {
     let missing = this.owed(entry)
     if (!this.index.hasUndecided(entry)) return missing
-    for (const maker of this.undecided(entry).keys()) {
+    for (const [maker] of this.undecided(entry)) {
       if (maker !== this.self) missing = addQuantities(missing, this.of(entry, maker))
     }
     return missing
@@ -72,10 +72,7 @@ export class Debts {
   private owed(entry: EntryRow): Quantity {
     const missing: Quantity = -this.partition.own.rights(entry)
     if (missing <= 0 || this.conditions.knowsGrants()) return missing
-    let explained: Quantity = 0
-    for (const { amount } of this.undecided(entry).get(this.self) ?? [])
-      explained = addQuantities(explained, amount)
-    return lesser(missing, explained)
+    return lesser(missing, this.index.undecidedSums(entry).get(this.self) ?? 0)
   }
 
   /** Sums `missing` over all names of the item. A surplus under a former name counts only once it has been moved. */
@@ -110,7 +107,7 @@ export class Debts {
   /** Grants this replica's rights to former incarnations that are in debt. */
   coverFormer(entry: EntryRow): void {
     const { own } = this.partition
-    for (const maker of this.undecided(entry).keys()) {
+    for (const [maker] of this.undecided(entry)) {
       if (maker === this.self || !own.canGrant(maker)) continue
       const amount = lesser(own.rights(entry), this.of(entry, maker))
       if (amount > 0) own.grant(entry, maker, amount)
@@ -147,9 +144,12 @@ export class Debts {
   /** Returns the amount by which the item is provably overdrawn (invariant W4). */
   overdraw(entry: EntryRow): Quantity {
     const { conditions, entries } = this
-    const open = this.open(entry)
+    const former = entries.former(entry)
+    const open = [entry, ...former].flatMap((each) =>
+      [...this.index.undecidedSums(each)].map(([replica, amount]) => ({ replica, amount })),
+    )
     if (open.length === 0 || !conditions.knowsNames()) return 0
-    if (entries.former(entry).length > 0 && !entries.areComparable) return 0
+    if (former.length > 0 && !entries.areComparable) return 0
     return visibleOverdraw(entries.total(entry), entries.rightsOf(entry), open, conditions)
   }
 

@@ -16,7 +16,7 @@ import type { SettlementConditions } from './settlement-conditions.js'
 export function visibleOverdraw(
   total: Quantity,
   rights: ReadonlyMap<ReplicaId, Quantity>,
-  undecided: readonly ProvisionalWithdrawal[],
+  undecided: readonly Pick<ProvisionalWithdrawal, 'amount' | 'replica'>[],
   conditions: Pick<SettlementConditions, 'isSuperseded'>,
 ): Quantity {
   const left = attainable(total, rights, conditions)

@@ -1,6 +1,8 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { CellKind } from '../../../state/model/cell.js'
+import { addQuantities } from '../../../state/model/quantity.js'
+import type { Quantity } from '../../../state/model/rights.js'
 import { type EntryRow, NO_CELL } from '../../../state/model/rows.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
@@ -21,13 +23,20 @@ interface Known {
   expiresAtMs: number
 }
 
+/** The undecided withdrawals of one item. */
+interface Undecided {
+  readonly byId: Map<string, ProvisionalWithdrawal>
+  /** The sum of their amounts by maker. */
+  readonly sums: Map<ReplicaId, Quantity>
+}
+
 /**
  * Indexes a partition's provisional withdrawals by item, built from their cells. It holds the undecided withdrawals
  * of all servers. For this server, in any incarnation, it also holds those that the application has not
  * acknowledged.
  */
 export class ProvisionalIndex {
-  private readonly byItem = new Map<EntryRow, Map<string, ProvisionalWithdrawal>>()
+  private readonly byItem = new Map<EntryRow, Undecided>()
   private readonly own = new Map<string, Known>()
 
   constructor(private readonly partition: Partition) {
@@ -39,7 +48,22 @@ export class ProvisionalIndex {
 
   /** Undecided withdrawals of an item by anyone. */
   undecided(item: EntryRow): ProvisionalWithdrawal[] {
-    return [...(this.byItem.get(item)?.values() ?? [])].map((withdrawal) => this.asHeld(item, withdrawal))
+    return [...(this.byItem.get(item)?.byId.values() ?? [])].map((withdrawal) =>
+      this.asHeld(item, withdrawal),
+    )
+  }
+
+  /**
+   * Returns the sums of an item's undecided withdrawals, by the replica that holds them now. Settlement looks at an item
+   * on every withdrawal and tick, and must not get slower while withdrawals pile up, or it would starve the very
+   * messages that bring their rights.
+   */
+  undecidedSums(item: EntryRow): ReadonlyMap<ReplicaId, Quantity> {
+    const { folds } = this.partition
+    const held = new Map<ReplicaId, Quantity>()
+    for (const [maker, sum] of this.byItem.get(item)?.sums ?? [])
+      addTo(held, folds.isEmpty ? maker : folds.holderOf(item, maker), sum)
+    return held
   }
 
   /** A cheap test for undecided withdrawals, called on every change of the item. */
@@ -120,7 +144,7 @@ export class ProvisionalIndex {
   }
 
   /** Made by this server, perhaps in a former incarnation. */
-  isOwn({ replica }: ProvisionalWithdrawal): boolean {
+  isOwn({ replica }: Pick<ProvisionalWithdrawal, 'replica'>): boolean {
     return replica === this.self || serverOfReplica(replica) === serverOfReplica(this.self)
   }
 
@@ -147,10 +171,20 @@ export class ProvisionalIndex {
     const { id, state } = withdrawal
     if (isUnfinished(state) && this.isOwn(withdrawal)) this.own.set(id, { withdrawal, expiresAtMs })
     else this.own.delete(id)
-    const known = this.byItem.get(item)
+    const known: Undecided = this.byItem.get(item) ?? { byId: new Map(), sums: new Map() }
+    const before = known.byId.get(id)
+    if (before) addTo(known.sums, before.replica, -before.amount)
     if (isUndecided(state)) {
-      if (known) known.set(id, withdrawal)
-      else this.byItem.set(item, new Map([[id, withdrawal]]))
-    } else if (known?.delete(id) && known.size === 0) this.byItem.delete(item)
+      known.byId.set(id, withdrawal)
+      addTo(known.sums, withdrawal.replica, withdrawal.amount)
+    } else known.byId.delete(id)
+    if (known.byId.size > 0) this.byItem.set(item, known)
+    else this.byItem.delete(item)
   }
+}
+
+function addTo(sums: Map<ReplicaId, Quantity>, replica: ReplicaId, amount: Quantity): void {
+  const sum = addQuantities(sums.get(replica) ?? 0, amount)
+  if (sum === 0) sums.delete(replica)
+  else sums.set(replica, sum)
 }

@@ -412,10 +412,9 @@ export class Settlement {
   private confirmIn(entry: EntryRow, losers: ReadonlySet<string>, nowMs: number): void {
     if (!this.index.hasUndecided(entry)) return
     this.debts.coverFormer(entry)
-    for (const [maker, made] of this.debts.undecided(entry)) {
-      let covered: Quantity = -this.debts.of(entry, maker)
-      for (const { amount } of made) covered = addQuantities(covered, amount)
-      for (const withdrawal of made) {
+    for (const [maker, sum] of this.debts.undecided(entry)) {
+      let covered = subtractQuantities(sum, this.debts.of(entry, maker))
+      for (const withdrawal of covered > 0 ? this.debts.undecidedOf(entry, maker) : []) {
         if (losers.has(withdrawal.id)) continue
         covered = subtractQuantities(covered, withdrawal.amount)
         if (covered < 0) break
