@@ -1,5 +1,12 @@
 import { promisify } from 'node:util'
-import { constants, deflateRaw, type InputType, inflateRaw, type ZlibOptions } from 'node:zlib'
+import {
+  constants,
+  deflateRaw,
+  type InputType,
+  inflateRaw,
+  inflateRawSync,
+  type ZlibOptions,
+} from 'node:zlib'
 import { FrameError } from '../base/model/errors.js'
 import type { Compressor } from '../base/ports/environment.js'
 
@@ -14,20 +21,30 @@ const MIN_PIECE_BYTES = 4 * 1024
 /** A usual bulk frame and a little more. */
 const MAX_PIECE_BYTES = 68 * 1024
 
+/** The most output that is made in the main thread, which takes about 0.2 ms. It holds any usual bulk frame. */
+const SMALL_BYTES = 128 * 1024
+
+/** With the option `info` the result says how much of the input was used. */
+interface Inflated {
+  readonly buffer: Uint8Array
+  readonly engine: { readonly bytesWritten: number }
+}
+
 const deflate = promisify(deflateRaw) as (data: InputType, options: ZlibOptions) => Promise<Uint8Array>
-/** With `info` the result says how much of the input was used. */
 const inflate = promisify(inflateRaw) as unknown as (
   data: InputType,
   options: ZlibOptions,
-) => Promise<{ buffer: Uint8Array; engine: { bytesWritten: number } }>
+) => Promise<Inflated>
 
-/** Raw deflate (RFC 1951) in the thread pool. */
+const inflateNow = inflateRawSync as unknown as (data: InputType, options: ZlibOptions) => Inflated
+
+/** Raw deflate (RFC 1951), in the thread pool unless the data is small. */
 export function createRealCompressor(): Compressor {
   return {
     compress: (data) => deflate(data, { level: LEVEL }),
     decompress: async (data, maxBytes) => {
       try {
-        const chunkSize = Math.max(MIN_PIECE_BYTES, Math.min(EXPECTED_GROWTH * data.length, MAX_PIECE_BYTES))
+        const chunkSize = pieceBytes(data)
         const { buffer, engine } = await inflate(data, { maxOutputLength: maxBytes, info: true, chunkSize })
         if (engine.bytesWritten !== data.length) throw new FrameError('bytes after the compressed data')
         return buffer
@@ -36,5 +53,18 @@ export function createRealCompressor(): Compressor {
         throw new FrameError(`compressed data is damaged or too large: ${(error as Error).message}`)
       }
     },
+    decompressSmall: (data) => {
+      try {
+        const options = { maxOutputLength: SMALL_BYTES, info: true, chunkSize: pieceBytes(data) }
+        const { buffer, engine } = inflateNow(data, options)
+        return engine.bytesWritten === data.length ? buffer : undefined
+      } catch {
+        return undefined
+      }
+    },
   }
+}
+
+function pieceBytes(data: Uint8Array): number {
+  return Math.max(MIN_PIECE_BYTES, Math.min(EXPECTED_GROWTH * data.length, MAX_PIECE_BYTES))
 }

@@ -300,6 +300,11 @@ export interface Compressor {
   compress(data: Uint8Array): Promise<Uint8Array>
   /** @throws FrameError when damaged or when the result would exceed `maxBytes`. */
   decompress(data: Uint8Array, maxBytes: number): Promise<Uint8Array>
+  /**
+   * Decompresses at once if that takes a fraction of a millisecond. Returns undefined for anything else, including
+   * damaged data, which is then left to `decompress`.
+   */
+  decompressSmall?(data: Uint8Array): Uint8Array | undefined
 }
 
 /** How a server takes part in a DHT. */

@@ -153,8 +153,13 @@ export class Inbound implements SlicedTask {
   }
 
   private decompress(frame: InboundFrame): void {
+    const { compressor } = this.environment
     frame.decompressing = true
-    this.environment.compressor.decompress(frame.bytes.subarray(1), MAX_FRAME_BYTES).then(
+    // The thread pool answers a few turns of the event loop later. While the game makes those turns long, a link would
+    // receive one frame a turn and fall ever further behind.
+    frame.body = compressor.decompressSmall?.(frame.bytes.subarray(1))
+    if (frame.body !== undefined) return
+    compressor.decompress(frame.bytes.subarray(1), MAX_FRAME_BYTES).then(
       (body) => {
         frame.body = body
         if (!this.stopped) this.turns.request(this)

@@ -1,9 +1,14 @@
 import type { Clock, Scheduler } from '../../base/ports/environment.js'
 
-/** Most time that all links together spend on arrived messages in one turn of the event loop. */
+/** The time that all links together may spend on arrived messages in one turn of the event loop. */
 export const SLICE_BUDGET_MS = 4
-/** Share of one link before the next one has its turn. */
-const LINK_SLICE_MS = 1
+/**
+ * After waiting for a long turn of the game, the links get this share of that wait if it is more. With a fixed budget an
+ * overloaded server would receive less the busier it is, including the rights that would make its withdrawals cheap again.
+ */
+const SHARE_OF_WAIT = 0.2
+/** The share of the budget that one link gets before the next one has its turn. */
+const LINK_SHARE = 0.25
 
 /** A task whose work can be done in slices. */
 export interface SlicedTask {
@@ -13,7 +18,7 @@ export interface SlicedTask {
 
 /**
  * Shares the turns of the event loop fairly among links. A flood over one link delays the others by a millisecond, and
- * the game by four.
+ * the game by four, or by a fifth of a turn that took longer than 20.
  */
 export class Turns {
   private ready: SlicedTask[] = []
@@ -36,12 +41,15 @@ export class Turns {
   private schedule(): void {
     if (this.scheduled) return
     this.scheduled = true
-    this.scheduler.soon(() => this.turn())
+    const sinceMs = this.clock.monotonicMs()
+    this.scheduler.soon(() => this.turn(sinceMs))
   }
 
-  private turn(): void {
+  private turn(sinceMs: number): void {
     this.scheduled = false
-    const endMs = this.clock.monotonicMs() + SLICE_BUDGET_MS
+    const startMs = this.clock.monotonicMs()
+    const budgetMs = Math.max(SLICE_BUDGET_MS, SHARE_OF_WAIT * (startMs - sinceMs))
+    const endMs = startMs + budgetMs
     try {
       while (this.ready.length > 0) {
         const nowMs = this.clock.monotonicMs()
@@ -49,7 +57,8 @@ export class Turns {
         const task = this.ready.shift()!
         this.waiting.delete(task)
         const lastOfAll = this.ready.length === 0
-        if (task.workUntil(lastOfAll ? endMs : Math.min(endMs, nowMs + LINK_SLICE_MS))) this.request(task)
+        if (task.workUntil(lastOfAll ? endMs : Math.min(endMs, nowMs + LINK_SHARE * budgetMs)))
+          this.request(task)
       }
     } finally {
       // Reschedule even if a task threw, because the other tasks still have work.

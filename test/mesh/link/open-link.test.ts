@@ -1,3 +1,4 @@
+import { deflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../../src/base/codec/wire-value.js'
@@ -12,6 +13,7 @@ import {
 } from '../../../src/mesh/link/link.js'
 import { OpenLink, SILENCE_TICK_MS, TICKS_UNTIL_CLOSED } from '../../../src/mesh/link/open-link.js'
 import { SLICE_BUDGET_MS, Turns } from '../../../src/mesh/link/turns.js'
+import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { channelPair, type FakeChannel, FakeWorld, fakeKeyPair } from './fake-environment.js'
 
 class End {
@@ -253,6 +255,47 @@ t.test('work is done in slices and the reader is paused while it is behind', asy
   )
   t.ok(far.link.counters.pauses > 0)
   t.notOk(far.channel.paused, 'and it reads again in the end')
+})
+
+t.test(
+  'usual frames do not wait for the thread pool, and larger or damaged ones are left to it',
+  async (t) => {
+    const world = new FakeWorld()
+    const { decompressSmall } = createRealCompressor()
+    Object.assign(world.compressor, { decompressSmall })
+    world.compressMs = 1_000
+    const { near, far } = ends(world)
+    const packed = (number: number, padding: number) =>
+      deflateRawSync(encodeFrame([numbered(number, padding)]).subarray(1))
+    for (let number = 0; number < 20; number++) near.channel.send(compressedFrame(packed(number, 60_000)))
+    near.channel.send(compressedFrame(packed(20, 200_000)))
+    near.channel.send(compressedFrame(packed(21, 10)))
+    await world.pass(10)
+    t.equal(far.received.length, 20)
+    await world.pass(1_100)
+    t.same(numbers(far).slice(19), [19, 20, 21])
+    t.equal(decompressSmall!(packed(0, 10).subarray(0, 4)), undefined)
+    t.equal(decompressSmall!(Buffer.concat([packed(0, 10), Buffer.of(0)])), undefined)
+  },
+)
+
+t.test('links get a fifth of the time for which a long turn of the game kept them waiting', async (t) => {
+  const workedAfter = async (gameMs: number) => {
+    const world = new FakeWorld()
+    const { clock, scheduler } = world.environment()
+    let workedMs = 0
+    const workUntil = (untilMs: number) => {
+      workedMs = untilMs - world.nowMs
+      return false
+    }
+    scheduler.soon(() => {
+      world.nowMs += gameMs
+    })
+    new Turns(clock, scheduler).request({ workUntil })
+    await world.pass(1_000)
+    return workedMs
+  }
+  t.same([await workedAfter(10), await workedAfter(500)], [SLICE_BUDGET_MS, 100])
 })
 
 t.test('who sends faster than allowed waits, and is not cut off', async (t) => {

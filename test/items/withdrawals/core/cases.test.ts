@@ -9,6 +9,7 @@ import {
   MAX_ASKS_PER_EFFECT,
 } from '../../../../src/items/withdrawals/core/effects.js'
 import { chooseLosers, visibleOverdraw } from '../../../../src/items/withdrawals/core/overdraw.js'
+import { ProvisionalIndex } from '../../../../src/items/withdrawals/core/provisional-index.js'
 import {
   earlierTimeResolver,
   lowerIdResolver,
@@ -582,4 +583,22 @@ t.test('effects for one peer go together, in bounded parts', async (t) => {
     .map((effect) => ('asks' in effect ? [effect.to, effect.asks.length] : effect.type))
   t.same(sizes, ['withdrawn', ['a@1', MAX_ASKS_PER_EFFECT], ['a@1', 1], ['b@1', 1]])
   t.same(queue.take(), [])
+})
+
+t.test('provisional withdrawals that pile up are not listed again until rights arrive', async (t) => {
+  const [a, b] = [new Server('a').deposit(1_000), new Server('b')]
+  for (const delta of a.journal) b.partition.merge(delta)
+  const listings = t.capture(ProvisionalIndex.prototype, 'undecided', ProvisionalIndex.prototype.undecided)
+  for (let number = 100; number < 400; number++) {
+    b.settlement.withdraw({ ...PLACE, amount: 2, id: `w${number}`, mode: 'optimistic', untilMs: 0 }, NOW)
+    b.settlement.tick(NOW)
+    b.settlement.run(NOW, 64)
+  }
+  t.equal(listings().length, 0)
+  a.partition.own.grant(a.entry, b.replica, 101)
+  for (const delta of a.flush().journal) b.partition.merge(delta)
+  b.settlement.run(NOW, 64)
+  t.same([...b.settlement.index.undecidedSums(b.entry)], [[b.replica, 500]])
+  t.equal(b.settlement.withdrawal(PLACE.storage, 'w149')?.state, 'confirmed')
+  t.equal(b.settlement.withdrawal(PLACE.storage, 'w150')?.state, 'open')
 })
