@@ -5,10 +5,11 @@
  * Chen et al. 2004). Nothing here changes the table, and no result depends on it.
  */
 
+import { hashString } from '../../base/util/text-hash.js'
 import { type Cell, CellKind } from '../model/cell.js'
 import type { EntryRow } from '../model/rows.js'
 import type { CellTable } from './cell-table.js'
-import { entryHashFor } from './hash.js'
+import { itemKeyOf } from './grant-pages.js'
 import { NO_SLOT } from './hash-slots.js'
 
 /** The length of a run, whose rows must all fit into the processor's first cache. */
@@ -21,8 +22,14 @@ const sink = new Float64Array(1)
 export function lookAheadOfCells(table: CellTable, cells: readonly Cell[], start: number): number[] {
   const { slots } = table
   const hashes: number[] = []
-  for (let position = start; position < Math.min(cells.length, start + RUN_CELLS); position++)
-    hashes.push(entryHashFor(cells[position]!))
+  let seed = 0
+  for (let position = start; position < Math.min(cells.length, start + RUN_CELLS); position++) {
+    const cell = cells[position]!
+    const before = position > start ? cells[position - 1] : undefined
+    if (before?.kind !== cell.kind || before.namespace !== cell.namespace)
+      seed = hashString(cell.kind, cell.namespace)
+    hashes.push(hashString(seed, itemKeyOf(cell)))
+  }
   let sum = 0
   for (const hash of hashes) sum += slots.touch(hash)
   for (const [offset, hash] of hashes.entries())
