@@ -45,7 +45,7 @@ import { type Incarnation, incarnationToTuple, MAX_ELSEWHERE } from './journal-r
 import { Partitions } from './partitions.js'
 import { Replay } from './replay.js'
 import { RunningTime, ranBefore } from './running-time.js'
-import { SNAPSHOT_MIN_BYTES, writeSnapshot } from './snapshotter.js'
+import { isSnapshotDue, writeSnapshot } from './snapshotter.js'
 import type { WriteGroup } from './write-group.js'
 
 /**
@@ -445,8 +445,8 @@ export class DurableState {
   }
 
   private considerSnapshot(): void {
-    const due = Math.max(SNAPSHOT_MIN_BYTES, 2 * this.lastSnapshotBytes)
-    if (this.snapshotting || this.stopped || this.openJournal.bytesSinceSnapshot < due) return
+    if (this.snapshotting || this.stopped) return
+    if (!isSnapshotDue(this.openJournal.bytesSinceSnapshot, this.lastSnapshotBytes, this.partitions)) return
     this.snapshotting = this.snapshot().finally(() => {
       this.snapshotting = undefined
     })

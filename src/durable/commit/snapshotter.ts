@@ -18,6 +18,26 @@ import type { RunningTime } from './running-time.js'
 /** A snapshot is due when a restart would replay more than this, and more than twice the state itself. */
 export const SNAPSHOT_MIN_BYTES = 32 * 1024 * 1024
 
+/** A little less than a usual cell takes in a snapshot, and than an operation cell takes beyond that. */
+const CELL_BYTES = 32
+const OPERATION_EXTRA_BYTES = 96
+
+/**
+ * Whether a journal of `journalBytes` is worth replacing. The last snapshot is a poor measure of a state that grows, as it
+ * does through the first day of operation ids, and a snapshot then would only copy what the journal holds.
+ */
+export function isSnapshotDue(
+  journalBytes: number,
+  lastSnapshotBytes: number,
+  { byName }: Partitions,
+): boolean {
+  if (journalBytes < Math.max(SNAPSHOT_MIN_BYTES, 2 * lastSnapshotBytes)) return false
+  let stateBytes = 0
+  for (const { table } of byName.values())
+    stateBytes += CELL_BYTES * table.cellCount + OPERATION_EXTRA_BYTES * table.operationCount
+  return journalBytes >= 2 * stateBytes
+}
+
 export interface SnapshotSource {
   readonly journal: Journal
   readonly partitions: Partitions

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs'
 import t from 'tap'
-import { SNAPSHOT_MIN_BYTES } from '../../../src/durable/commit/snapshotter.js'
+import { Partitions } from '../../../src/durable/commit/partitions.js'
+import { isSnapshotDue, SNAPSHOT_MIN_BYTES } from '../../../src/durable/commit/snapshotter.js'
 import { MeshNode } from '../../../src/index.js'
 import { until } from '../../node/mesh.js'
 
@@ -48,4 +49,13 @@ t.test('a restarted node begins no snapshot while its journal is less than twice
   await write(second, 1)
   t.ok(before.length > 0)
   t.same(segments(), before, 'a snapshot would have begun a segment')
+})
+
+t.test('no snapshot is due while the state has grown along with the journal', async (t) => {
+  const partitions = new Partitions(() => undefined)
+  const isDue = (megabytes: number) => isSnapshotDue(megabytes * 1e6, 1e6, partitions)
+  t.same([isDue(30), isDue(40)], [false, true])
+  for (const count of ['cellCount', 'operationCount'])
+    t.intercept(partitions.shared.table, count as 'cellCount', { value: 1e6 })
+  t.same([isDue(200), isDue(300)], [false, true])
 })
