@@ -1,5 +1,6 @@
 import { MAX_MESSAGE_BYTES } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
+import { pooledBytes } from '../../base/util/pooled-bytes.js'
 
 /**
  * The frame format: one flag byte, then a body, which is a sequence of [unsigned varint length][message].
@@ -23,7 +24,7 @@ const COMPRESSED = 1
 export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {
   let size = 1
   for (const message of messages) size += lengthBytes(message.length) + message.length
-  const frame = new Uint8Array(size)
+  const frame = pooledBytes(size)
   frame[0] = PLAIN
   let offset = 1
   for (const message of messages) {

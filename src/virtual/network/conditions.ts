@@ -26,15 +26,21 @@ const LOOPBACK_US = 30
 /** Numbers of servers are below this, so that a pair fits in one number. */
 const MAX_SERVERS = 4096
 
+/** Names the directed path between two servers. */
+export function pairOf(from: number, to: number): number {
+  return from * MAX_SERVERS + to
+}
+
 interface Path {
   readonly latencyUs: number
-  cuts: number
   slowdown: number
 }
 
 /** The state of each directed path between two servers: its delay, whether it is cut, how slow it is. */
 export class NetworkConditions {
   readonly #paths = new Map<number, Path>()
+  /** By pair, the cuts of the paths that have any. */
+  readonly #cuts = new Map<number, number>()
   readonly #changed: ((from: number, to: number) => void)[] = []
 
   constructor(
@@ -47,31 +53,33 @@ export class NetworkConditions {
   }
 
   isCut(from: number, to: number): boolean {
-    return from !== to && this.#path(from, to).cuts > 0
+    return from !== to && this.#cuts.has(pairOf(from, to))
   }
 
   /** Cuts the path from `from` to `to`. Cuts are counted, so each needs its own `heal`. */
   cut(from: number, to: number): void {
-    this.#path(from, to).cuts++
+    const pair = pairOf(from, to)
+    this.#cuts.set(pair, (this.#cuts.get(pair) ?? 0) + 1)
     this.#notify(from, to)
   }
 
   /** Undoes one `cut`. */
   heal(from: number, to: number): void {
-    const path = this.#path(from, to)
-    if (path.cuts === 0) return
-    path.cuts--
+    const pair = pairOf(from, to)
+    const cuts = this.#cuts.get(pair)
+    if (cuts === undefined) return
+    if (cuts === 1) this.#cuts.delete(pair)
+    else this.#cuts.set(pair, cuts - 1)
     this.#notify(from, to)
   }
 
   /** Undoes every cut and slowdown of the path. */
   restore(from: number, to: number): void {
     if (from === to) return
-    const path = this.#path(from, to)
-    path.slowdown = 1
-    if (path.cuts === 0) return
-    path.cuts = 0
-    this.#notify(from, to)
+    const pair = pairOf(from, to)
+    const path = this.#paths.get(pair)
+    if (path) path.slowdown = 1
+    if (this.#cuts.delete(pair)) this.#notify(from, to)
   }
 
   /** Divides the bandwidth of a path; 1 is normal. */
@@ -96,12 +104,12 @@ export class NetworkConditions {
   }
 
   #path(from: number, to: number): Path {
-    const pair = from * MAX_SERVERS + to
+    const pair = pairOf(from, to)
     let path = this.#paths.get(pair)
     if (path === undefined) {
       const { minLatencyUs, maxLatencyUs } = this.profile
       const draw = this.random.fork(`path-${from}-${to}`)
-      path = { latencyUs: draw.integer(minLatencyUs, maxLatencyUs), cuts: 0, slowdown: 1 }
+      path = { latencyUs: draw.integer(minLatencyUs, maxLatencyUs), slowdown: 1 }
       this.#paths.set(pair, path)
     }
     return path

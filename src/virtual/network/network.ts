@@ -3,7 +3,7 @@ import type { DialOptions, ListenOptions } from '../../base/ports/environment.js
 import type { Kernel } from '../kernel/kernel.js'
 import type { SimulatedProcess } from '../kernel/process.js'
 import { VirtualChannel } from './channel.js'
-import type { NetworkConditions } from './conditions.js'
+import { type NetworkConditions, pairOf } from './conditions.js'
 import { type MessageObserver, Pipe } from './pipe.js'
 
 const FIRST_EPHEMERAL_PORT = 40_000
@@ -25,6 +25,8 @@ interface Connection {
 export class VirtualNetwork {
   readonly #bound = new Map<string, Bound>()
   readonly #connections = new Set<Connection>()
+  /** The same connections by their two servers, since a split of a large mesh cuts far more paths than are in use. */
+  readonly #between = new Map<number, Set<Connection>>()
   readonly #poweredOff = new Map<number, VirtualChannel[]>()
   #nextPort = FIRST_EPHEMERAL_PORT
   #nextConnection = 0
@@ -131,8 +133,12 @@ export class VirtualNetwork {
 
   open(dialerProcess: SimulatedProcess, bound: Bound, options: DialOptions): Connection {
     const handshakeHash = this.kernel.random.fork(`handshake-${this.#nextConnection++}`).bytes(32)
+    const ends = endsOf(dialerProcess.server, bound.process.server)
     const forget = () => {
-      if (!dialer.open && !acceptor.open) this.#connections.delete(connection)
+      if (dialer.open || acceptor.open) return
+      this.#connections.delete(connection)
+      const between = this.#between.get(ends)
+      if (between?.delete(connection) && between.size === 0) this.#between.delete(ends)
     }
     const dialer = new VirtualChannel(
       dialerProcess,
@@ -160,15 +166,16 @@ export class VirtualNetwork {
     acceptor.connect(back, there)
     const connection: Connection = { dialer, acceptor, pipes: [there, back] }
     this.#connections.add(connection)
+    this.#between.set(ends, (this.#between.get(ends) ?? new Set()).add(connection))
     return connection
   }
 
   #pathChanged(from: number, to: number): void {
-    for (const { dialer, acceptor, pipes } of [...this.#connections]) {
-      const { server: one } = dialer
-      const { server: other } = acceptor
-      if ((one !== from || other !== to) && (one !== to || other !== from)) continue
+    for (const { pipes } of [...(this.#between.get(endsOf(from, to)) ?? [])])
       for (const pipe of pipes) pipe.pathChanged()
-    }
   }
+}
+
+function endsOf(one: number, other: number): number {
+  return pairOf(Math.min(one, other), Math.max(one, other))
 }

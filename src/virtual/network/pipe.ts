@@ -1,4 +1,5 @@
 import { hashBytes } from '../../base/util/hash.js'
+import { pooledBytes } from '../../base/util/pooled-bytes.js'
 import { EventKind, type KernelEvent } from '../kernel/event.js'
 import type { Kernel } from '../kernel/kernel.js'
 import type { VirtualChannel } from './channel.js'
@@ -197,7 +198,9 @@ export class Pipe {
     if (hashBytes(message) !== hash) throw new Error('a message was written to after it had been sent')
     this.kernel.record(EventKind.network, source.server, (target.server << 20) ^ message.length, hash)
     this.observe?.(source.server, target.server, sentUs, message)
-    target.arrive(message.slice())
+    const copy = pooledBytes(message.length)
+    copy.set(message)
+    target.arrive(copy)
   }
 
   #retransmitLater(): void {
