@@ -131,7 +131,7 @@ export class FoldDriver {
       if (canWrite()) this.moveOn(partition, hasFormers, last)
       const gone = partition.removeDropped(CELLS_PER_TURN)
       for (const replica of gone) this.options.acknowledgements().forget(partition.name, replica)
-      partition.swept.remove(CELLS_PER_TURN)
+      if (partition.swept.mayHaveMore) partition.swept.remove(CELLS_PER_TURN)
     }
   }
 

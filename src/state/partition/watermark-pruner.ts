@@ -34,6 +34,8 @@ export function readMark(state: ReplicaState, { kind, number, value }: ObjectCel
 export class WatermarkPruner {
   /** Whether somebody still refers to an entry that has no cell. */
   isInUse: (entry: EntryRow) => boolean = () => false
+  /** False if the last `remove` found nothing to do. A merge that raises a watermark calls `remove` itself. */
+  mayHaveMore = true
   /** Entries that have lost their last cell since the last pass, and before it. */
   private emptied = new Set<EntryRow>()
   private leaving = new Set<EntryRow>()
@@ -48,8 +50,10 @@ export class WatermarkPruner {
   /** Removes up to `limit` cells. */
   remove(limit: number): void {
     let left = limit
+    this.mayHaveMore = false
     for (const state of this.states.all) {
       if (state.removedTo >= state.sweptTo) continue
+      this.mayHaveMore = true
       // Keep the successors' cells while a dropped replica's cells remain, because they stop those from counting.
       if (left <= 0 || this.states.folds.hasLeaving || !hasAll(state)) continue
       left = this.removeOf(state, left)
