@@ -55,6 +55,7 @@ export class DepartedNames {
       ([, card]) => card.departed && card.memoryOnly && !gone.has(card.replica),
     )
     this.sinceMs = new Map(departed.map(([, { replica }]) => [replica, this.sinceMs.get(replica) ?? nowMs]))
+    if (departed.length === 0) return
     // A retirement needs a report from every member.
     const areAllThere = view.liveServers().length === view.knownServers().length
     if (!areAllThere || gone.fenced.size > 0 || view.witness() !== serverId) return

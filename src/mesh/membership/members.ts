@@ -9,6 +9,7 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
+import { intern } from '../../base/util/intern.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
@@ -53,12 +54,12 @@ export function memberToValue(card: MemberRecord): ObjectValue {
 /** @throws FrameError */
 export function memberFromValue(value: readonly WireValue[]): MemberRecord {
   return {
-    replica: expectString(value[1], 128, 'member.replica'),
-    address: expectString(value[2], MAX_ADDRESS_LENGTH, 'member.address'),
+    replica: intern(expectString(value[1], 128, 'member.replica')),
+    address: intern(expectString(value[2], MAX_ADDRESS_LENGTH, 'member.address')),
     worlds: expectArray(value[3], MAX_WORLDS, 'member.worlds').map((world) =>
       expectString(world, 128, 'member.world'),
     ),
-    version: expectString(value[4], MAX_VERSION_LENGTH, 'member.version'),
+    version: intern(expectString(value[4], MAX_VERSION_LENGTH, 'member.version')),
     publicKey: expectBytesOf(value[5], PUBLIC_KEY_BYTES, 'member.public_key'),
     memoryOnly: expectBoolean(value[6], 'member.memory_only'),
     departed: expectBoolean(value[7], 'member.departed'),
@@ -151,7 +152,7 @@ export class MemberDirectory {
       const card = memberFromValue(value)
       const other = this.cards.get(server)
       if (other && incarnationOfReplica(other.replica) > incarnationOfReplica(card.replica)) return
-      this.set(server, card)
+      this.set(intern(server), card)
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
       this.logger.warn({ serverId: server, error }, 'a member cell cannot be read')

@@ -20,6 +20,8 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   'Replicas.byReplica': 1,
   'Replicas.places': 1,
   'ReplicaLog.segments': 1,
+  // The number and the row of up to four writes.
+  'ReplicaLog.few': 8,
   'Peer.vectors[]': 1,
   'SignedSums.watched': 1,
   'SignedSums.watched[].carriers': 2,

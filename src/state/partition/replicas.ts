@@ -1,9 +1,12 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { intern } from '../../base/util/intern.js'
 import type { CellRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { ReplicaLog } from '../table/replica-log.js'
 import { FoldIndex } from './fold-index.js'
 import type { ReplicaState } from './replica-state.js'
+
+const NO_COVERS: ReplicaState['coveredBy'] = []
 
 /** The replicas of a partition. A folded replica is eventually dropped, and its index is then reused. */
 export class Replicas {
@@ -50,8 +53,10 @@ export class Replicas {
 
   /** Returns a replica's state, creating it if necessary. */
   of(replica: ReplicaId): ReplicaState {
-    const known = this.byReplica.get(replica)
-    if (known) return known
+    return this.byReplica.get(replica) ?? this.create(intern(replica))
+  }
+
+  private create(replica: ReplicaId): ReplicaState {
     const index = this.freePlaces.pop() ?? (this.places.length as ReplicaIndex)
     const isLive = (row: CellRow, number: number) =>
       this.table.numberOf(row) === number && this.table.replicaOf(row) === index
@@ -60,7 +65,7 @@ export class Replicas {
       index,
       log: new ReplicaLog(isLive),
       folds: [],
-      coveredBy: [],
+      coveredBy: NO_COVERS,
       known: 0,
       horizon: 0,
       agreedAt: 0,

@@ -5,6 +5,10 @@ import type { CellRow } from '../model/rows.js'
 const SEGMENT_ROWS = 512
 /** The first segment begins small and grows: most replicas have written little in most partitions. */
 const FIRST_SEGMENT_ROWS = 16
+/** So many writes need no segment. In a large mesh, each server has a thousand replicas that wrote only a member cell. */
+const FEW_WRITES = 4
+
+const NO_WRITES: readonly number[] = []
 
 /** Whether `row` still is the latest write of its cell, i.e. still carries `number`. */
 export type LivenessCheck = (row: CellRow, number: number) => boolean
@@ -25,11 +29,13 @@ interface Segment {
  */
 export class ReplicaLog {
   private readonly segments: Segment[] = []
+  /** The number and row of each write in turn, until the first segment takes them. */
+  private few: readonly number[] = NO_WRITES
 
   constructor(private readonly isLive: LivenessCheck) {}
 
   get lastNumber(): number {
-    return this.segments.at(-1)?.last ?? 0
+    return this.segments.at(-1)?.last ?? this.few.at(-2) ?? 0
   }
 
   /** Appends a write whose number is above all others. */
@@ -37,16 +43,33 @@ export class ReplicaLog {
     // No numbers in the message: it would be built for every cell.
     assertInvariant(number > this.lastNumber, 'D1', 'a write was appended below the last number')
     let tail = this.segments.at(-1)
-    if (!tail || tail.length === SEGMENT_ROWS) {
+    if (!tail && this.few.length < 2 * FEW_WRITES) {
+      this.few = this.few.concat(number, row)
+      return
+    }
+    tail ??= this.firstSegment()
+    if (tail.length === SEGMENT_ROWS) {
       const before = this.segments.length - 1
-      const isSparse = tail !== undefined && tail.live <= SEGMENT_ROWS / 2
-      tail = emptySegment(tail === undefined ? FIRST_SEGMENT_ROWS : SEGMENT_ROWS)
+      const isSparse = tail.live <= SEGMENT_ROWS / 2
+      tail = emptySegment()
       this.segments.push(tail)
       // Compact the old tail now, because if all its rows are already stale, no later write would trigger it.
       if (isSparse) this.compact(before)
     } else if (tail.length === tail.rows.length) enlarge(tail)
     push(tail, number, row)
     tail.live += 1
+  }
+
+  private firstSegment(): Segment {
+    const segment = emptySegment(FIRST_SEGMENT_ROWS)
+    for (let at = 0; at < this.few.length; at += 2) {
+      const [number, row] = [this.few[at]!, this.few[at + 1] as CellRow]
+      push(segment, number, row)
+      if (this.isLive(row, number)) segment.live += 1
+    }
+    this.few = NO_WRITES
+    this.segments.push(segment)
+    return segment
   }
 
   /** Notes that the cell which stood at `number` has been overwritten or removed. */
@@ -66,6 +89,7 @@ export class ReplicaLog {
 
   /** Inserts a write below the last number, which only a repair does. Costs one segment, not the log. */
   insert(number: number, row: CellRow): void {
+    if (this.few.length > 0) this.firstSegment()
     const position = this.segmentOf(number)
     const segment = this.segments[position]
     assertInvariant(segment !== undefined, 'D1', `write ${number} inserted after ${this.lastNumber}`)
@@ -108,6 +132,12 @@ export class ReplicaLog {
 
   /** Visits live writes above `number` in ascending order until `visit` returns false. */
   forEachAfter(number: number, visit: (number: number, row: CellRow) => boolean): void {
+    const { few } = this
+    for (let at = 0; at < few.length; at += 2) {
+      const [written, row] = [few[at]!, few[at + 1] as CellRow]
+      if (written > number && this.isLive(row, written) && !visit(written, row)) return
+    }
+    if (few.length > 0) return
     for (let position = this.segmentOf(number + 1); position < this.segments.length; position++) {
       const segment = this.segments[position]!
       for (let slot = slotAtOrAfter(segment, number + 1); slot < segment.length; slot++) {
