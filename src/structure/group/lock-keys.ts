@@ -1,6 +1,6 @@
 import { hashString } from '../../base/util/text-hash.js'
 
-const WAITER_PREFIX = 'lock/'
+export const WAITER_PREFIX = 'lock/'
 
 /** The prefix of a lock's waiters. Each waiter is a key attached to its server's lease. */
 export function lockPrefix(lock: string): string {

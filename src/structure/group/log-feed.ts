@@ -13,7 +13,7 @@ import { expectBoolean, expectString, expectTuple, expectUint } from '../../base
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { serverOfReplica } from '../../base/model/identity.js'
-import type { Clock } from '../../base/ports/environment.js'
+import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
 import type { FollowerPosition } from '../raft/following.js'
 import { messageFromTuple, messageToTuple } from '../raft/message-codec.js'
 import type { Message } from '../raft/messages.js'
@@ -27,14 +27,19 @@ import type { GroupMessage } from './raft-transport.js'
 export const MAX_WAITING_FOLLOWERS = 1_024
 /** After so many questions to a stand-in, a follower tries its best feeder again. */
 const STAND_IN_ASKS = 32
+/** A follower that waits for nothing lets further entries collect for so long, or each would cost two messages a server. */
+const FOLLOW_PAUSE_MS = 200
 
 export interface LogFeedPorts {
   readonly clock: Clock
+  readonly scheduler: Pick<Scheduler, 'after'>
   readonly electionMs: number
   group(): RaftGroup
   driver(): RaftDriver | undefined
   /** The servers at which this one may follow the log, best first. A flat mesh has none. */
   feeders(): readonly string[]
+  /** Whether a caller on this server waits for the log to go on. */
+  isWaiting(): boolean
   send(server: string, message: Uint8Array): void
 }
 
@@ -46,6 +51,8 @@ export class LogFeed {
   private askedMs = Number.NEGATIVE_INFINITY
   private unanswered = 0
   private standInAsks = 0
+  private best: string | undefined
+  private pause: Timer | undefined
   /** The server that this one asks, and the one whose messages it took last. The latter is '' for the leader itself. */
   private feeder: string | undefined
   private source = ''
@@ -67,11 +74,14 @@ export class LogFeed {
   tick(): void {
     const { clock, electionMs, feeders } = this.ports
     const candidates = this.hasLeader ? [] : feeders()
-    if (candidates.length === 0 || clock.monotonicMs() - this.askedMs < electionMs / 2) return
+    const hasNewBest = candidates[0] !== this.best
+    this.best = candidates[0]
+    if (candidates.length === 0 || (!hasNewBest && clock.monotonicMs() - this.askedMs < electionMs / 2))
+      return
     // A hub may be no member yet, or have lost the leader, so one that does not answer twice gives way to the next.
     const place = candidates.indexOf(this.feeder ?? '')
     this.standInAsks = place > 0 ? this.standInAsks + 1 : 0
-    if (place < 0 || this.standInAsks > STAND_IN_ASKS) this.turnTo(candidates[0])
+    if (place < 0 || hasNewBest || this.standInAsks > STAND_IN_ASKS) this.turnTo(candidates[0])
     else if (this.unanswered >= 2) this.turnTo(candidates[(place + 1) % candidates.length])
     this.unanswered += 1
     this.ask(true)
@@ -113,7 +123,16 @@ export class LogFeed {
     take({ groupId, epoch, message })
     const after = this.ports.driver()?.position()
     if (this.ports.group().groupId === groupId) this.unanswered = 0
-    if (after?.commit !== before?.commit || after?.offset !== before?.offset) this.ask(false)
+    if (after?.commit === before?.commit && after?.offset === before?.offset) return
+    const { isWaiting, scheduler } = this.ports
+    const hasAll = message.type === 'append' && after?.commit === message.commit
+    if (!hasAll || isWaiting()) this.ask(false)
+    else this.pause ??= scheduler.after(FOLLOW_PAUSE_MS, () => this.ask(false))
+  }
+
+  /** Call when this server sends a proposal or a read to the leader. */
+  requested(): void {
+    if (this.pause) this.ask(false)
   }
 
   /** Call when this member has applied further entries. */
@@ -123,9 +142,10 @@ export class LogFeed {
       if (follower.commit < commit) this.serve(follower, false)
   }
 
-  /** The positions of the waiting followers belong to the group that this member has left. */
+  /** Call when this member leaves its group, to which the positions of the waiting followers belong, or stops. */
   reset(): void {
     this.waiting.clear()
+    this.endPause()
   }
 
   /** Only a member that hears the leader itself feeds others, or followers could keep a dead leader alive. */
@@ -154,7 +174,13 @@ export class LogFeed {
     this.ports.send(server, encodeMessage([MessageType.feed, groupId, epoch, messageToTuple(message)]))
   }
 
+  private endPause(): void {
+    this.pause?.cancel()
+    this.pause = undefined
+  }
+
   private ask(wantsAnswer: boolean): void {
+    this.endPause()
     const position = this.ports.driver()?.position()
     if (position === undefined || this.feeder === undefined) return
     const { epoch, groupId } = this.ports.group()

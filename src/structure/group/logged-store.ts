@@ -3,6 +3,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { Result } from '../kv/results.js'
 import type { StateMachine } from '../kv/state-machine.js'
+import { WAITER_PREFIX } from './lock-keys.js'
 import { StrongClient, unexpected } from './strong-client.js'
 import type {
   ListPart,
@@ -75,6 +76,11 @@ export abstract class LoggedStore implements StrongStore {
   /** Makes all later revisions, and therefore fencing tokens, greater than `revision`. */
   async raiseRevision(revision: number, options?: StrongOptions): Promise<void> {
     await this.client.run({ kind: 'raise-revision', revision }, options)
+  }
+
+  /** Whether a command or a read is under way here, or a caller is queued for a lock. */
+  protected get isWaiting(): boolean {
+    return this.client.isBusy || [this.hub, this.follower].some((hub) => hub?.watchesWithin(WAITER_PREFIX))
   }
 
   watch(prefix: string, listener: (change: StrongChange) => void): () => void {

@@ -72,6 +72,10 @@ export class StrongClient {
     private readonly name: string,
   ) {}
 
+  get isBusy(): boolean {
+    return this.commands.size > 0 || this.barriers.size > 0
+  }
+
   /** Sends further requests through `driver`. Undefined means that this server is currently not participating. */
   attach(driver: LogDriver | undefined): void {
     this.driver = driver
@@ -296,7 +300,7 @@ export class StrongClient {
     for (const barrier of this.barriers) {
       if (barrier.requestId === undefined && barrier.index === undefined) this.askBarrier(barrier)
     }
-    if (this.commands.size > 0 || this.barriers.size > 0) this.retrySoon()
+    if (this.isBusy) this.retrySoon()
   }
 
   private refusalToStart(options: StrongOptions, pending: number, limit: number): Error | undefined {

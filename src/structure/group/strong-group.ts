@@ -98,10 +98,12 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.rejected = new RejectedMessages(options.logger, options.environment.clock)
     this.feed = new LogFeed({
       clock: options.environment.clock,
+      scheduler: options.environment.scheduler,
       electionMs: options.electionMs,
       group: () => options.disk.group,
       driver: () => this.driver,
       feeders: () => options.feeders?.() ?? [],
+      isWaiting: () => this.isWaiting,
       send: (server, message) => void links.route(server, message),
     })
   }
@@ -189,6 +191,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     if (this.driver) await handOver(this.driver, this.node, this.options)
     this.stopped = true
     this.membershipTimer?.cancel()
+    this.feed.reset()
     this.driver?.stop()
     this.client.stop()
   }
@@ -341,6 +344,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   private send(message: Message): void {
     const { to, type } = message
     if (this.feed.isFed && (type === 'append-response' || type === 'snapshot-response')) return
+    if (type === 'propose' || type === 'read') this.feed.requested()
     this.options.environment.probe?.raftMessageSent?.({ type, to, refuses: isRefusal(message) })
     if (!this.transport.send(this.options.disk.group, message)) this.driver?.unreachable(message.to)
   }

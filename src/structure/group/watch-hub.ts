@@ -29,6 +29,10 @@ export class WatchHub {
     }
   }
 
+  watchesWithin(prefix: string): boolean {
+    return [...this.watches].some((watch) => watch.prefix.startsWith(prefix))
+  }
+
   /** Entries have been applied. */
   progressed(): void {
     for (const watch of [...this.watches]) this.serve(watch)
