@@ -207,7 +207,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       (server) => this.state.get(releasedNameKey(server)),
       durableState.partitions.gone,
       () => this.groups.knowsRetirements,
-      (server) => this.trust.parts.entries.binding(server),
+      () => this.trust.parts.entries,
     )
   }
 
@@ -256,7 +256,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       hasDisk: config.dataDir !== undefined,
       others: () => this.view.others([...firstPeers(config), ...this.swarm.firstPeers()]),
       mayBeReady: () => this.readiness.crowdedOut === undefined,
-      onVerified: () => this.writerIdentity.verified(),
+      onVerified: () => {
+        this.writerIdentity.verified()
+        this.presence.verified()
+      },
       onReady: () => {
         this.readiness.reach(undefined)
         this.consistency.membersMayDiffer()
@@ -396,7 +399,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.writerIdentity.start(this.config.recoverRaft !== undefined)
     await nextTurn(scheduler)
     await this.links.start()
-    this.presence.announce()
+    this.presence.start()
     await nextTurn(scheduler)
     this.overlay.start()
     for (const part of [this.gossip, this.settlements, this.garbageCollector, this.trust.upkeep, this.leave])

@@ -43,6 +43,9 @@ export class FormerWritesBarrier {
      * taking over this server's earlier writes.
      */
     private readonly knowsRetirements: () => boolean = () => true,
+    /** Whether the server is one of `knownServers`. */
+    private readonly isKnown = (server: string, partition: string) =>
+      knownServers(partition).includes(server),
   ) {}
 
   heardFrom(server: string, digest: DigestMessage): void {
@@ -53,7 +56,7 @@ export class FormerWritesBarrier {
       const report = new Map<ReplicaId, number>()
       const others = this.othersAtFirst(partition, server, rows)
       for (const { replica, first } of rows) {
-        if (serverOfReplica(replica) !== this.self) {
+        if (!this.isOwn(replica)) {
           // The reporter may have lost writes since its first report.
           if (first < (others.get(replica) ?? 0)) others.set(replica, first)
           continue
@@ -72,10 +75,10 @@ export class FormerWritesBarrier {
   ): Map<ReplicaId, number> {
     const servers = this.knownAtFirst.get(partition) ?? new Map<string, Map<ReplicaId, number>>()
     this.knownAtFirst.set(partition, servers)
-    const reported = new Map<ReplicaId, number>()
-    for (const { first, replica } of rows)
-      if (serverOfReplica(replica) !== this.self) reported.set(replica, first)
     const before = servers.get(server)
+    if (before?.size === 0) return before
+    const reported = new Map<ReplicaId, number>()
+    for (const { first, replica } of rows) if (!this.isOwn(replica)) reported.set(replica, first)
     // If the reporter has dropped one of these replicas, a successor now carries its writes, so use the new report.
     const others = before && [...before.keys()].every((replica) => reported.has(replica)) ? before : reported
     servers.set(server, others)
@@ -84,7 +87,7 @@ export class FormerWritesBarrier {
 
   /** The journal, a peer's digest, or a delta names this replica. */
   heardOf(replica: ReplicaId): void {
-    if (serverOfReplica(replica) !== this.self) return
+    if (!this.isOwn(replica)) return
     if (this.latest === undefined || isLater(replica, this.latest)) this.latest = replica
   }
 
@@ -97,11 +100,14 @@ export class FormerWritesBarrier {
     return this.latest !== undefined && isLater(this.latest, own) ? this.latest : undefined
   }
 
+  private isOwn(replica: ReplicaId): boolean {
+    return replica[this.self.length] === '@' && replica.startsWith(this.self)
+  }
+
   /** Drops the reports of servers that have left the mesh. */
   private forgetStrangers(partition: string, heard: Map<string, unknown>): void {
-    const known = new Set(this.knownServers(partition))
     for (const server of heard.keys()) {
-      if (known.has(server)) continue
+      if (this.isKnown(server, partition)) continue
       heard.delete(server)
       this.knownAtFirst.get(partition)?.delete(server)
     }

@@ -21,7 +21,8 @@ import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { backendAddress } from '../link/backend-address.js'
-import { type Binding, KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
+import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
+import type { TrustStore } from '../trust/trust-store.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory } from './members.js'
@@ -49,14 +50,15 @@ export class MeshView {
     /** The fenced and retired servers. */
     private readonly gone = new GoneServers(),
     knowsRetirements: () => boolean = () => true,
-    /** The name's binding in the strong store. */
-    private readonly binding: (server: string) => Binding | undefined = () => undefined,
+    /** The bindings of names in the strong store. */
+    private readonly bindings: () => Pick<TrustStore, 'binding' | 'role'> | undefined = () => undefined,
   ) {
     this.formerWrites = new FormerWritesBarrier(
       self,
       (partition) => this.knownServers(partition),
       (server) => this.hasDeparted(server) || this.isObserver(server),
       knowsRetirements,
+      (server, partition) => this.isKnown(server, partition),
     )
   }
 
@@ -65,9 +67,15 @@ export class MeshView {
     return this.holders(partition).filter((server) => server === this.self || !this.isObserver(server))
   }
 
+  private isKnown(server: string, partition: string): boolean {
+    return (
+      this.directory.isMember(server) && !this.isKnownNotToHost(server, partition) && !this.isObserver(server)
+    )
+  }
+
   /** A server that joined with the mesh secret instead of a token has the unrestricted role. */
   roleOf(server: string): ServerRole {
-    return this.binding(server)?.role ?? 'voter'
+    return this.bindings()?.role(server) ?? 'voter'
   }
 
   isObserver(server: string): boolean {
@@ -203,7 +211,7 @@ export class MeshView {
       !card ||
       this.gone.has(card.replica) ||
       (card.memoryOnly && (card.departed || !this.isAliveAs(serverId, card.replica)))
-    const keys = [this.binding(serverId)?.publicKey, isFree ? undefined : card.publicKey]
+    const keys = [this.bindings()?.binding(serverId)?.publicKey, isFree ? undefined : card.publicKey]
     return keys.find((key) => key && !this.isReleased(serverId, key))
   }
 
@@ -216,7 +224,7 @@ export class MeshView {
 
   /** The keys to give up so that another one may take the name. @throws NotFoundError, ConflictError */
   keysToRelease(serverId: string): Uint8Array {
-    const keys = [this.directory.get(serverId), this.binding(serverId)].flatMap((one) =>
+    const keys = [this.directory.get(serverId), this.bindings()?.binding(serverId)].flatMap((one) =>
       one ? [one.publicKey] : [],
     )
     if (keys.length === 0) throw new NotFoundError(`no server named ${serverId} is known`)

@@ -38,15 +38,42 @@ export class Presence {
   private readonly startedMs: number
   private traceTimer: Timer | undefined
   private departed = false
+  private isCellDue = false
 
   constructor(private readonly options: PresenceOptions) {
     this.startedMs = Math.floor(options.environment.clock.wallMs())
   }
 
+  /**
+   * A new replica writes its cell only when it may number it. An unnumbered write would leave markers on every server,
+   * and this one would have to report its running time to all of them until the markers expire.
+   */
+  start(): void {
+    const { directory, durableState, serverId } = this.options
+    this.isCellDue = durableState.incarnation.starts === 1 && durableState.committer.numberingHeld
+    if (this.isCellDue) directory.announced(serverId, this.card(false))
+    else this.announce()
+  }
+
+  /** Called when the peers have had their say about this replica's writes. */
+  verified(): void {
+    if (this.isCellDue && !this.departed) this.announce()
+  }
+
   announce(departed = false): void {
-    const { address, dataDir, directory, durableState, publicKey, serverId } = this.options
+    const { directory, durableState, serverId } = this.options
     const { shared } = durableState.partitions
-    const card: MemberRecord = {
+    const card = this.card(departed)
+    const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
+    shared.own.setObject(entry, memberToValue(card))
+    durableState.groupOf(shared)
+    directory.announced(serverId, card)
+    this.isCellDue = false
+  }
+
+  private card(departed: boolean): MemberRecord {
+    const { address, dataDir, durableState, publicKey } = this.options
+    return {
       replica: durableState.incarnation.replica,
       address: address(),
       worlds: durableState.partitions.worlds(),
@@ -59,10 +86,6 @@ export class Presence {
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
     }
-    const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
-    shared.own.setObject(entry, memberToValue(card))
-    durableState.groupOf(shared)
-    directory.announced(serverId, card)
   }
 
   /**

@@ -9,7 +9,9 @@ import {
   decodeInvite,
   decodeRotation,
   type InviteEntry,
+  isBindingOfVoter,
   type Rotation,
+  type ServerRole,
 } from './core/entries.js'
 
 /** Bindings, the rotation and invites, as this server's copy of the strong store has them. */
@@ -24,6 +26,12 @@ export class TrustStore {
 
   binding(server: string): Binding | undefined {
     return this.read(this.store().get(BINDING_PREFIX + server), decodeBinding)
+  }
+
+  /** Undefined without a binding. Most servers are voters, whose bindings are neither decoded nor cached for this. */
+  role(server: string): ServerRole | undefined {
+    const stored = this.store().get(BINDING_PREFIX + server)
+    return stored && isBindingOfVoter(stored.value) ? 'voter' : this.read(stored, decodeBinding)?.role
   }
 
   rotation(): Rotation | undefined {

@@ -58,6 +58,11 @@ export function decodeBinding(value: Uint8Array): Binding {
   return { role: roleFromWire(role), publicKey: expectBytesOf(publicKey, KEY_BYTES, 'binding.public_key') }
 }
 
+/** Recognises the binding of a voter by its first bytes: the head of a pair, and the role 0. */
+export function isBindingOfVoter(value: Uint8Array): boolean {
+  return value[0] === 0x82 && value[1] === 0
+}
+
 export function encodeRotation({ fingerprint, generation, unbound }: Rotation): Uint8Array {
   return encodeMessage([generation, fingerprint, [...unbound]])
 }
