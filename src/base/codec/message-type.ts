@@ -61,6 +61,10 @@ export const MessageType = {
   follow: 37,
   /** The next piece of that log. */
   feed: 38,
+  /** A step of the exchange that leaves the rows which both sides have out of a digest. */
+  buckets: 39,
+  /** A hash of all of the sender's checksums, in place of them. */
+  checksumsHash: 40,
   /** Asks another server to go over its books, and for what it has found so far. */
   audit: 19,
   /** What it has found. */

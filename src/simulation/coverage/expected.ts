@@ -60,6 +60,8 @@ export const EXPECTED = {
     routed: 'must occur',
     holdings: 'must occur',
     vectorSums: 'must occur',
+    buckets: 'must occur',
+    checksumsHash: 'must occur',
     verdicts: 'must occur',
     reportRequest: 'must occur',
     report: 'must occur',

@@ -24,6 +24,8 @@ const HARMLESS: ReadonlySet<number> = new Set([
   MessageType.routed,
   MessageType.holdings,
   MessageType.vectorSums,
+  MessageType.buckets,
+  MessageType.checksumsHash,
   MessageType.reportRequest,
   MessageType.acknowledgeRequest,
   MessageType.follow,
