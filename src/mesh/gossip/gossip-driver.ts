@@ -30,6 +30,7 @@ import { NOT_NEEDED } from '../link/link.js'
 import { judgeObserver } from '../trust/core/observer-rule.js'
 import { holdingsFromTuple } from './core/acknowledgement-relay.js'
 import { CellCheck } from './core/cell-check.js'
+import { BUCKETS_FEATURE } from './core/digest-buckets.js'
 import { FormerSums, formerSumsFromTuple } from './core/former-sums.js'
 import { Heartbeats } from './core/heartbeats.js'
 import { Inquiries, type InquiryPorts } from './core/inquiries.js'
@@ -82,7 +83,7 @@ export interface GossipDriverOptions extends Pick<InquiryPorts, 'holders' | 'awa
   readonly isObserver: (server: string) => boolean
   /** Whether the server's member cell says that it understands routed messages. */
   readonly takesRouted: (server: string) => boolean
-  /** Called when a linked server has changed what it asks of this one. */
+  /** Called when a linked server has changed what it asks of this one, and when the first load is over. */
   readonly onStance: () => void
   /** Reports a routed message that was dropped because it is malformed or lacks its sender's signature. */
   readonly onBadRouted: (sender: string, problem: string) => void
@@ -116,7 +117,9 @@ export class GossipDriver {
   /** This server's place in the overlay. */
   place: Place = NO_TIERS
   private readonly heartbeats: Heartbeats
-  private readonly timers = new Map<string, Timer>()
+  private readonly timers = new Map<string | symbol, Timer>()
+  /** The servers whose links have opened since the core was last told. */
+  private readonly newlyLinked = new Set<string>()
   private check: CellCheck | undefined
   private stopped = false
 
@@ -143,7 +146,8 @@ export class GossipDriver {
     const tiers = {
       place,
       nextHop: (server: string) => this.router.nextHop(server),
-      after: (delayMs: number, task: () => void) => this.after('holdings', delayMs, task),
+      after: (delayMs: number, task: () => void) => this.after(Symbol(), delayMs, task),
+      loaded: options.onStance,
     }
     this.replicator = new Replicator({ ...ports, tiers }, (peer, delta) =>
       this.signedSums.merged(peer, delta),
@@ -225,8 +229,9 @@ export class GossipDriver {
     if (changed.length > 0) this.heartbeats.send(changed)
     // Whoever is to send this server new deltas from now on does not know what it has got from others.
     const feeder = place.feeder === before.feeder ? undefined : peers.get(place.feeder ?? '')
-    const senders = before.tier === 'edge' && place.tier !== 'edge' ? changed : feeder ? [feeder] : []
-    for (const peer of senders) this.replicator.synchronise(peer)
+    if (feeder) this.replicator.synchronise(feeder, false)
+    if (before.tier === 'edge' && place.tier !== 'edge')
+      for (const peer of changed) this.replicator.synchronise(peer)
   }
 
   start(): void {
@@ -263,13 +268,21 @@ export class GossipDriver {
   linkUp(link: Link): LinkHandler {
     const { serverId } = link.remote
     const isAtBackend = serverAtBackend(link.remote.remoteAddress) !== undefined
-    const peer = this.replicator.linkUp(serverId, link, isAtBackend)
+    const peer = this.replicator.linkUp(
+      serverId,
+      link,
+      isAtBackend,
+      link.remote.features.has(BUCKETS_FEATURE),
+    )
     peer.signs = link.remote.protocolVersion >= TRUST_PROTOCOL_VERSION
     peer.routes = link.remote.protocolVersion >= ROUTING_PROTOCOL_VERSION
     this.reads.linkUp(peer)
     this.membership.linked(serverId)
     this.silence.linkUp(serverId, link)
-    if (this.place.tier !== 'flat') this.heartbeats.send([peer])
+    if (this.place.tier !== 'flat') {
+      this.heartbeats.send([peer])
+      this.newlyLinked.add(serverId)
+    }
     this.announceLinks()
     return {
       message: (message) => this.receive(peer, message),
@@ -293,8 +306,11 @@ export class GossipDriver {
       this.sendHeartbeats()
       return
     }
-    const relays = () => [...this.replicator.peers.values()].filter(({ stance }) => stance.tier !== 'edge')
-    this.soonOnce('links', () => this.heartbeats.send(relays()))
+    this.soonOnce('links', () => {
+      const relays = [...this.replicator.peers.values()].filter(({ stance }) => stance.tier !== 'edge')
+      this.heartbeats.send(relays, this.newlyLinked)
+      this.newlyLinked.clear()
+    })
   }
 
   /** Scans all cells in slices. A scan that takes longer than the interval goes on instead of a new one. */
@@ -380,8 +396,7 @@ export class GossipDriver {
         this.replicator.checksums.onRepairRequest(peer, repairRequestFromTuple(message.decode()))
         return true
       case MessageType.leave:
-        this.heartbeats.announceLeft(peer.server)
-        this.membership.left(peer.server, this.options.environment.clock.monotonicMs())
+        this.heartbeats.onLeave(peer, this.options.environment.clock.monotonicMs())
         return true
       case MessageType.signedSum:
         this.signedSums.receive(peer, signedSumFromTuple(message.decode()))
@@ -394,6 +409,12 @@ export class GossipDriver {
         return true
       case MessageType.vectorSums:
         this.replicator.onVectorSums(peer, message.decode())
+        return true
+      case MessageType.buckets:
+        this.replicator.digests.onBuckets(peer, message.decode())
+        return true
+      case MessageType.checksumsHash:
+        this.replicator.checksums.onHash(peer, message.decode())
         return true
       case MessageType.verdicts:
         this.heartbeats.onVerdicts(peer, message.decode(), this.options.environment.clock.monotonicMs())
@@ -472,7 +493,7 @@ export class GossipDriver {
     const before = peer.stance
     peer.stance = stance
     peer.hasGreeted = true
-    peer.replica = signs.find(({ server }) => server === peer.server)?.replica
+    peer.sign = signs.find(({ server }) => server === peer.server)
     if (stance.ask === 'feed' && before.ask !== 'feed') this.heartbeats.sendAllVerdicts(peer)
     if (stance.tier === 'core' && before.tier !== 'core') this.signedSums.coreGrew()
     if (stance.ask !== before.ask) this.options.onStance()
@@ -490,7 +511,7 @@ export class GossipDriver {
     if (!this.timers.has(name)) this.after(name, COLLECT_NEWS_MS, task)
   }
 
-  private after(name: string, delayMs: number, task: () => void): void {
+  private after(name: string | symbol, delayMs: number, task: () => void): void {
     if (this.stopped) return
     const run = () => {
       this.timers.delete(name)

@@ -9,7 +9,7 @@
 
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { Coalesced } from '../../base/util/coalesced.js'
-import { NO_TIERS } from '../gossip/core/tier.js'
+import { NO_TIERS, type Place } from '../gossip/core/tier.js'
 import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { NOT_NEEDED } from '../link/link.js'
 import type { LinkManager } from '../link/link-manager.js'
@@ -20,8 +20,13 @@ import { type Ranking, rank } from './core/ranking.js'
 const ROUND_MS = 500
 /** A link stays for so many rounds after it was last wanted, so that its replacement can take over first. */
 const LINGER_ROUNDS = 4
+/** Ranking takes time for each member, so with tiers it waits one round for every so many of them. */
+const RANKED_PER_ROUND = 128
 /** For so long after tiers begin, a server of which nothing is known counts as alive. */
 const TRUSTING_MS = 8_000
+
+/** A new server asks nothing of its peers until it has the member cells, by which it chooses its hubs. */
+const LOADING: Place = { tier: 'edge', relays: new Set(), feeder: undefined }
 
 export interface OverlayOptions {
   readonly serverId: string
@@ -45,14 +50,18 @@ export class Overlay {
   private readonly planner: LinkPlanner
   private readonly replan: Coalesced
   private ranking: Ranking | undefined
-  private isRankingStale = true
+  private haveMembersChanged = true
+  private roundsSinceRanking = 0
   private plan: LinkPlan | undefined
+  /** By configured address, the servers that advertise it. */
+  private advertisers = new Map<string, string[]>()
   /** The configured addresses that no member advertises. They may lead to servers that the mesh does not know yet. */
   private strangers: readonly string[] = []
   /** The member that has answered at each of those. */
   private readonly aliases = new Map<string, string>()
   /** By linked server, the rounds for which its link has not been wanted. */
   private unwanted = new Map<string, number>()
+  private isLoading = false
   private tieredSinceMs = 0
   private timer: Timer | undefined
 
@@ -81,13 +90,13 @@ export class Overlay {
 
   /** Called when the members or their addresses have changed. With tiers, the next round is soon enough. */
   membersChanged(): void {
-    this.isRankingStale = true
+    this.haveMembersChanged = true
     if (!this.hasTiers) this.replan.ask()
   }
 
   /** Called when a link has opened or closed, or its peer asks for something else. */
   linksChanged(): void {
-    if (this.hasTiers) this.replan.ask()
+    if (this.hasTiers || this.isLoading) this.replan.ask()
   }
 
   /**
@@ -109,8 +118,11 @@ export class Overlay {
   /** The servers at which this one may follow the Raft log, best first. */
   feeders(): string[] {
     if (!this.plan) return []
+    const { feeder, relays, tier } = this.plan
+    // A new edge that is about to link with its own hub would load the log twice.
+    if (tier === 'edge' && feeder === undefined && relays.size > 0) return []
     const { serverId, voters } = this.options
-    return [...new Set([...this.plan.relays, ...this.plan.hubs, ...voters()])].filter(
+    return [...new Set([...(feeder ? [feeder] : []), ...relays, ...this.plan.hubs, ...voters()])].filter(
       (each) => each !== serverId,
     )
   }
@@ -120,13 +132,11 @@ export class Overlay {
    * whose heartbeats arrive through the hubs is left out.
    */
   unheardPeers(): readonly string[] {
-    const { directory, gossip, peers, serverId } = this.options
+    const { gossip, peers, serverId } = this.options
     if (!this.hasTiers) return peers
     const isHeard = (server: string) => server === serverId || gossip.membership.isHeard(server)
-    const heard = new Set(
-      [...directory.all()].flatMap(([server, card]) => (isHeard(server) ? [card.address] : [])),
-    )
-    return peers.filter((address) => !heard.has(address) && !isHeard(this.aliases.get(address) ?? ''))
+    const isHeardAt = (address: string) => this.advertisers.get(address)?.some(isHeard) === true
+    return peers.filter((address) => !isHeardAt(address) && !isHeard(this.aliases.get(address) ?? ''))
   }
 
   /** The configured addresses that a server with tiers still dials. */
@@ -139,7 +149,13 @@ export class Overlay {
 
   private update(): void {
     const { allAddresses, directory, environment, gossip, links, peers, serverId, voters } = this.options
-    const ranking = this.currentRanking()
+    this.isLoading = !this.hasTiers && gossip.replicator.load?.isFromTiers === true
+    if (this.isLoading) {
+      gossip.setPlace(LOADING)
+      return
+    }
+    if (!this.hasTiers) this.rankAgain()
+    const { ranking } = this
     if (ranking === undefined) {
       this.plan = undefined
       gossip.setPlace(NO_TIERS)
@@ -176,22 +192,25 @@ export class Overlay {
     return links.links.size === 0 && environment.clock.monotonicMs() - this.tieredSinceMs > TRUSTING_MS
   }
 
-  private currentRanking(): Ranking | undefined {
+  private rankAgain(): void {
     const { directory, isObserver, peers, serverId, tiersAbove } = this.options
-    if (!this.isRankingStale) return this.ranking
-    this.isRankingStale = false
+    if (!this.haveMembersChanged) return
+    this.haveMembersChanged = false
+    this.roundsSinceRanking = 0
     const takesPart = directory.get(serverId)?.hub !== undefined
     this.ranking = takesPart ? rank(directory.members(), tiersAbove, isObserver) : undefined
     if (this.ranking) {
-      const advertised = new Set([...directory.all().values()].map(({ address }) => address))
-      this.strangers = peers.filter((address) => !advertised.has(address))
+      this.advertisers = new Map(peers.map((address) => [address, []]))
+      for (const [server, { address }] of directory.all()) this.advertisers.get(address)?.push(server)
+      this.strangers = peers.filter((address) => this.advertisers.get(address)!.length === 0)
     }
-    return this.ranking
   }
 
   private nextRound(): void {
     this.timer = undefined
     this.planner.nextRound()
+    this.roundsSinceRanking += 1
+    if (this.roundsSinceRanking * RANKED_PER_ROUND >= (this.ranking?.seats.length ?? 0)) this.rankAgain()
     this.replan.now()
     this.closeUnwanted()
   }

@@ -21,6 +21,13 @@ export interface Holding {
 export const MAX_HOLDINGS = 512
 /** How long a relay collects acknowledgements. The edges of a hub answer one delta within about this time. */
 export const COLLECT_MS = 10
+/** After a batch for many writers the next one is collected for longer: two milliseconds a message, up to this. */
+const LONGEST_COLLECT_MS = 100
+
+/** The acknowledgements that wait for a route to their writer. */
+export const MAX_UNROUTED_HOLDINGS = 8_192
+/** A round without a route counts as so many hops, so that an acknowledgement waits for four rounds at most. */
+const HOPS_PER_ROUND = MAX_HOPS / 4
 
 export interface AcknowledgementRelayPorts {
   nextHop(server: string): Peer | undefined
@@ -29,33 +36,55 @@ export interface AcknowledgementRelayPorts {
 
 /**
  * Routes acknowledgements to their writers in batches, in a mesh with tiers. Flooding them would cost the square of the
- * mesh's size for each write. A relay keeps none of them, so a writer asks again for those that get lost.
+ * mesh's size for each write. A writer asks again for those that get lost.
  */
 export class AcknowledgementRelay {
   private readonly batches = new Map<Peer, Holding[]>()
+  /** A new server's first delta outruns its first heartbeat, so for a moment there is no route back to it. */
+  private unrouted: Holding[] = []
   private isCollecting = false
+  /** The messages that the last collection ended with. */
+  private lastMessages = 0
 
   constructor(private readonly ports: AcknowledgementRelayPorts) {}
 
-  /** The acknowledgement leaves with the next `flush`, or after `COLLECT_MS`. */
+  /** The acknowledgement leaves with the next flush. */
   add(holding: Holding): void {
-    const hop = holding.hopsLeft > 0 ? this.ports.nextHop(serverOfReplica(holding.replica)) : undefined
-    if (hop === undefined) return
+    if (holding.hopsLeft <= 0) return
+    const hop = this.ports.nextHop(serverOfReplica(holding.replica))
+    if (hop === undefined) {
+      if (this.unrouted.length < MAX_UNROUTED_HOLDINGS) this.unrouted.push(holding)
+      return
+    }
     const batch = this.batches.get(hop) ?? []
     this.batches.set(hop, batch)
     if (batch.push(holding) >= MAX_HOLDINGS) this.send(hop, batch)
   }
 
+  /** Call in each round of anti-entropy. */
+  retry(): void {
+    const { unrouted } = this
+    this.unrouted = []
+    for (const holding of unrouted) this.add({ ...holding, hopsLeft: holding.hopsLeft - HOPS_PER_ROUND })
+    this.flush()
+  }
+
   flushSoon(): void {
     if (this.isCollecting || this.batches.size === 0) return
     this.isCollecting = true
-    this.ports.after(COLLECT_MS, () => {
+    this.ports.after(Math.min(LONGEST_COLLECT_MS, Math.max(COLLECT_MS, 2 * this.lastMessages)), () => {
       this.isCollecting = false
+      this.lastMessages = this.batches.size
       this.flush()
     })
   }
 
-  flush(): void {
+  /** A relay's own acknowledgements join the others that it is collecting, which would otherwise leave early. */
+  flushUnlessCollecting(): void {
+    if (!this.isCollecting) this.flush()
+  }
+
+  private flush(): void {
     for (const [hop, batch] of this.batches) this.send(hop, batch)
   }
 

@@ -1,4 +1,5 @@
-import type { ReplicaId } from '../../../base/model/identity.js'
+import { type ReplicaId, replicaId } from '../../../base/model/identity.js'
+import { intern } from '../../../base/util/intern.js'
 import { MAX_SERVERS, type PartitionRows } from './messages.js'
 
 /**
@@ -7,6 +8,8 @@ import { MAX_SERVERS, type PartitionRows } from './messages.js'
  */
 export class Acknowledgements {
   private readonly byServer = new Map<string, Map<string, number>>()
+  /** Most calls in a row concern one topic, whose rows then share one key that is hashed once. */
+  private last = { partition: '', replica: '', topic: topicKey('', '') }
 
   /** `isMember`: whether a server belongs to the mesh, so that its acknowledgements count. */
   constructor(private readonly isMember: (server: string) => boolean) {}
@@ -28,11 +31,12 @@ export class Acknowledgements {
     if (!held) {
       if (this.byServer.size >= MAX_SERVERS && !this.removeStranger()) return false
       held = new Map()
-      this.byServer.set(server, held)
+      this.byServer.set(intern(server), held)
     }
-    const topic = topicKey(partition, replica)
-    if (number <= (held.get(topic) ?? 0)) return false
-    held.set(topic, number)
+    const topic = this.topicOf(partition, replica)
+    const before = held.get(topic)
+    if (number <= (before ?? 0)) return false
+    held.set(before === undefined ? intern(topic) : topic, number)
     return true
   }
 
@@ -60,7 +64,13 @@ export class Acknowledgements {
   }
 
   get(server: string, partition: string, replica: ReplicaId): number {
-    return this.byServer.get(server)?.get(topicKey(partition, replica)) ?? 0
+    return this.byServer.get(server)?.get(this.topicOf(partition, replica)) ?? 0
+  }
+
+  private topicOf(partition: string, replica: ReplicaId): string {
+    if (this.last.replica !== replica || this.last.partition !== partition)
+      this.last = { partition, replica, topic: topicKey(partition, replica) }
+    return this.last.topic
   }
 
   /** Drops the rows of a replica whose cells have all been removed. */
@@ -78,10 +88,20 @@ export class Acknowledgements {
 
   /** All rows of one server whose replica passes the filter, for a message. */
   rows(server: string, include: (replica: ReplicaId) => boolean): PartitionRows[] {
+    return this.rowsWhere(server, (topic) => include(splitTopic(topic)[1]))
+  }
+
+  /** The rows of one server for the replicas of another. */
+  rowsOfWriter(server: string, writer: string): PartitionRows[] {
+    const mark = topicKey('', replicaId(writer, ''))
+    return this.rowsWhere(server, (topic) => topic.includes(mark))
+  }
+
+  private rowsWhere(server: string, include: (topic: string) => boolean): PartitionRows[] {
     const partitions = new Map<string, { replica: ReplicaId; first: number; second: number }[]>()
     for (const [topic, number] of this.byServer.get(server) ?? []) {
+      if (!include(topic)) continue
       const [partition, replica] = splitTopic(topic)
-      if (!include(replica)) continue
       const rows = partitions.get(partition) ?? []
       rows.push({ replica, first: number, second: 0 })
       partitions.set(partition, rows)

@@ -65,9 +65,13 @@ export class Acknowledger {
   introduce(peer: Peer): void {
     for (const holder of this.table.servers()) {
       if (holder === peer.server) continue
-      const rows = this.table.rows(holder, (replica) => serverOfReplica(replica) === peer.server)
-      this.sendRows(peer, holder, rows)
+      this.sendRows(peer, holder, this.table.rowsOfWriter(holder, peer.server))
     }
+  }
+
+  /** A round of anti-entropy. */
+  tick(): void {
+    this.routed?.retry()
   }
 
   /** Drops the rows of replicas that no longer exist. Called periodically. */
@@ -170,7 +174,7 @@ export class Acknowledger {
         this.routed?.add({ holder, partition: rows.partition, replica, number, hopsLeft: MAX_HOPS })
       else this.passOn(undefined, origin, { server: holder, partitions: [rows] })
     }
-    this.routed?.flush()
+    this.routed?.flushUnlessCollecting()
   }
 
   /** Forwards rows that raised a number here. A row can do so only once, so forwarding terminates. */

@@ -1,12 +1,18 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
+import { expectBytesOf, expectTuple } from '../../../base/codec/expect.js'
+import { MessageType } from '../../../base/codec/message-type.js'
+import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { sameBytes } from '../../../base/util/same-bytes.js'
 import type { Delta } from '../../../state/model/cell.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { isExact } from '../../../state/partition/replica-state.js'
 import type { AlteredCells } from './cell-check.js'
+import { Buckets, HASH_BYTES } from './digest-buckets.js'
 import {
   type ChecksumsMessage,
   checksumsToTuple,
+  type PartitionRows,
   type RepairRequest,
   repairRequestToTuple,
   rowsInParts,
@@ -32,16 +38,35 @@ export class ChecksumExchange {
 
   /** Sends the checksums of this server to a peer. */
   send(peer: Peer): void {
+    for (const part of rowsInParts(this.rowsFor(peer)))
+      peer.link.sendControl(encodeMessage(checksumsToTuple({ partitions: part })))
+  }
+
+  /** With tiers a server sends only a hash of its checksums. The peer answers with its own if they differ. */
+  sendHash(peer: Peer): void {
+    peer.link.sendControl(encodeMessage([MessageType.checksumsHash, this.hashFor(peer)]))
+  }
+
+  /** @throws FrameError */
+  onHash(peer: Peer, tuple: WireTuple): void {
+    const theirs = expectBytesOf(expectTuple(tuple, 2, 'checksums_hash')[1], HASH_BYTES, 'checksums_hash')
+    if (!sameBytes(theirs, this.hashFor(peer))) this.send(peer)
+  }
+
+  private hashFor(peer: Peer): Uint8Array {
+    const rows = this.rowsFor(peer).flatMap((partition) => partition.rows.filter(({ first }) => first > 0))
+    return new Buckets(rows, 1).hashes
+  }
+
+  private rowsFor(peer: Peer): PartitionRows[] {
     const partitions = [...this.ports.partitions.values()].filter(({ name }) => peer.hosts(name))
-    const rows = partitions.map((partition) => ({
+    return partitions.map((partition) => ({
       partition: partition.name,
       rows: partition
         .replicas()
         .filter((state) => isExact(state) && !this.repairs.isAltered(partition.name, state.replica))
         .map(({ replica, known, checksum }) => ({ replica, first: known, second: checksum })),
     }))
-    for (const part of rowsInParts(rows))
-      peer.link.sendControl(encodeMessage(checksumsToTuple({ partitions: part })))
   }
 
   onChecksums(peer: Peer, message: ChecksumsMessage): void {

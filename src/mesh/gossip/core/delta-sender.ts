@@ -8,6 +8,9 @@ import type { RecentDeltas } from './recent-deltas.js'
 
 /** Deltas built in one turn for one peer; the rest follows on later turns, so that nothing stalls. */
 const DELTAS_PER_TURN = 2
+/** Small deltas, such as the member cells of a large mesh, go on until they add up to this. */
+const SMALL_DELTAS_BYTES = 4 * 1024
+const SMALL_DELTAS_PER_TURN = 32
 
 /** Reads what a peer lacks from the state, and sends it as fast as its link takes it. */
 export class DeltaSender {
@@ -21,7 +24,9 @@ export class DeltaSender {
   /** Sends a peer what it lacks until its link is full or the turn is used up. */
   pump(peer: Peer): void {
     if (peer.blocked || peer.resuming || !this.isLinked(peer)) return
-    for (let sent = 0; sent < DELTAS_PER_TURN; sent++) {
+    const enoughBytes = peer.bytesSent + SMALL_DELTAS_BYTES
+    for (let sent = 0; sent < SMALL_DELTAS_PER_TURN; sent++) {
+      if (sent >= DELTAS_PER_TURN && (peer.bytesSent >= enoughBytes || peer.wanted.size > 0)) break
       if (!this.sendNext(peer)) return
     }
     if (peer.wanted.size === 0 && peer.behind.size === 0 && peer.repairs.length === 0) return

@@ -48,7 +48,8 @@ export class Heartbeats {
     if (this.beatsWithoutFeeder === HEARSAY_BEATS) membership.forgetVerdicts(nowMs)
   }
 
-  send(receivers: Iterable<Peer>): void {
+  /** With tiers, `only` limits the relayed signs to those of some servers. The next regular heartbeat has the others. */
+  send(receivers: Iterable<Peer>, only?: ReadonlySet<string>): void {
     const { groupSign, membership, peers, silence, timeMs } = this.ports
     if (peers.size === 0) return
     const place = this.ports.place()
@@ -63,15 +64,17 @@ export class Heartbeats {
       return
     }
     const linked = this.dependableLinks()
-    const heard = place.tier === 'core' ? membership.heard() : []
+    let heard: Map<string, Heartbeat[]> | undefined
     for (const peer of receivers) {
       const isEdge = peer.stance.tier === 'edge'
       // A peer always gets the sign of its own name, by which it notices another process with that name.
       const echo = membership.signOf(peer.server)
-      const others = isEdge || !peer.hasGreeted ? [] : heard.filter((each) => this.isNewsTo(peer, each))
+      const getsSigns = place.tier === 'core' && !isEdge && peer.hasGreeted
+      if (getsSigns) heard ??= this.signsBySource(only)
+      const others = getsSigns && heard ? newsTo(peer, heard) : []
       const message: HeartbeatMessage = {
         ...common,
-        signs: [own, ...(echo ? [echo] : []), ...others.map(({ sign }) => sign)],
+        signs: [own, ...(echo ? [echo] : []), ...others],
         linked: isEdge ? [] : linked,
         stance: stanceTowards(place, peer.server),
       }
@@ -95,10 +98,14 @@ export class Heartbeats {
     peer.link.sendControl(encodeVerdicts(this.ports.membership.verdicts(), true))
   }
 
-  /** Tells the core that a linked server has shut down cleanly, which it would otherwise take for a crash. */
-  announceLeft(server: string): void {
-    const sign = this.ports.membership.signOf(server)
-    if (sign === undefined || this.ports.place().tier !== 'core') return
+  /**
+   * The run that sent heartbeats over this link has shut down cleanly; a later one may have been heard by now. The core
+   * is told too, since it would otherwise take the end for a crash.
+   */
+  onLeave({ sign }: Peer, nowMs: number): void {
+    if (sign === undefined) return
+    this.ports.membership.left(sign, nowMs)
+    if (this.ports.place().tier !== 'core') return
     const bytes = encodeVerdicts([{ replica: sign.replica, starts: sign.starts, status: 'left' }], false)
     for (const peer of this.ports.peers.values())
       if (peer.stance.tier === 'core') peer.link.sendControl(bytes)
@@ -118,8 +125,7 @@ export class Heartbeats {
     })
     if (place().feeder === peer.server)
       membership.adopt(verdicts, expectBoolean(fields[1], 'verdicts.is_all'), nowMs)
-    else
-      for (const verdict of verdicts) if (verdict.status === 'left') membership.leftElsewhere(verdict, nowMs)
+    else for (const verdict of verdicts) if (verdict.status === 'left') membership.left(verdict, nowMs)
   }
 
   /**
@@ -131,16 +137,31 @@ export class Heartbeats {
     const { isFormer, peers, silence } = this.ports
     return [...peers.values()]
       .filter(
-        ({ replica, server }) => !silence.isLate(server) && !(replica !== undefined && isFormer(replica)),
+        ({ server, sign }) => !silence.isLate(server) && !(sign !== undefined && isFormer(sign.replica)),
       )
       .map(({ server }) => server)
   }
 
-  /** A peer needs no sign of a server that it is linked with, nor one that it gets from the same source as this server. */
-  private isNewsTo(peer: Peer, { sign, via }: { readonly sign: Heartbeat; readonly via: string }): boolean {
-    if (sign.server === peer.server || via === peer.server) return false
-    return !peer.linked.has(sign.server) && !peer.linked.has(via)
+  /** The signs of the servers that are heard, by the linked server that delivered them. */
+  private signsBySource(only: ReadonlySet<string> | undefined): Map<string, Heartbeat[]> {
+    const bySource = new Map<string, Heartbeat[]>()
+    for (const { sign, via } of this.ports.membership.heard(only)) {
+      const signs = bySource.get(via)
+      if (signs) signs.push(sign)
+      else bySource.set(via, [sign])
+    }
+    return bySource
   }
+}
+
+/** A peer needs no sign of a server that it is linked with, nor one that it gets from the same source as this server. */
+function newsTo({ linked, server }: Peer, bySource: ReadonlyMap<string, readonly Heartbeat[]>): Heartbeat[] {
+  const news: Heartbeat[] = []
+  for (const [via, signs] of bySource) {
+    if (via === server || linked.has(via)) continue
+    for (const sign of signs) if (sign.server !== server && !linked.has(sign.server)) news.push(sign)
+  }
+  return news
 }
 
 function encodeVerdicts(verdicts: readonly Verdict[], isAll: boolean): Uint8Array {

@@ -13,6 +13,8 @@ import { vectorSum } from './vector-sums.js'
 
 /** The servers that one round asks for one partition. The next rounds ask the others. */
 const ASKED_PER_ROUND = 64
+/** A server that has acknowledged nothing may be new and still loading, and is asked only after so many rounds. */
+const NEWCOMER_ROUNDS = 4
 
 export interface InquiryPorts
   extends Pick<ReplicatorPorts, 'serverId' | 'partitions' | 'digestHeard' | 'ownWritesLost' | 'uniform'> {
@@ -33,6 +35,8 @@ export class Inquiries {
   private written = new Map<string, number>()
   /** By partition, the own sequence number that every holder has acknowledged. */
   private readonly settled = new Map<string, number>()
+  /** By partition and server, the rounds for which that server has acknowledged nothing. */
+  private silent = new Map<string, Map<string, number>>()
 
   constructor(private readonly ports: InquiryPorts) {
     this.nonce = Math.floor(ports.uniform() * 2 ** 32)
@@ -53,6 +57,8 @@ export class Inquiries {
   /** Asks for the acknowledgements that are overdue. Only a mesh with tiers needs this, since others repeat them. */
   requestAcknowledgements(): void {
     const { acknowledgements, holders, partitions, serverId } = this.ports
+    const before = this.silent
+    this.silent = new Map()
     for (const { name, ownReplica } of partitions.values()) {
       const { replica } = ownReplica
       const number = Math.min(this.written.get(name) ?? 0, ownReplica.known)
@@ -61,7 +67,13 @@ export class Inquiries {
         server !== serverId && acknowledgements.get(server, name, replica) < number
       const lagging = holders(name).filter(lacks)
       if (lagging.length === 0) this.settled.set(name, number)
-      this.ask(lagging, () => [MessageType.acknowledgeRequest, name, replica])
+      const silent = new Map<string, number>()
+      this.silent.set(name, silent)
+      for (const server of lagging)
+        if (acknowledgements.get(server, name, replica) === 0)
+          silent.set(server, (before.get(name)?.get(server) ?? 0) + 1)
+      const overdue = lagging.filter((server) => (silent.get(server) ?? NEWCOMER_ROUNDS) >= NEWCOMER_ROUNDS)
+      this.ask(overdue, () => [MessageType.acknowledgeRequest, name, replica])
     }
     this.written = new Map([...partitions].map(([name, { ownReplica }]) => [name, ownReplica.known]))
   }

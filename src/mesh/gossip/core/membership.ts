@@ -1,4 +1,5 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { intern } from '../../../base/util/intern.js'
 import { ArrivalHistory, type FailureDetectorOptions } from './failure-detector.js'
 import { type Heartbeat, MAX_SERVERS } from './messages.js'
 
@@ -65,13 +66,15 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
 
 /**
  * A server that has really left falls silent within this time. If its link or the feeder still says that it is alive, the
- * report of its departure was a late one about an earlier run.
+ * report of its departure was about an earlier run. Two runs look alike when a full disk could not count the start, and
+ * servers without the feature `buckets` attribute a late `leave` to the newest run.
  */
 const DISPUTED_DEPARTURE_MS = 10_000
 /** A tick that is later than planned by more than this counts as a local stall. */
 const LAG_TOLERANCE_MS = 50
 /** Dead and departed servers are forgotten after this; their member cells remain until they are retired. */
 export const FORGET_AFTER_MS = 24 * 60 * 60 * 1000
+const FORGET_EVERY_MS = 60_000
 /** A broken link is stronger evidence than silence, so it shortens the acceptable pause by this fraction. */
 const BROKEN_LINK_HEAD_START = 0.5
 
@@ -85,6 +88,9 @@ export class Membership {
   private readonly records = new Map<string, ServerRecord>()
   /** The records whose verdict has changed since `takeChangedVerdicts`. */
   private readonly changed = new Set<ServerRecord>()
+  /** The records that time alone may change. An edge knows nearly all others by verdicts, which need no watching. */
+  private readonly watched = new Set<ServerRecord>()
+  private forgottenMs = Number.NEGATIVE_INFINITY
   private own: Heartbeat
   /** The newest heartbeat of a later incarnation of this server. */
   rival: Heartbeat | undefined
@@ -112,10 +118,13 @@ export class Membership {
     return this.own
   }
 
-  /** The latest heartbeats of all alive or suspect servers, each with the linked server that delivered it. */
-  heard(): { readonly sign: Heartbeat; readonly via: string }[] {
+  /** The latest heartbeats of all alive or suspect servers, or of some, each with the linked server that delivered it. */
+  heard(only?: Iterable<string>): { readonly sign: Heartbeat; readonly via: string }[] {
     const heard = []
-    for (const { history, sign, status, via } of this.records.values())
+    const records = only
+      ? [...only].flatMap((server) => this.records.get(server) ?? [])
+      : this.records.values()
+    for (const { history, sign, status, via } of records)
       if (history && isHeard(status)) heard.push({ sign, via: via ?? sign.server })
     return heard
   }
@@ -147,8 +156,8 @@ export class Membership {
 
   /** Takes over the feeder's verdicts. With `isAll`, they replace every earlier one. */
   adopt(verdicts: readonly Verdict[], isAll: boolean, nowMs: number): void {
-    const told = new Set(verdicts.map((verdict) => this.adoptOne(verdict, nowMs)))
-    if (isAll) this.forgetVerdicts(nowMs, told)
+    const told = verdicts.map((verdict) => this.adoptOne(verdict, nowMs))
+    if (isAll) this.forgetVerdicts(nowMs, new Set(told))
   }
 
   /** Servers that were known only by a verdict count as dead from now on. */
@@ -160,8 +169,8 @@ export class Membership {
     }
   }
 
-  /** A server that is not linked with this one has told its hub that it shuts down. */
-  leftElsewhere({ replica, starts }: Verdict, nowMs: number): void {
+  /** That run of a server shuts down. The report means nothing once a later run has been heard. */
+  left({ replica, starts }: Pick<Heartbeat, 'replica' | 'starts'>, nowMs: number): void {
     const record = this.records.get(serverOfReplica(replica))
     if (record?.sign.replica === replica && record.sign.starts === starts) this.move(record, 'left', nowMs)
   }
@@ -183,7 +192,7 @@ export class Membership {
 
   /** Whether some server has missed a heartbeat but is not yet declared dead. */
   isAnyLate(nowMs: number): boolean {
-    for (const { history, status } of this.records.values()) {
+    for (const { history, status } of this.watched) {
       if (history === undefined || !isHeard(status)) continue
       if (history.silenceMs(nowMs) > this.options.intervalMs + this.options.acceptablePauseMs) return true
     }
@@ -226,6 +235,7 @@ export class Membership {
       if (added === undefined) return
       added.history = new ArrivalHistory(nowMs, this.options)
       added.via = via
+      this.watched.add(added)
       this.move(added, 'alive', nowMs)
       return
     }
@@ -252,6 +262,7 @@ export class Membership {
     }
     if (restarted || !record.history) record.history = new ArrivalHistory(nowMs, this.options)
     else record.history.heard(nowMs)
+    this.watched.add(record)
     this.move(record, 'alive', nowMs, silentMs)
   }
 
@@ -264,23 +275,29 @@ export class Membership {
     record.history?.hasten(lessPatienceMs)
   }
 
-  left(server: string, nowMs: number): void {
-    const record = this.records.get(server)
-    if (record) this.move(record, 'left', nowMs)
-  }
-
   /** Re-evaluates every server's status. `nextTickMs` is when the caller plans to call again. */
   tick(nowMs: number, nextTickMs: number): void {
     const lagMs = this.plannedTickMs === undefined ? 0 : nowMs - this.plannedTickMs
     this.plannedTickMs = nextTickMs
-    for (const [server, record] of this.records) {
+    for (const record of this.watched) {
       if (lagMs > LAG_TOLERANCE_MS) record.history?.forgive(lagMs, nowMs)
       const isDisputed = record.status === 'left' && record.hearsay === 'alive'
       if (isDisputed && nowMs - record.sinceMs > DISPUTED_DEPARTURE_MS) this.move(record, 'alive', nowMs)
-      if (isHeard(record.status)) {
-        if (record.history) this.judge(record, nowMs)
-      } else if (nowMs - record.changedMs > FORGET_AFTER_MS) this.records.delete(server)
+      if (record.history && isHeard(record.status)) this.judge(record, nowMs)
+      if (!record.history && record.status !== 'left') this.watched.delete(record)
     }
+    if (nowMs - this.forgottenMs >= FORGET_EVERY_MS) this.forgetTheGone(nowMs)
+  }
+
+  private forgetTheGone(nowMs: number): void {
+    this.forgottenMs = nowMs
+    for (const record of this.records.values())
+      if (!isHeard(record.status) && nowMs - record.changedMs > FORGET_AFTER_MS) this.forget(record)
+  }
+
+  private forget(record: ServerRecord): void {
+    this.records.delete(record.sign.server)
+    this.watched.delete(record)
   }
 
   /** A server has the better of two statuses: that by its heartbeats, and that by the feeder's verdict. */
@@ -316,9 +333,10 @@ export class Membership {
     return record
   }
 
-  private add(sign: Heartbeat, nowMs: number): ServerRecord | undefined {
+  private add(first: Heartbeat, nowMs: number): ServerRecord | undefined {
     // Reserve one slot for this server's own heartbeat, because peers refuse a message with more than `MAX_SERVERS`.
     if (this.records.size >= MAX_SERVERS - 1 && !this.forgetOldest()) return undefined
+    const sign = { ...first, server: intern(first.server), replica: intern(first.replica) }
     const record: ServerRecord = {
       sign,
       status: 'unknown',
@@ -343,7 +361,8 @@ export class Membership {
       if (record.status !== 'left' && record.status !== 'dead') continue
       if (oldest === undefined || record.changedMs < oldest.changedMs) oldest = record
     }
-    return oldest !== undefined && this.records.delete(oldest.sign.server)
+    if (oldest) this.forget(oldest)
+    return oldest !== undefined
   }
 
   private move(
@@ -355,6 +374,7 @@ export class Membership {
     const before = record.status
     if (before === after) return
     this.changed.add(record)
+    if (after === 'left') this.watched.add(record)
     record.status = after
     record.sinceMs = nowMs
     record.changedMs = nowMs
@@ -372,8 +392,7 @@ function verdictOf({ sign: { replica, starts }, status }: ServerRecord): Verdict
 
 /** Whether `sign` is strictly later than `than`, for two heartbeats of the same server. */
 export function isNewer(sign: Heartbeat, than: Heartbeat): boolean {
-  const incarnation = incarnationOfReplica(sign.replica)
-  const other = incarnationOfReplica(than.replica)
-  if (incarnation !== other) return incarnation > other
+  if (sign.replica !== than.replica)
+    return incarnationOfReplica(sign.replica) > incarnationOfReplica(than.replica)
   return sign.starts !== than.starts ? sign.starts > than.starts : sign.beat > than.beat
 }

@@ -62,6 +62,8 @@ export interface DigestMessage {
   readonly more: boolean
 }
 
+export type DigestFlags = Pick<DigestMessage, 'afterGap' | 'wantsReply'>
+
 /** What `server`'s journal holds: `first` = number up to which it is durable there, `second` unused (0). */
 export interface AcknowledgeMessage {
   readonly server: string

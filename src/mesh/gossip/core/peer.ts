@@ -1,8 +1,9 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { DELTA_BYTES } from '../../../state/model/limits.js'
 import type { WaitingDelta } from './definition-exchange.js'
+import type { Buckets } from './digest-buckets.js'
 import type { RowParts } from './digest-parts.js'
-import type { ReplicaRow } from './messages.js'
+import type { DigestFlags, Heartbeat, ReplicaRow } from './messages.js'
 import { FLAT, type Stance } from './tier.js'
 
 /** The part of a link that gossip needs. */
@@ -59,9 +60,9 @@ export class Peer implements Contact {
   signs = false
   /** The peer's protocol version has routed messages and tiers. */
   routes = false
-  /** Whether a heartbeat has come over the link, and the replica and stance that the last one named. */
+  /** Whether a heartbeat has come over the link, and the peer's own sign and stance that the last one named. */
   hasGreeted = false
-  replica: ReplicaId | undefined
+  sign: Heartbeat | undefined
   stance: Stance = FLAT
   /** The rounds in a row in which the sums of its version vectors differed from this server's. */
   differingRounds = 0
@@ -78,7 +79,13 @@ export class Peer implements Contact {
   readonly gaps = new Set<string>()
   /** Parts of a digest whose last part has not come yet. */
   digestParts: RowParts | undefined
+  /** The digest that the peer is still to get, and whether its hashes are awaited for that. */
+  dueDigest: DigestFlags | undefined
+  isDigestOffered = false
+  /** This server's digest as it was hashed for the peer, until the peer says which buckets are equal. */
+  buckets: ReadonlyMap<string, Buckets> | undefined
   deltasSent = 0
+  bytesSent = 0
   deltasReceived = 0
   /** Size at which the next delta built for it is cut. */
   deltaBytes = FIRST_DELTA_BYTES
@@ -102,11 +109,14 @@ export class Peer implements Contact {
     readonly link: PeerLink,
     /** The peer gets new writes from a backend, as this server does. The link carries everything else. */
     private readonly readsBackend = false,
+    /** The peer's hello has the feature `buckets`. */
+    readonly takesBuckets = false,
   ) {}
 
   /** Records that a delta was sent to the peer. */
   sent(bytes: number): void {
     this.deltasSent += 1
+    this.bytesSent += bytes
     this.deltaBytes = Math.min(DELTA_BYTES, this.deltaBytes + DELTA_GROWTH * bytes)
   }
 
@@ -121,11 +131,14 @@ export class Peer implements Contact {
 
   /** Replaces the peer's version vector for the partition, even where that lowers it. */
   setVector(partition: string, rows: readonly ReplicaRow[]): void {
-    this.vectors.set(partition, new Map(rows.map(({ replica, first }) => [replica, first])))
+    const vector = new Map<ReplicaId, number>()
+    for (const { first, replica } of rows) vector.set(replica, first)
+    this.vectors.set(partition, vector)
   }
 
-  host(partition: string): void {
+  raiseVector(partition: string, rows: readonly ReplicaRow[]): void {
     if (!this.vectors.has(partition)) this.vectors.set(partition, new Map())
+    for (const { first, replica } of rows) this.raisePosition(partition, replica, first)
   }
 
   position(partition: string, replica: ReplicaId): number {

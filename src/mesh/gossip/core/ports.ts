@@ -53,6 +53,8 @@ export interface ReplicatorPorts {
 
 export interface TierPorts extends AcknowledgementRelayPorts {
   place(): Place
+  /** A new server has loaded the mesh from its first peer. */
+  loaded(): void
 }
 
 /** What replication does, for observers. Nothing depends on it. */

@@ -14,8 +14,10 @@ import { CatchUps } from './catch-ups.js'
 import { ChecksumExchange } from './checksum-exchange.js'
 import { DefinitionExchange } from './definition-exchange.js'
 import { DeltaSender } from './delta-sender.js'
-import { collectParts, type KnownRows, knownRows } from './digest-parts.js'
-import { type AcknowledgeMessage, type DigestMessage, digestToTuple, rowsInParts } from './messages.js'
+import { DigestExchange } from './digest-exchange.js'
+import { EdgeFeed } from './edge-feed.js'
+import { FirstLoad } from './first-load.js'
+import type { AcknowledgeMessage, DigestMessage } from './messages.js'
 import { MAX_GAPS, Peer, type PeerLink } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 import { RecentDeltas } from './recent-deltas.js'
@@ -37,7 +39,9 @@ export class Replicator {
   private readonly acknowledger: Acknowledger
   readonly checksums: ChecksumExchange
   readonly definitions: DefinitionExchange
-  private readonly known: KnownRows
+  readonly digests: DigestExchange
+  readonly load: FirstLoad | undefined
+  private readonly edges: EdgeFeed | undefined
   private readonly catchUps: CatchUps
   private readonly sender: DeltaSender
   private readonly sums: VectorSums
@@ -48,14 +52,27 @@ export class Replicator {
     private readonly onMerged?: (peer: Peer, delta: Delta) => void,
   ) {
     this.acknowledger = new Acknowledger(ports, this.peers)
-    this.known = knownRows(ports.partitions)
+    const { partitions, tiers } = ports
+    this.digests = new DigestExchange({
+      partitions,
+      hasTiers: () => this.place.tier !== 'flat',
+      withholds: (peer) => this.load?.withholds(peer) === true && !this.isBackend(peer),
+      received: (peer) => peer.deltasReceived - peer.waiting.length - this.catchUps.countOf(peer),
+    })
+    this.load =
+      tiers &&
+      new FirstLoad(partitions, () => {
+        for (const peer of this.peers.values()) this.digests.resume(peer)
+        tiers.loaded()
+      })
+    this.edges = tiers && new EdgeFeed(tiers.after, (peer) => this.sender.pump(peer))
     this.sums = new VectorSums(ports.partitions)
     this.checksums = new ChecksumExchange(ports, this.peers, (peer) => this.sender.pump(peer))
     this.catchUps = new CatchUps(ports, {
       merge: (peer, delta, bytes) => {
         if (this.accepts(peer, delta)) this.merge(peer, delta, bytes)
       },
-      requestDigest: (peer) => this.sendDigest(peer, { afterGap: false, wantsReply: true }),
+      requestDigest: (peer) => this.digests.send(peer, { afterGap: false, wantsReply: true }),
     })
     this.definitions = new DefinitionExchange(ports, this.peers, this.catchUps, (...delta) =>
       this.takeDelta(...delta),
@@ -70,13 +87,15 @@ export class Replicator {
   }
 
   /** `readsBackend`: the link goes over a backend, from which that server takes new writes as well. */
-  linkUp(server: string, link: PeerLink, readsBackend = false): Peer {
-    const peer = new Peer(server, link, readsBackend)
+  linkUp(server: string, link: PeerLink, readsBackend = false, takesBuckets = false): Peer {
+    const peer = new Peer(server, link, readsBackend, takesBuckets)
     const replaced = this.peers.get(server)
     if (replaced) this.catchUps.linkDown(replaced)
     this.peers.set(server, peer)
+    if (replaced) this.load?.linkDown(replaced)
+    if (takesBuckets && !readsBackend) this.load?.linkUp(peer)
     this.definitions.linkChanged(server)
-    this.sendDigest(peer, { afterGap: false, wantsReply: false })
+    this.digests.send(peer, { afterGap: false, wantsReply: false })
     this.acknowledger.introduce(peer)
     return peer
   }
@@ -87,6 +106,7 @@ export class Replicator {
     if (peer?.link !== link) return
     this.catchUps.linkDown(peer)
     this.peers.delete(server)
+    this.load?.linkDown(peer)
     this.checksums.linkDown(server)
     this.definitions.linkChanged(server)
   }
@@ -144,7 +164,7 @@ export class Replicator {
     // The peer may have lost in-flight deltas when its link to that server closed, so ask what it lacks.
     for (const server of before) {
       if (peer.linked.has(server) || server === this.ports.serverId) continue
-      this.sendDigest(peer, { afterGap: false, wantsReply: true })
+      this.digests.send(peer, { afterGap: false, wantsReply: true })
       return
     }
   }
@@ -163,9 +183,9 @@ export class Replicator {
     if (this.sums.needsDigests(peer, tuple)) this.synchronise(peer)
   }
 
-  /** Exchanges digests with the peer now, because it is to send deltas that it has not sent so far. */
-  synchronise(peer: Peer): void {
-    this.sendDigest(peer, { afterGap: false, wantsReply: true })
+  /** Sends the peer a digest now, because it is to send deltas that it has not sent so far. */
+  synchronise(peer: Peer, wantsReply = true): void {
+    this.digests.send(peer, { afterGap: false, wantsReply })
   }
 
   /** @throws FrameError */
@@ -176,22 +196,24 @@ export class Replicator {
 
   /** This server hosts other partitions than before, or takes part in one again. */
   hostingChanged(): void {
-    for (const peer of this.peers.values()) this.sendDigest(peer, { afterGap: false, wantsReply: true })
+    for (const peer of this.peers.values()) this.digests.send(peer, { afterGap: false, wantsReply: true })
   }
 
   /** One round of anti-entropy with a random peer, and deferred resets. */
   exchangeDigests(): void {
     this.catchUps.tick()
+    this.load?.tick()
+    this.acknowledger.tick()
     this.definitions.tick()
     for (const peer of this.peers.values()) {
       if (!peer.needsReset || !this.ports.canStore()) continue
       peer.needsReset = false
-      this.sendDigest(peer, { afterGap: true, wantsReply: false })
+      this.digests.send(peer, { afterGap: true, wantsReply: false })
     }
     const peer = this.partner()
     if (!peer) return
     if (this.place.tier === 'flat' || peer.stance.tier === 'flat') this.synchronise(peer)
-    else this.send(peer, this.sums.round())
+    else peer.link.sendControl(encodeMessage(this.sums.round()))
     this.acknowledger.remind(peer)
   }
 
@@ -200,12 +222,14 @@ export class Replicator {
     this.acknowledger.prune()
     this.definitions.forgetLacks()
     const peer = this.randomPeer()
-    if (peer?.ready) this.checksums.send(peer)
+    if (!peer?.ready) return
+    if (peer.takesBuckets && this.place.tier !== 'flat') this.checksums.sendHash(peer)
+    else this.checksums.send(peer)
   }
 
   /** @throws FrameError */
   onDigest(peer: Peer, message: DigestMessage): void {
-    const digest = collectParts(peer, message, this.known)
+    const digest = this.digests.collect(peer, message)
     if (!digest) return
     const inFlight = digest.received < peer.deltasSent && !digest.afterGap
     // A backend stores every partition, but each of its digests covers only one.
@@ -217,21 +241,26 @@ export class Replicator {
       const partition = this.ports.partitions.get(name)
       if (!partition) continue
       // Deltas are still on their way, so the peer will have more than its digest says: positions only rise.
-      if (inFlight) peer.host(name)
+      if (inFlight)
+        peer.raiseVector(
+          name,
+          rows.filter(({ replica }) => partition.replica(replica)),
+        )
       else peer.setVector(name, rows)
-      const theirs = new Map(rows.map((row) => [row.replica, row]))
-      const own = theirs.get(partition.ownReplica.replica)
+      const own = rows.find(({ replica }) => replica === partition.ownReplica.replica)
       if (own && !peer.isObserver && Math.max(own.first, own.second) > partition.ownReplica.known) {
         this.ports.ownWritesLost(own.replica, Math.max(own.first, own.second), name)
       }
-      for (const state of partition.replicas()) {
-        peer.raisePosition(name, state.replica, theirs.get(state.replica)?.first ?? 0)
-        if (peer.position(name, state.replica) < state.known) peer.markBehind(name, state.replica)
-      }
+      // An edge opens several links at once, and catches up over the one to its feeder.
+      const isFedElsewhere =
+        !peer.ready && name === '' && peer.stance.tier === 'edge' && peer.stance.ask !== 'feed'
+      for (const { known, replica } of isFedElsewhere ? [partition.ownReplica] : partition.replicas())
+        if (peer.position(name, replica) < known) peer.markBehind(name, replica)
     }
     peer.ready = true
     this.catchUps.onDigest(peer, digest)
-    if (digest.wantsReply) this.sendDigest(peer, { afterGap: false, wantsReply: false })
+    this.load?.onDigest(peer, digest)
+    if (digest.wantsReply) this.digests.send(peer, { afterGap: false, wantsReply: false })
     if (!peer.isObserver) this.ports.digestHeard(peer.server, digest)
     this.sender.pump(peer)
   }
@@ -314,11 +343,13 @@ export class Replicator {
       to: state.known,
     })
     // Cache the delta only if there is another peer to forward it to.
-    if (delta.from === known && this.peers.size + this.backends.size > 1)
+    const isLastStop = this.place.tier === 'edge' && partition.name === ''
+    if (delta.from === known && !isLastStop && this.peers.size + this.backends.size > 1)
       this.recent.add(delta, Uint8Array.prototype.slice.call(bytes))
     this.advanced(partition, state, peer)
     this.onMerged?.(peer, delta)
     this.ports.merged(delta.replica)
+    this.load?.merged()
   }
 
   private advanced(partition: Partition, state: ReplicaState, source: Peer | undefined): void {
@@ -330,8 +361,10 @@ export class Replicator {
       if (source && !this.relaysTo(peer, source, partition)) continue
       if (peer.position(partition.name, state.replica) >= state.known) continue
       peer.markBehind(partition.name, state.replica)
-      this.sender.pump(peer)
+      if (source && this.edges && peer.stance.ask === 'feed') this.edges.add(peer)
+      else this.sender.pump(peer)
     }
+    this.edges?.flush()
   }
 
   /**
@@ -369,26 +402,7 @@ export class Replicator {
       return
     }
     peer.gaps.add(topic)
-    this.sendDigest(peer, { afterGap: true, wantsReply: false })
-  }
-
-  private sendDigest(peer: Peer, flags: { afterGap: boolean; wantsReply: boolean }): void {
-    const partitions = [...this.ports.partitions.values()].map((partition) => ({
-      partition: partition.name,
-      rows: partition
-        .replicas()
-        .map(({ replica, known, horizon }) => ({ replica, first: known, second: horizon })),
-    }))
-    const parts = rowsInParts(partitions)
-    for (const [position, part] of parts.entries()) {
-      const more = position < parts.length - 1
-      const received = peer.deltasReceived - peer.waiting.length - this.catchUps.countOf(peer)
-      this.send(peer, digestToTuple({ ...flags, received, partitions: part, more }))
-    }
-  }
-
-  private send(peer: Peer, tuple: WireTuple): void {
-    peer.link.sendControl(encodeMessage(tuple))
+    this.digests.send(peer, { afterGap: true, wantsReply: false })
   }
 
   private randomPeer(): Peer | undefined {

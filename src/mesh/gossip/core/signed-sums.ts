@@ -77,7 +77,11 @@ export class SignedSums {
     const { aliveAs, partitions } = this.ports
     const repeats = ++this.ticks % REPEAT_TICKS === 0
     for (const [key, row] of this.watched) {
-      if (!partitions.get(row.partition)?.replica(row.replica)) {
+      const partition = partitions.get(row.partition)
+      // An edge compares nothing, so it needs no rows from the time when it was flat or in the core.
+      const isIdle =
+        this.tier === 'edge' && row.refetchIn === undefined && row.replica !== partition?.ownReplica.replica
+      if (isIdle || !partition?.replica(row.replica)) {
         this.watched.delete(key)
         continue
       }
@@ -124,7 +128,7 @@ export class SignedSums {
     // A sum that comes directly from its writer is already authenticated by the link.
     if (peer.server !== writer && !this.ports.verify(signedBytes(sum), writer, sum.signature)) return
     row.latest = sum
-    row.isToRepeat = true
+    row.isToRepeat = peer.server === writer
     if (row.unsigned && sum.number >= row.unsigned.number) this.signed(row)
     this.compare(row)
     this.send(sum, peer)
@@ -172,6 +176,9 @@ export class SignedSums {
 
   private relaysTo(peer: Peer, source: Peer | undefined, writer: string): boolean {
     if (this.tier === 'edge' || peer.stance.tier === 'edge') return false
+    // An edge sends its sum to all its peers. Its feeder passes it on, and the others only repeat it later.
+    if (source?.stance.tier === 'edge' && source.stance.ask !== 'feed' && peer.stance.tier === 'core')
+      return false
     return source === undefined || source.server === writer || !peer.linked.has(source.server)
   }
 

@@ -7,6 +7,10 @@ const HUBS_PER_EDGE = 2
 /** The servers that a search tries at once, and the rounds for which it tries them. */
 const SEARCH_WIDTH = 3
 const SEARCH_ROUNDS = 3
+/** The rounds for which a server that has just started waits for its best hub, before another one feeds it. */
+const FIRST_CHOICE_ROUNDS = 2
+/** An edge stays with its hubs until the list of hubs has not changed for so many rounds. */
+const SETTLING_ROUNDS = 16
 /** The rounds for which a core server keeps a link that its search has opened, to see who can be heard over it. */
 const TRIAL_ROUNDS = 16
 
@@ -32,6 +36,13 @@ export interface LinkPlan extends Place {
   readonly wanted: ReadonlySet<string>
 }
 
+interface Choice {
+  readonly hubs: readonly string[]
+  readonly order: readonly string[]
+  readonly kept: readonly string[]
+  readonly sinceRound: number
+}
+
 /**
  * Chooses one server's links. The hubs are the best live servers of the ranking, so each side of a split gets its own.
  * Views may differ between servers, because a server that is asked to relay does so whatever it thinks of its rank.
@@ -41,6 +52,11 @@ export class LinkPlanner {
   private round = 0
   /** The round since which an edge has had too few hubs. */
   private lackingSince: number | undefined
+  private feeder: string | undefined
+  /** The hubs that an edge was last linked with. */
+  private parents: readonly string[] = []
+  /** The live hubs in the order in which this edge prefers them, and what it stays with since they last changed. */
+  private choice: Choice = { hubs: [], order: [], kept: [], sinceRound: 0 }
   /** The servers that the last search dialled. */
   private searched: readonly string[] = []
   /** By server, the round at which its trial ends. */
@@ -58,6 +74,7 @@ export class LinkPlanner {
     const plan = isCore ? this.forCore(seen, hubs, passedOver) : this.forEdge(seen, hubs)
     for (const carrier of this.worldCarriers(seen, hubs, plan.wanted)) plan.wanted.add(carrier)
     plan.wanted.delete(this.self)
+    this.feeder = plan.feeder
     return { ...plan, hubs }
   }
 
@@ -80,6 +97,7 @@ export class LinkPlanner {
   private forCore(seen: Surroundings, hubs: readonly string[], passedOver: readonly string[]) {
     const { isLive, linked, ranking, viaOf, voters } = seen
     this.lackingSince = undefined
+    this.parents = []
     for (const server of this.searched)
       if (linked.has(server) && !this.trials.has(server)) this.trials.set(server, this.round + TRIAL_ROUNDS)
     for (const [server, endsAt] of this.trials) if (endsAt <= this.round) this.trials.delete(server)
@@ -101,8 +119,9 @@ export class LinkPlanner {
   private forEdge({ linked, ranking }: Surroundings, hubs: readonly string[]) {
     this.trials.clear()
     this.searched = []
-    const preferred = byRendezvous(this.self, hubs)
+    const preferred = this.preferredHubs(hubs)
     const parents = preferred.filter((hub) => linked.has(hub)).slice(0, HUBS_PER_EDGE)
+    this.parents = [...parents]
     const hasHub = parents.length > 0
     const isLacking = !hasHub || parents.length < Math.min(HUBS_PER_EDGE, hubs.length)
     this.lackingSince = isLacking ? (this.lackingSince ?? this.round) : undefined
@@ -118,7 +137,34 @@ export class LinkPlanner {
       if (standIn) parents.push(standIn.server)
     }
     for (const parent of parents) wanted.add(parent)
-    return { tier: 'edge', relays: new Set(parents), feeder: parents[0], wanted } as const
+    return {
+      tier: 'edge',
+      relays: new Set(parents),
+      feeder: this.feederAmong(parents, preferred[0]),
+      wanted,
+    } as const
+  }
+
+  /**
+   * While a mesh grows or heals, its hubs change several times in a row. Following each change would open many links
+   * for a second each, so an edge moves to the hubs that it prefers only when the list has settled.
+   */
+  private preferredHubs(hubs: readonly string[]): readonly string[] {
+    const before = this.choice.hubs
+    if (hubs.length !== before.length || hubs.some((hub, place) => hub !== before[place])) {
+      // The first links of a new server are those to its configured peers, which all others have too.
+      const kept = this.round < FIRST_CHOICE_ROUNDS ? [] : this.parents.filter((hub) => hubs.includes(hub))
+      this.choice = { hubs, order: byRendezvous(this.self, hubs), kept, sinceRound: this.round }
+    }
+    const { kept, order, sinceRound } = this.choice
+    return this.round - sinceRound < SETTLING_ROUNDS ? [...new Set([...kept, ...order])] : order
+  }
+
+  /** A new feeder sends its verdicts on all servers, so an edge changes only to its best hub or for lack of the old one. */
+  private feederAmong(parents: readonly string[], best: string | undefined): string | undefined {
+    if (parents[0] === best) return best
+    if (this.feeder !== undefined && parents.includes(this.feeder)) return this.feeder
+    return this.round < FIRST_CHOICE_ROUNDS ? undefined : parents[0]
   }
 
   /**

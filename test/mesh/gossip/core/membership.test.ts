@@ -266,7 +266,7 @@ t.test('order of signs is total: incarnation, then starts, then beat', async (t)
 t.test('a server is back when it is linked again, although a full disk did not count its start', (t) => {
   const { changes, membership } = watched()
   membership.hear(sign('x', 50), 1000, 'x')
-  membership.left('x', 1500)
+  membership.left(sign('x', 1), 1500)
   membership.hear(sign('x', 1), 1600, 'x')
   membership.linked('x')
   membership.hear(sign('x', 49), 1700)
@@ -281,7 +281,7 @@ t.test('a server is back when it is linked again, although a full disk did not c
 t.test('who said goodbye is gone at once and for good, until it starts again', async (t) => {
   const { membership, changes } = watched()
   membership.hear(sign('x', 1), 1000)
-  membership.left('x', 1500)
+  membership.left(sign('x', 1), 1500)
   membership.hear(sign('x', 2), 1600)
   membership.hear(sign('x', 9), 9000)
   for (let second = 2; second < 30; second++) membership.tick(second * 1000, (second + 1) * 1000)
@@ -289,13 +289,13 @@ t.test('who said goodbye is gone at once and for good, until it starts again', a
   t.notOk(membership.heard().some(({ sign: { server } }) => server === 'x'))
   membership.hear(sign('x', 1, 2), 31_000)
   t.same(changes, ['x: left>alive'])
-  membership.left('nobody', 1)
+  membership.left(sign('nobody', 1), 1)
 })
 
 t.test('the dead and departed are forgotten after a day', async (t) => {
   const { membership } = withDead()
   membership.hear(sign('y', 1), 60_000)
-  membership.left('y', 60_000)
+  membership.left(sign('y', 1), 60_000)
   membership.tick(60_000 + FORGET_AFTER_MS - 60_000, 0)
   t.same([...membership.servers()].sort(), ['x', 'y'])
   membership.tick(61_000 + FORGET_AFTER_MS, 0)
@@ -333,7 +333,7 @@ t.test('names that are gone make space for those that come', async (t) => {
   for (let number = 0; number < 1_100; number++) {
     membership.hear(sign(`s${number}`, 1), number)
     t.equal(membership.status(`s${number}`), 'alive', `s${number}`)
-    membership.left(`s${number}`, number)
+    membership.left(sign(`s${number}`, 1), number)
   }
   t.equal([...membership.servers()].length, MAX_SERVERS - 1)
   t.equal(membership.status('s0'), 'unknown', 'the one that has been gone for the longest time')
@@ -348,7 +348,7 @@ t.test('a late report of a departure is refuted by the link or by the feeder', a
   })
   membership.hear(sign('linked', 1), 0, 'linked')
   membership.adopt([verdict('far', 'alive')], false, 0)
-  for (const server of ['linked', 'far']) membership.leftElsewhere(verdict(server, 'left'), 0)
+  for (const server of ['linked', 'far']) membership.left(verdict(server, 'left'), 0)
   const statusesAt = (nowMs: number) => {
     membership.hear(sign('linked', nowMs), nowMs, 'linked')
     membership.tick(nowMs, 11_000)

@@ -1,0 +1,61 @@
+import t from 'tap'
+import { LinkPlanner } from '../../../src/mesh/overlay/core/link-plan.js'
+import { rank } from '../../../src/mesh/overlay/core/ranking.js'
+
+/** Plans for an edge in a mesh of that size. */
+function plan(planner: LinkPlanner, size: number, linked: Iterable<string>) {
+  const cards = Array.from({ length: size }, (_, number) => {
+    const server = `s${number}`
+    const replica = `${server}@${String(number).padStart(4, '0')}`
+    return [server, { replica, address: server, worlds: [], memoryOnly: false, hub: 'auto' }] as const
+  })
+  return planner.plan({
+    ranking: rank(new Map(cards), 16, () => false)!,
+    worlds: [],
+    voters: [],
+    linked: new Set(linked),
+    isAsked: false,
+    isLive: () => true,
+    viaOf: () => undefined,
+  })
+}
+
+function pass(planner: LinkPlanner, rounds: number): void {
+  for (let round = 0; round < rounds; round++) planner.nextRound()
+}
+
+t.test(
+  'edges stay with their hubs while the list of hubs changes, and move when it has settled',
+  async (t) => {
+    let moved = 0
+    for (let number = 50; number < 70; number++) {
+      const planner = new LinkPlanner(`s${number}`)
+      const { wanted: first } = plan(planner, 100, [])
+      plan(planner, 100, first)
+      for (const size of [200, 400, 800]) {
+        pass(planner, 10)
+        t.same(plan(planner, size, first).wanted, first)
+      }
+      pass(planner, 16)
+      const { wanted: preferred } = plan(new LinkPlanner(`s${number}`), 800, [])
+      t.same(plan(planner, 800, [...first, ...preferred]).wanted, preferred)
+      if ([...preferred].some((hub) => !first.has(hub))) moved += 1
+    }
+    t.ok(moved >= 10, `${moved} of 20 edges moved`)
+  },
+)
+
+t.test(
+  'a new edge waits for its best hub before another feeds it, and changes its feeder only for that one',
+  async (t) => {
+    const planner = new LinkPlanner('s50')
+    const { hubs, wanted } = plan(planner, 100, [])
+    const [best, second] = [...wanted] as [string, string]
+    const seed = hubs.find((hub) => !wanted.has(hub))!
+    t.equal(plan(planner, 100, [seed]).feeder, undefined)
+    pass(planner, 2)
+    t.equal(plan(planner, 100, [seed]).feeder, seed)
+    t.equal(plan(planner, 100, [seed, second]).feeder, seed)
+    t.equal(plan(planner, 100, [seed, second, best]).feeder, best)
+  },
+)
