@@ -1,7 +1,9 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { Environment, KeyPair } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
+import { BUCKETS_FEATURE } from '../../mesh/gossip/core/digest-buckets.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
+import { ROUTING_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { LinkManager } from '../../mesh/link/link-manager.js'
 import type { Relay } from '../../mesh/link/link-manager-options.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -49,6 +51,7 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
     ...(config.listen && { listen: config.listen }),
     ...(config.advertise !== undefined && { advertisedAddress: config.advertise }),
     protocolVersion: config.protocolVersion,
+    features: config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? [BUCKETS_FEATURE] : [],
     checksAdvertised: true,
     compression: config.compression,
     nameOwner: (serverId) => view.nameOwner(serverId),
