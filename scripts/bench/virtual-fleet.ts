@@ -8,9 +8,10 @@ import { Machine } from '../../src/virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions } from '../../src/virtual/network/conditions.js'
 import { VirtualNetwork } from '../../src/virtual/network/network.js'
 
-/** The servers whose addresses all others are configured with. */
+/** The addresses that a server is configured with. */
 const SEEDS = 3
-const WAVE = 200
+/** Within this time a wave has found its hubs, and has closed its links to the seeds. */
+const WAVE_PAUSE_MS = 3_000
 const PORT = 7000
 const STEP_MS = 250
 
@@ -30,6 +31,7 @@ export class VirtualFleet {
   readonly sentBytes = new Map<string, number>()
   /** Called when a server has merged a delta. */
   onMerged: (server: string, peer: string, replica: string) => void = () => undefined
+  onMessage: () => void = () => undefined
   private readonly time = new TestTime(1, false)
   private readonly network: VirtualNetwork
   private started = 0
@@ -46,16 +48,18 @@ export class VirtualFleet {
     return this.time.kernel.nowUs / 1_000
   }
 
-  /** Starts the seeds one after another, and the other servers in waves. */
+  /** Starts the first servers one after another, and the others in waves that triple the mesh. */
   async grow(size: number): Promise<void> {
     while (this.started < size) {
-      const wave = this.started < SEEDS ? 1 : Math.min(WAVE, size - this.started)
-      await Promise.all(Array.from({ length: wave }, () => this.start()))
-      await this.pass(STEP_MS)
+      const wave = this.started < SEEDS ? 1 : Math.min(2 * this.started, size - this.started)
+      const before = this.started
+      await Promise.all(Array.from({ length: wave }, () => this.start(before)))
+      if (this.started < size) await this.pass(this.started <= SEEDS ? STEP_MS : WAVE_PAUSE_MS)
     }
   }
 
-  async start(): Promise<FleetServer> {
+  /** The server gets the addresses of three of the oldest √N servers, which are the hubs of a mesh of `meshSize`. */
+  async start(meshSize = this.started): Promise<FleetServer> {
     const number = this.started++
     const name = nameOf(number)
     const machine = new Machine(this.time.kernel, this.network, {
@@ -64,7 +68,11 @@ export class VirtualFleet {
       clockRate: 1,
       wallOffsetMs: 0,
     })
-    const seeds = Array.from({ length: Math.min(SEEDS, number) }, (_, seed) => `ws://${nameOf(seed)}:${PORT}`)
+    const oldest = Math.max(Math.min(SEEDS, meshSize), Math.floor(Math.sqrt(meshSize)))
+    const seeds = Array.from(
+      { length: Math.min(SEEDS, oldest) },
+      (_, seed) => `ws://${nameOf((number + seed) % oldest)}:${PORT}`,
+    )
     const node = await this.passUntil(
       MeshNode.start({
         clusterId: 'scale',
@@ -144,6 +152,7 @@ export class VirtualFleet {
         counted.bytes += bytes
         this.messages.set(name, counted)
         this.sentBytes.set(peer, (this.sentBytes.get(peer) ?? 0) + bytes)
+        this.onMessage()
       },
       deltaMerged: ({ peer, replica }) => this.onMerged(server, peer, replica),
     }

@@ -1,0 +1,43 @@
+import t from 'tap'
+import { VirtualFleet } from '../../scripts/bench/virtual-fleet.js'
+import { inspect } from '../../src/node/inspect.js'
+import { CellKind } from '../../src/state/model/cell.js'
+
+const SIZE = 40
+const LOCKS = 10
+
+t.test('the traffic of a mesh with tiers', async (t) => {
+  const fleet = new VirtualFleet()
+  await fleet.grow(SIZE)
+  // The signatures of the start are repeated once, after twenty seconds.
+  await fleet.pass(23_000)
+  const trafficOf = async (act: () => Promise<unknown>) => {
+    fleet.takeTraffic()
+    await Promise.all([act(), fleet.pass(4_000)])
+    const { byType } = fleet.takeTraffic()
+    return (type: string) => byType.get(type) ?? { count: 0, bytes: 0 }
+  }
+  const idle = await trafficOf(async () => undefined)
+
+  const join = await trafficOf(() => fleet.start())
+  t.equal(inspect(fleet.servers.at(-1)!.node).partitions.get('')!.replicas().length, SIZE + 1)
+  t.ok(join('delta').count < 2.5 * SIZE, `each member cell travels about once: ${join('delta').count} deltas`)
+  t.ok(
+    join('digest').bytes < 4 * 50 * SIZE,
+    `only the seeds send whole digests: ${join('digest').bytes} bytes`,
+  )
+  t.ok(join('routed').count < SIZE / 2, `nobody asks for acknowledgements: ${join('routed').count} routed`)
+  t.ok(join('signedSum').count < SIZE / 2, `one hub passes the signature on: ${join('signedSum').count}`)
+
+  const { table } = inspect(fleet.servers[0]!.node).partitions.get('')!
+  t.equal(table.findNamespace(CellKind.unnumberedRecord, ''), undefined, 'a new server leaves no markers')
+
+  const { locks } = fleet.servers[0]!.node
+  const burst = await trafficOf(async () => {
+    for (let lock = 0; lock < LOCKS; lock++)
+      await fleet.passUntil(locks.executeAtomic('lot', () => undefined))
+  })
+  const feeds = burst('feed').count - idle('feed').count
+  t.ok(feeds < (LOCKS * SIZE) / 2, `followers take ${2 * LOCKS} commits in batches: ${feeds} messages`)
+  t.equal(new Set(fleet.servers.map(({ node }) => inspect(node).strongState.revision)).size, 1)
+})
