@@ -284,7 +284,7 @@ export class Membership {
       const isDisputed = record.status === 'left' && record.hearsay === 'alive'
       if (isDisputed && nowMs - record.sinceMs > DISPUTED_DEPARTURE_MS) this.move(record, 'alive', nowMs)
       if (record.history && isHeard(record.status)) this.judge(record, nowMs)
-      if (!record.history && record.status !== 'left') this.watched.delete(record)
+      if (!isDisputed && !(record.history && isHeard(record.status))) this.watched.delete(record)
     }
     if (nowMs - this.forgottenMs >= FORGET_EVERY_MS) this.forgetTheGone(nowMs)
   }
@@ -327,6 +327,7 @@ export class Membership {
     // The feeder may not know yet that the server has left, but it does know when that server has come back.
     const isBack = !isSameStart || record.hearsay === 'left'
     record.hearsay = status
+    if (record.status === 'left') this.watched.add(record)
     if (status === 'alive') record.heardMs = nowMs
     if (status === 'left' || (record.status === 'left' && isBack)) this.move(record, status, nowMs)
     else this.judge(record, nowMs)
@@ -374,7 +375,7 @@ export class Membership {
     const before = record.status
     if (before === after) return
     this.changed.add(record)
-    if (after === 'left') this.watched.add(record)
+    this.watched.add(record)
     record.status = after
     record.sinceMs = nowMs
     record.changedMs = nowMs
