@@ -173,6 +173,7 @@ export class GossipDriver {
       silence,
       place,
       timeMs: () => this.time.nowMs(),
+      canStore: () => ports.canStore(),
     })
     this.inquiries = new Inquiries({
       ...options,

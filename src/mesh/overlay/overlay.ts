@@ -174,6 +174,7 @@ export class Overlay {
       linked: new Set(linked.filter((peer) => peer.routes && !peer.isObserver).map(({ server }) => server)),
       isAsked: !this.options.isObserver(serverId) && linked.some(({ stance }) => stance.ask !== 'nothing'),
       isLive: (server) => this.isLive(server),
+      isStalled: (server) => gossip.replicator.peers.get(server)?.stance.isStalled === true,
       viaOf: (server) => gossip.membership.viaOf(server),
     })
     this.plan = plan

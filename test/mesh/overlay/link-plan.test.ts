@@ -3,7 +3,7 @@ import { LinkPlanner } from '../../../src/mesh/overlay/core/link-plan.js'
 import { rank } from '../../../src/mesh/overlay/core/ranking.js'
 
 /** Plans for an edge in a mesh of that size. */
-function plan(planner: LinkPlanner, size: number, linked: Iterable<string>) {
+function plan(planner: LinkPlanner, size: number, linked: Iterable<string>, stalled: readonly string[] = []) {
   const cards = Array.from({ length: size }, (_, number) => {
     const server = `s${number}`
     const replica = `${server}@${String(number).padStart(4, '0')}`
@@ -16,6 +16,7 @@ function plan(planner: LinkPlanner, size: number, linked: Iterable<string>) {
     linked: new Set(linked),
     isAsked: false,
     isLive: () => true,
+    isStalled: (server) => stalled.includes(server),
     viaOf: () => undefined,
   })
 }
@@ -59,3 +60,12 @@ t.test(
     t.equal(plan(planner, 100, [seed, second, best]).feeder, best)
   },
 )
+
+t.test('a hub whose journal takes nothing feeds an edge only if its other hub is no better', async (t) => {
+  const planner = new LinkPlanner('s50')
+  const hubs = [...plan(planner, 100, []).wanted]
+  pass(planner, 2)
+  t.equal(plan(planner, 100, hubs, hubs).feeder, hubs[0])
+  t.equal(plan(planner, 100, hubs, hubs.slice(0, 1)).feeder, hubs[1])
+  t.equal(plan(planner, 100, hubs).feeder, hubs[0])
+})

@@ -20,6 +20,8 @@ const VERDICTS = ['alive', 'suspect', 'dead', 'left'] as const
 
 /** An edge keeps its feeder's verdicts for so many heartbeats after losing it, which is time to find another. */
 const HEARSAY_BEATS = 8
+/** A journal that takes nothing at so many heartbeats in a row is not merely busy. */
+const STALLED_BEATS = 3
 
 export interface HeartbeatPorts {
   readonly peers: ReadonlyMap<string, Peer>
@@ -29,6 +31,7 @@ export interface HeartbeatPorts {
   isFormer(replica: ReplicaId): boolean
   groupSign(): GroupAdvertisement
   timeMs(): number
+  canStore(): boolean
 }
 
 /**
@@ -38,12 +41,14 @@ export interface HeartbeatPorts {
  */
 export class Heartbeats {
   private beatsWithoutFeeder = 0
+  private beatsWithoutJournal = 0
 
   constructor(private readonly ports: HeartbeatPorts) {}
 
   /** Call once for each heartbeat interval. */
   tick(nowMs: number): void {
-    const { membership, place } = this.ports
+    const { canStore, membership, place } = this.ports
+    this.beatsWithoutJournal = canStore() ? 0 : this.beatsWithoutJournal + 1
     this.beatsWithoutFeeder = place().feeder === undefined ? this.beatsWithoutFeeder + 1 : 0
     if (this.beatsWithoutFeeder === HEARSAY_BEATS) membership.forgetVerdicts(nowMs)
   }
@@ -76,7 +81,10 @@ export class Heartbeats {
         ...common,
         signs: [own, ...(echo ? [echo] : []), ...others],
         linked: isEdge ? [] : linked,
-        stance: stanceTowards(place, peer.server),
+        stance: {
+          ...stanceTowards(place, peer.server),
+          isStalled: this.beatsWithoutJournal >= STALLED_BEATS,
+        },
       }
       peer.link.sendControl(encodeMessage(heartbeatToTuple(message)))
     }

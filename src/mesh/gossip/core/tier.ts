@@ -19,6 +19,8 @@ const ASKS = ['nothing', 'relay', 'feed'] as const
 export interface Stance {
   readonly tier: Tier
   readonly ask: Ask
+  /** The server's journal takes no deltas, so it cannot pass any on. */
+  readonly isStalled?: boolean
 }
 
 export const FLAT: Stance = { tier: 'flat', ask: 'nothing' }
@@ -38,15 +40,16 @@ export function stanceTowards({ feeder, relays, tier }: Place, server: string): 
   return { tier, ask: server === feeder ? 'feed' : relays.has(server) ? 'relay' : 'nothing' }
 }
 
-export function stanceToValue({ ask, tier }: Stance): WireValue {
-  return [TIERS.indexOf(tier), ASKS.indexOf(ask)]
+export function stanceToValue({ ask, isStalled, tier }: Stance): WireValue {
+  return [TIERS.indexOf(tier), ASKS.indexOf(ask), ...(isStalled ? [true] : [])]
 }
 
 /** @throws FrameError */
 export function stanceFromValue(value: WireValue | undefined): Stance {
-  const [tier, ask] = expectTuple(value, 2, 'heartbeat.stance')
+  const [tier, ask, isStalled] = expectTuple(value, 2, 'heartbeat.stance')
   return {
     tier: TIERS[expectUint(tier, 'heartbeat.tier', TIERS.length - 1)]!,
     ask: ASKS[expectUint(ask, 'heartbeat.ask', ASKS.length - 1)]!,
+    isStalled: isStalled === true,
   }
 }

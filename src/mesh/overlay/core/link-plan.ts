@@ -25,6 +25,8 @@ export interface Surroundings {
   /** Whether a linked server has asked this one to relay. */
   readonly isAsked: boolean
   isLive(server: string): boolean
+  /** Whether a linked server says that its journal takes no deltas. */
+  isStalled(server: string): boolean
   /** The linked server over which the heartbeats of another one arrive. */
   viaOf(server: string): string | undefined
 }
@@ -116,7 +118,7 @@ export class LinkPlanner {
   }
 
   /** An edge takes its hubs by rendezvous hashing. Without any, it dials down the ranking, and asks whoever answers. */
-  private forEdge({ linked, ranking }: Surroundings, hubs: readonly string[]) {
+  private forEdge({ isStalled, linked, ranking }: Surroundings, hubs: readonly string[]) {
     this.trials.clear()
     this.searched = []
     const preferred = this.preferredHubs(hubs)
@@ -137,10 +139,11 @@ export class LinkPlanner {
       if (standIn) parents.push(standIn.server)
     }
     for (const parent of parents) wanted.add(parent)
+    const working = parents.filter((hub) => !isStalled(hub))
     return {
       tier: 'edge',
       relays: new Set(parents),
-      feeder: this.feederAmong(parents, preferred[0]),
+      feeder: this.feederAmong(working.length > 0 ? working : parents, preferred[0]),
       wanted,
     } as const
   }

@@ -177,7 +177,7 @@ t.test('the first load of a large mesh', async (t) => {
   )
 })
 
-function hubOf(core: Peer) {
+function hubOf(core: Peer, canStore = () => true) {
   const detector = { intervalMs: 1_000, suspectPhi: 3, deadPhi: 8, acceptablePauseMs: 1_000 }
   const membership = new Membership('hub@1', 1, detector, () => undefined)
   core.stance = { tier: 'core', ask: 'relay' }
@@ -197,6 +197,7 @@ function hubOf(core: Peer) {
       retirementsAt: 0,
     }),
     timeMs: () => 0,
+    canStore,
   })
   return { heartbeats, membership }
 }
@@ -229,4 +230,18 @@ t.test('a late leave concerns the run that sent it, and not the newest one', asy
   t.same(sent, [[MessageType.verdicts, false, [['edge@1', 1, 3]]]])
   leave(2)
   t.equal(membership.status('edge'), 'left')
+})
+
+t.test('a hub says that it is stalled once its journal has taken nothing for three heartbeats', async (t) => {
+  const { peer, sent } = recorded('core')
+  const hasRoom = [false, false, false, true]
+  const { heartbeats } = hubOf(peer, () => hasRoom.shift()!)
+  while (hasRoom.length > 0) {
+    heartbeats.tick(0)
+    heartbeats.send([peer])
+  }
+  t.same(
+    sent.map((tuple) => heartbeatFromTuple(tuple).stance?.isStalled),
+    [false, false, true, false],
+  )
 })
