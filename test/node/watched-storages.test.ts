@@ -1,6 +1,13 @@
 import t from 'tap'
+import type { MeshNode } from '../../src/index.js'
+import { MAX_HELD_HANDLES } from '../../src/node/storage-handles.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { collectGarbage } from '../base/util/collect-garbage.js'
+
+/** Afterwards the node no longer keeps any earlier handle alive for being new. */
+function openManyOthers(node: MeshNode): void {
+  for (let at = 0; at < MAX_HELD_HANDLES; at++) node.storage(`other-${at}`)
+}
 
 t.test('a watcher gets changes although the application holds no storage', async (t) => {
   await using mesh = new TestMesh()
@@ -9,6 +16,7 @@ t.test('a watcher gets changes although the application holds no storage', async
   const watch = () => b.storage('chest').changes()
   const [first, second] = [watch(), watch()]
   await first.return!()
+  openManyOthers(b)
   for (const [node, quantity] of [
     [a, 1n],
     [b, 2n],
@@ -38,7 +46,10 @@ t.test('a storage is freed when its last watcher has ended', async (t) => {
     watchedOnce(`chest-${at}`, new AbortController()),
   )
   references.push(watchedOnce('before', endedBefore))
+  const kept = node.storage('kept')
+  openManyOthers(node)
   const held = () => references.flatMap((reference) => reference.deref()?.id ?? [])
   for (let round = 0; round < 50 && held().length > 0; round++) await collectGarbage()
   t.same(held(), [])
+  t.equal(node.storage('kept'), kept, 'a handle that the application holds stays the same')
 })
