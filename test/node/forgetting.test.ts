@@ -250,7 +250,8 @@ t.test('operation ids of a retired server are kept by a successor that has run f
   const [a, , c] = cluster.servers.map(({ node }) => node!) as [MeshNode, MeshNode, MeshNode]
   const deposit = (node: MeshNode) => node.storage('vault').deposit(DIAMOND, 5, { operationId: 'once' })
   deposit(c)
-  await cluster.pass(2_000)
+  // A server publishes its running time in its next pass over the cells. Without it the id would be kept for longer.
+  await cluster.pass(PASS_MS)
   cluster.servers[2]!.kill()
   await cluster.pass(30_000)
   const retired = a.members.retire(['c'])

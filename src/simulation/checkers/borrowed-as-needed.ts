@@ -40,8 +40,9 @@ export function borrowedAsNeeded(run: Run): Checker {
   run.probes.on('rightsRequested', (request, server) => {
     const { node } = run.cluster.servers[server]!
     if (node === undefined || request.purpose !== 'debt') return
-    // Skip runs with games, whose undo operations also wait for rights but are not in the harness's ledger.
-    if (gamesOf(run).length > 0 || travellersOf(run).length > 0) return
+    // Skip runs with saves, whose undo operations also wait for rights but are not in the harness's ledger.
+    if (gamesOf(run).length > 0 || travellersOf(run).length > 0 || run.options.workload === 'containers')
+      return
     const key = keyOf(server, request)
     const requests = open.get(key) ?? new Map<string, Request>()
     open.set(key, requests)

@@ -30,6 +30,8 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   // A grant, with receiver and amount, for each of three items in two storages.
   'CounterCells.extras[].granted': 6,
   'CounterCells.extras[].granted[]': 12,
+  // Some of those cells are pages, each with at least two of these grants.
+  'PageRows.pages': 3,
   // One row of each server that stays.
   'Acknowledgements.byServer[]': 2,
   // Its member cell, a clock cell, and the fields of both.
