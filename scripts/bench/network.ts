@@ -9,7 +9,8 @@ import { median } from './statistics.js'
 import { Workplace } from './workplace.js'
 
 const SIZES = (process.env.SILO_BENCH_STORAGES ?? '10000,100000').split(',').map(Number)
-const VARIANTS = (process.env.SILO_BENCH_VARIANTS ?? 'plain,scopes,ids').split(',') as Variant[]
+/** Scopes come last, because the snapshot that their journal records cause would fall into the next variant's turn. */
+const VARIANTS = (process.env.SILO_BENCH_VARIANTS ?? 'plain,ids,scopes').split(',') as Variant[]
 /** The contenders take turns, so that a busy moment of the machine meets both. */
 const ROUNDS = 3
 const LABELS: Readonly<Record<Variant, string>> = {
