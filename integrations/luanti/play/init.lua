@@ -140,7 +140,8 @@ local function finish()
 			debts = debts - debt.count
 		end
 	end
-	tell({ held = held, debts = debts })
+	-- The last word may have been that the chest is busy, if an exchange began just before the report was asked for.
+	tell({ idle = true, held = held, debts = debts })
 end
 
 local function act()
