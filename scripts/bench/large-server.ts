@@ -1,35 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { serveParent } from './child.js'
 import { type Turns, TurnWatch } from './large-turns.js'
-import { IN_STOCK, NetworkLoad } from './network-load.js'
+import { NetworkLoad } from './network-load.js'
+import { fill, node, start, total } from './stocked-node.js'
 
-const STORAGES_A_FLUSH = 100
 const POLL_MS = 50
 /** Freed buffers go back to the system in the background, a moment after a collection. */
 const SETTLE_MS = 200
 
-let node: MeshNode
 let watch: TurnWatch
-
-async function start(
-  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers'>,
-): Promise<string> {
-  node = await MeshNode.start({ clusterId: 'bench', listen: { host: '127.0.0.1', port: 0 }, ...options })
-  await node.ready
-  return node.address
-}
-
-async function stock(storages: number): Promise<void> {
-  const load = new NetworkLoad(storages)
-  for (const [number, storage] of load.storages.entries()) {
-    for (const item of load.items) node.storage(storage).deposit(item, IN_STOCK)
-    if ((number + 1) % STORAGES_A_FLUSH === 0) await node.flush()
-  }
-  await node.flush()
-}
 
 /** A node takes a snapshot only when its journal has grown enough, and has no public way to ask for one. */
 async function snapshot(): Promise<void> {
@@ -51,10 +32,6 @@ async function caughtUp({ replica, number }: ReturnType<typeof position>): Promi
   while ((node.status().partitions[0]!.versionVector[replica] ?? 0) < number) await delay(POLL_MS)
 }
 
-function total(): number {
-  return node.storageIds().reduce((sum, { id }) => sum + Number(node.storage(id).totals().items), 0)
-}
-
 /** Resident memory as it is, and after a full collection. */
 async function memory(): Promise<{ residentMb: number; collectedMb: number }> {
   const residentMb = process.memoryUsage.rss() / 1e6
@@ -69,7 +46,7 @@ function watchTurns(limitMs: number): void {
 
 const handlers = {
   start,
-  stock,
+  stock: (storages: number) => fill(new NetworkLoad(storages)),
   snapshot,
   position,
   caughtUp,

@@ -1,28 +1,16 @@
 import { fileURLToPath } from 'node:url'
-import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { serveParent } from './child.js'
-import { IN_STOCK, NetworkLoad, operationId, PLAYERS, TICK, type Variant } from './network-load.js'
+import { NetworkLoad, operationId, PLAYERS, TICK, type Variant } from './network-load.js'
+import { fill, node, start, total } from './stocked-node.js'
 
 const STRONG = { timeoutMs: 300_000 }
 const SCOPES = Array.from({ length: PLAYERS }, (_, number) => ({ player: `player-${number}` }))
 
-let node: MeshNode
 let load: NetworkLoad
-
-async function start(
-  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers'>,
-): Promise<string> {
-  node = await MeshNode.start({ clusterId: 'bench', listen: { host: '127.0.0.1', port: 0 }, ...options })
-  await node.ready
-  return node.address
-}
 
 async function stock(storages: number): Promise<void> {
   load = new NetworkLoad(storages)
-  for (const [number, storage] of load.storages.entries()) {
-    for (const item of load.items) node.storage(storage).deposit(item, IN_STOCK)
-    if (number % 100 === 99) await node.flush()
-  }
+  await fill(load)
   await held()
 }
 
@@ -60,10 +48,6 @@ async function save(): Promise<void> {
 /** Writes of one server arrive in order, so the peer holds all of them once it holds one more. */
 function held(): Promise<void> {
   return node.state.set('bench', new Uint8Array(1)).reached('STRONG', STRONG)
-}
-
-function total(): number {
-  return node.storageIds().reduce((sum, { id }) => sum + Number(node.storage(id).totals().items), 0)
 }
 
 const handlers = {
