@@ -138,26 +138,16 @@ export class Undo {
     return came.includes(true)
   }
 
-  /** Borrows rights by a backed withdrawal that deposits the same amount in the same write. */
+  /** Waits for the rights to as much of the need as exists, and returns whether they all arrived. */
   private async borrowOne({ amount, entry, partition }: Need, timeoutMs: number): Promise<boolean> {
-    const { host, withdrawals } = this.parts
-    const driver = withdrawals(partition)
+    const driver = this.parts.withdrawals(partition)
     const wanted = lesser(amount, narrowQuantity(driver.attainable(entry)))
-    if (wanted <= driver.spendable(entry)) return false
-    const { table } = partition
-    const place = { storage: table.namespaceOf(entry).name, item: table.keyOf(entry) }
-    const alsoWrite = () => ({ entry, deposited: wanted })
-    try {
-      await driver.withdrawBacked(place, wanted, host.withdrawalId(), {
-        timeoutMs,
-        signal: undefined,
-        alsoWrite,
-      })
-      return true
-    } catch {
-      // Any rights that arrived before the failure stay here and serve a partial undo.
-      return false
-    }
+    const isHeld = () => driver.spendable(driver.entries.current(entry)) >= wanted
+    if (isHeld()) return false
+    // An undo usually follows a restart, when the links to the holders of the rights are not up yet.
+    const rights = { items: [{ entry, amount: wanted }], acceptsFewer: true, waitsForUnreachable: true }
+    // Any rights that arrived before a failure stay here and serve a partial undo.
+    return driver.acquisitions.acquire(rights, { timeoutMs }, isHeld).catch(() => false)
   }
 
   /** The rights needed to undo all of these operations in any order. */

@@ -11,6 +11,8 @@ export interface RightsWanted {
   readonly items: readonly { readonly entry: EntryRow; readonly amount: Quantity }[]
   /** The call can use fewer than the amounts. */
   readonly acceptsFewer: boolean
+  /** The call waits for its whole timeout even if the missing rights are out of reach, since their holder may return. */
+  readonly waitsForUnreachable?: boolean
 }
 
 interface Acquisition {
@@ -84,13 +86,14 @@ export class Acquisitions {
   }
 
   /** Whether further waiting cannot improve the outcome. */
-  private isOver({ acceptsFewer, items }: RightsWanted): boolean {
+  private isOver({ acceptsFewer, items, waitsForUnreachable }: RightsWanted): boolean {
     const settlement = this.ports.settlement()
     let isComplete = true
     for (const { amount, entry: claimed } of items) {
       const entry = settlement.entries.current(claimed)
       const held = settlement.spendable(entry)
       if (held >= amount) continue
+      if (waitsForUnreachable) return false
       const withinReach = settlement.withinReach(entry)
       if (!acceptsFewer && withinReach < amount) return true
       if (withinReach > 0 && held < withinReach) isComplete = false
