@@ -22,6 +22,7 @@ import { SharedState } from '../items/shared/shared-state.js'
 import { IdempotencyStore } from '../items/storage/idempotency-store.js'
 import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
+import type { PartitionParts } from '../items/storage/storage-parts.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { GossipDriver, GossipDriverOptions } from '../mesh/gossip/gossip-driver.js'
@@ -67,6 +68,7 @@ import { NodeEmitter, type NodeEvents } from './node-events.js'
 export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
   onSaveMessage: GossipDriverOptions['onSaveMessage'] = () => undefined
+  awaitedWithScope: PartitionParts['awaitedWithScope'] = () => undefined
   readonly state: SharedState
   readonly events: EventParts
   readonly home: StoreMigrator

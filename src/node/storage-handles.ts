@@ -78,6 +78,7 @@ export class StorageHandles {
       search: new SearchIndex(settings.itemNamespace, partition.definitions.textOf),
       capacityOf: (storage) => core.registry.storages.capacityOf({ storage, world }),
       checkpoints: core.durableState.checkpoints,
+      awaitedWithScope: (call, scope) => core.awaitedWithScope(call, scope),
       hasEnded: () => Boolean(core.stopping) || this.byPartition.get(partition)?.parts !== parts,
       onWatched: (storage, isWatched) => storages.setPinned(storage, isWatched),
     }

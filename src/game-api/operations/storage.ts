@@ -75,7 +75,7 @@ export const storageOperations = {
     borrow(input, { node, storage }, waitedMs, take) {
       const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
       const leftMs = Math.max(0, input.timeoutMs - waitedMs)
-      return storage(input).withRights({ writes, acceptsFewer: true }, leftMs, take)
+      return storage(input).withRights({ writes, acceptsFewer: true }, { timeoutMs: leftMs }, take)
     },
     run(input, { node, storage }) {
       const taken = storage(input).takeHeld(
@@ -121,7 +121,7 @@ export const storageOperations = {
       const leftMs = Math.max(0, input.timeoutMs - waitedMs)
       return storage(input).withRights(
         { writes: writesOf(input.writes, node), acceptsFewer: false },
-        leftMs,
+        { timeoutMs: leftMs },
         apply,
       )
     },

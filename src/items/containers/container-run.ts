@@ -122,15 +122,7 @@ export class ContainerRun {
     const { container, options, storage } = this.parts
     if (this.stopped.signal.aborted) return 0
     storage.requireWritable(options)
-    const { amount, error } = container.move(method, item, most, held)
-    try {
-      if (amount > 0) write(amount)
-    } catch (refusal) {
-      // Only the callback itself can have made the write fail, by stopping the node or closing the session.
-      if (method === 'extract') container.move('insert', item, amount, held - amount)
-      else container.move('extract', item, amount, held + amount)
-      throw refusal
-    }
+    const { amount, error } = container.exchange(method, item, most, held, write)
     this.budget.take(Math.min(amount, most))
     this.moved += BigInt(amount)
     if (error !== undefined) throw error

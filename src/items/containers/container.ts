@@ -19,6 +19,8 @@ export interface Container {
   extract(item: PreparedItem, most: number): number
   /** Adds up to `most` of an item, and returns how many fitted. */
   insert(item: PreparedItem, most: number): number
+  /** Says how many of an item would fit, so that the node borrows no rights for the rest. `insert` has the last word. */
+  spaceFor?(item: PreparedItem): number
 }
 
 /** The outcome of a call into the game. */
@@ -50,6 +52,36 @@ export class GuardedContainer {
       }
     }
     return { kinds, error }
+  }
+
+  /** How many of `most` the container expects to fit. Without a usable answer, `insert` is left to find out. */
+  space(item: PreparedItem, most: number): number {
+    const space = this.container.spaceFor?.(item)
+    return typeof space === 'number' && space < most ? Math.max(0, Math.floor(space)) : most
+  }
+
+  /**
+   * Changes the container, and has `write` book the amount that really moved in the storage. The container goes first
+   * because only it can say how much it takes or gives. If the write is refused, the container's half is reversed.
+   * @throws what `write` throws
+   */
+  exchange(
+    method: 'extract' | 'insert',
+    item: PreparedItem,
+    most: number,
+    held: number,
+    write: (amount: number) => unknown,
+  ): Moved {
+    const moved = this.move(method, item, most, held)
+    const { amount } = moved
+    try {
+      if (amount > 0) write(amount)
+    } catch (refusal) {
+      if (method === 'extract') this.move('insert', item, amount, held - amount)
+      else this.move('extract', item, amount, held + amount)
+      throw refusal
+    }
+    return moved
   }
 
   /**

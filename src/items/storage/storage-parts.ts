@@ -1,4 +1,5 @@
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
+import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { StorageCapacity } from '../../structure/registry/capacity.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
@@ -22,6 +23,8 @@ export interface PartitionParts {
   readonly capacityOf: (storage: string) => StorageCapacity | undefined
   /** Records the operations that carry a checkpoint scope. */
   readonly checkpoints: CheckpointLog
+  /** An awaited call that writes with this scope begins. A save may fall between its write and its caller's next step. */
+  readonly awaitedWithScope: (call: string, scope: CheckpointScope | readonly CheckpointScope[]) => void
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */

@@ -1,6 +1,7 @@
 import { checkAmount } from '../../base/model/checks.js'
 import { ConflictError, InsufficientQuantityError, OutcomeUnknownError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
+import type { Limit } from '../../base/util/deadline.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CrdtCounter } from '../../state/counter/crdt-counter.js'
 import { counterOf } from '../../state/counter/entry-counter.js'
@@ -581,13 +582,19 @@ export class Storage {
    * @internal Borrows the rights that the writes need, and calls `write` in the very turn in which they are here or out
    * of reach. A caller that journals a note with its write cannot use `take`, which resolves a turn later.
    */
-  withRights(
+  withRights<Result>(
     wanted: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
-    timeoutMs: number,
-    write: () => void,
-  ): Promise<void> {
+    limit: Limit,
+    write: () => Result,
+  ): Promise<Result> {
     const items = rightsNeeded(this.#batches.place, wanted.writes)
-    return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, { timeoutMs }, write)
+    return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, limit, write)
+  }
+
+  /** @internal How many of an item `takeHeld` would give now. */
+  takeable(item: string | ItemKey): bigint {
+    const entry = this.#lookup.find(item)
+    return entry === undefined ? 0n : BigInt(this.#withdrawals.takeable(entry))
   }
 
   /** @internal The write of `take`, for use within `withRights`. */
