@@ -254,9 +254,6 @@ class Attempt {
     const { core } = this.services
     const { level, timeoutMs } = this.request
     const partitions = this.isRepeat ? [...core.partitions()] : [...this.written]
-    const replicates = level === 'QUORUM' || level === 'STRONG'
-    // Writes from before a restart have no group to wait for until they have been numbered.
-    if (replicates && this.isRepeat && core.durableState.committer.held.isWaiting) return false
     const waits = partitions.map((partition) => core.reached(core.groupOf(partition), level!, { timeoutMs }))
     return (await Promise.allSettled(waits)).every(({ status }) => status === 'fulfilled')
   }

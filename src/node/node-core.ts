@@ -149,7 +149,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts)
     this.duplicates = createDuplicateWatch(parts, this, this.settlements)
-    this.garbageCollector = createGarbageCollector(parts)
+    this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
 
     // The strong group and everything built on it.

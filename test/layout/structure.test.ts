@@ -319,7 +319,7 @@ t.test('checkers read the probe, and replace no method of the product', async (t
 })
 
 t.test('the folders of state import only those before them', async (t) => {
-  const order = ['model', 'table', 'codec', 'partition', 'gc', 'counter']
+  const order = ['model', 'table', 'codec', 'partition', 'operations', 'gc', 'counter']
   const rankOf = (path: string) => order.indexOf(path.split('/')[1]!)
   for (const source of SOURCES.filter(({ path }) => folderOf(path) === 'state')) {
     t.not(rankOf(source.path), -1, `${source.path} is in one of them`)

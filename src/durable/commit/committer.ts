@@ -75,6 +75,8 @@ export class Committer {
   private latest: { readonly generation: Generation; readonly group: WriteGroup } | undefined
   /** Per partition the group of its newest write. */
   private readonly newest = new WeakMap<Partition, WriteGroup>()
+  /** The groups that stand for unnumbered writes of earlier starts, until those have been numbered. */
+  private readonly adopted = new Map<Partition, WriteGroup>()
   private readonly overloaded = new Set<Partition>()
   private readonly maxSealed: number
   private flight: Flight | undefined
@@ -124,10 +126,9 @@ export class Committer {
   }
 
   private durableGroup(partition: Partition): WriteGroup {
-    const { replica, known } = partition.ownReplica
     const group = new WriteGroup()
     group.durable.reach(undefined)
-    group.numbered.reach({ partition: partition.name, replica, number: known })
+    group.numbered.reach(positionOf(partition))
     return group
   }
 
@@ -192,6 +193,23 @@ export class Committer {
   /** What an earlier run had journalled without a number; call before any write of this run. */
   adoptUnnumbered(writes: readonly UnnumberedWrites[]): void {
     this.held.adopt(writes, this.ports.partitions)
+    for (const partition of this.ports.partitions.values()) {
+      if (!this.held.isWaitingIn(partition)) continue
+      const group = new WriteGroup()
+      group.durable.reach(undefined)
+      this.adopted.set(partition, group)
+      this.newest.set(partition, group)
+    }
+  }
+
+  /** Adopted writes that turn out to have numbers already cause no flush, so their groups cannot wait for one to land. */
+  private reachAdopted(): void {
+    if (this.holding || this.flight) return
+    for (const [partition, { numbered }] of this.adopted) {
+      if (this.held.isWaitingIn(partition)) continue
+      this.adopted.delete(partition)
+      numbered.reach(positionOf(partition))
+    }
   }
 
   schedule(): void {
@@ -223,6 +241,7 @@ export class Committer {
     if (flight && position >= flight.position) {
       this.flight = undefined
       this.land(flight)
+      this.reachAdopted()
       for (const resolve of this.landingWaiters.splice(0)) resolve()
     }
     if (!this.isIdle) this.schedule()
@@ -232,7 +251,7 @@ export class Committer {
   /** The disk is full (`final` false) or has failed: waiting callers get the error. */
   failed(error: SiloMeshError, final: boolean): void {
     if (final) this.ended = true
-    for (const group of this.groups.values()) group.fail(error, final)
+    for (const group of [...this.groups.values(), ...this.adopted.values()]) group.fail(error, final)
     this.held.fail(error, final)
     for (const { reached } of this.flight?.numbered ?? []) reached?.fail(error, final)
     // A stop must not wait until somebody frees space on the disk.
@@ -264,6 +283,7 @@ export class Committer {
     if (this.flight || journal.status !== 'ok' || journal.pendingBytes > MAX_FLUSH_BACKLOG_BYTES) return
     if (this.holding) this.flyUnnumbered(journal)
     else this.flyNumbered(journal)
+    this.reachAdopted()
   }
 
   private flyNumbered(journal: Journal): void {
@@ -330,13 +350,17 @@ export class Committer {
     }
     for (const { partition, flush, encoded, reached } of flight.numbered) {
       partition.completeFlush(flush)
-      const { replica, known } = partition.ownReplica
+      const position = positionOf(partition)
       const group = this.groups.get(flush.generation)
       this.groups.delete(flush.generation)
       this.ports.committed(partition, encoded)
       group?.durable.reach(undefined)
-      for (const milestone of [group?.numbered, reached])
-        milestone?.reach({ partition: partition.name, replica, number: known })
+      for (const milestone of [group?.numbered, reached]) milestone?.reach(position)
     }
   }
+}
+
+/** The position of this replica's newest numbered write. */
+function positionOf({ name, ownReplica }: Partition): WritePosition {
+  return { partition: name, replica: ownReplica.replica, number: ownReplica.known }
 }

@@ -40,6 +40,10 @@ export class UnnumberedQueue {
     return this.held.some(({ isLeft }) => !isLeft)
   }
 
+  isWaitingIn(partition: Partition): boolean {
+    return this.of(partition).some(({ isLeft }) => !isLeft)
+  }
+
   /**
    * Takes a generation that is about to be journalled as `replica`. Returns its records and the milestone of its
    * numbering.

@@ -41,6 +41,7 @@ export async function rollBack(
     const home = partition(operation.partition)
     if (home && !log.isSavedElsewhere(operation, scope)) withdrawals(home).acknowledge(operation.id)
   }
+  releaseIds(parts, decided.compensated)
   const undoable = decided.undoable.flatMap((operation) => {
     const home = partition(operation.partition)
     return home ? [{ operation, partition: home }] : []
@@ -51,6 +52,19 @@ export async function rollBack(
   log.require(facts)
   await whenDurable(changeMarks(journal, [log.loading(facts)]))
   return { operations: operations.listed, outcomeOf: decided.outcomeOf }
+}
+
+/**
+ * Frees the ids of operations that a save has forgotten and that no reversal frees. The game would otherwise repeat such
+ * an operation, be told that it has succeeded, and change the save although no storage changes.
+ */
+export function releaseIds(parts: CheckpointParts, forgotten: readonly ScopedOperation[]): void {
+  for (const operation of forgotten) {
+    const home = parts.partition(operation.partition)
+    if (home?.takes !== 'everything') continue
+    parts.operations(home).release(operation)
+    parts.host.groupOf(home)
+  }
 }
 
 /** A withdrawal and its compensation cancel out if both follow the mark. Only the withdrawal is listed then, as undone. */

@@ -100,15 +100,9 @@ export class Undo {
     if (!prepared) return false
     const undone = addQuantities(operation.undone, amount)
     const note = log.undo(operation, undone)
-    const { operationId, storage } = operation
-    // The operation id is freed, because the game may repeat the operation.
-    const isWhole = undone >= amountOf(operation)
-    const forgotten =
-      operationId !== undefined && isWhole ? [operations(partition).undone(storage, operationId)] : []
-    partition.own.batch([
-      ...prepared.map((write, index) => (index === 0 ? { ...write, note } : write)),
-      ...forgotten,
-    ])
+    const reversal = prepared.map((write, index) => (index === 0 ? { ...write, note } : write))
+    if (undone >= amountOf(operation)) operations(partition).release(operation, reversal)
+    else partition.own.batch(reversal)
     for (const { entry } of prepared) host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     this.unsynced.push(group)

@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
-import type { Findings, OperationPlace } from './core/applications.js'
+import type { Findings, OperationPlace } from '../../state/operations/applications.js'
 
 /** An operation id that took effect on more than one server, because a retry did not know of the first attempt. */
 export interface DuplicateOperation {

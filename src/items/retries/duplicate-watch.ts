@@ -2,7 +2,6 @@ import { SiloMeshError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { CellKind } from '../../state/model/cell.js'
-import type { Partition } from '../../state/partition/partition.js'
 import {
   type Application,
   covers,
@@ -12,8 +11,9 @@ import {
   isReversible,
   isUnresolved,
   type OperationPlace,
-  reportToValue,
-} from './core/applications.js'
+  reportWrite,
+} from '../../state/operations/applications.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { type DuplicateOperation, describeDuplicate } from './duplicate-operation.js'
 import { TakeBack, type TakeBackPorts } from './take-back.js'
 
@@ -48,7 +48,7 @@ interface Watched extends OperationPlace {
 
 /**
  * Notices operation ids that took effect more than once, takes this replica's duplicate deposits back, and reports the
- * rest (see core/applications.ts). All progress is derived from the cells, so a restarted server continues where it
+ * rest (see state/operations/applications.ts). All progress is derived from the cells, so a restarted server continues where it
  * left off.
  */
 export class DuplicateWatch {
@@ -88,16 +88,37 @@ export class DuplicateWatch {
   list(): DuplicateOperation[] {
     this.scanSome(Number.POSITIVE_INFINITY)
     return [...this.watched.values()].flatMap((watched) => {
-      const findings = this.isHosted(watched) ? examine(watched) : undefined
+      const findings = this.isHosted(watched) ? this.examine(watched) : undefined
       return findings?.isOpen ? [describeDuplicate(watched, findings, stateOf(findings))] : []
     })
   }
 
   /** Marks every application that this server knows of as resolved. Returns false if there is no open duplicate. */
   resolve(place: OperationPlace): boolean {
-    const findings = examine(place)
+    const findings = this.examine(place)
     if (findings.isOpen) this.writeReport(place, findings, closed(findings))
     return findings.isOpen
+  }
+
+  /**
+   * Tells a fold or the expiry whether it may drop cells under an id, and otherwise hastens what it has to wait for.
+   * The cells are the only evidence of a duplicate until a report lists it.
+   */
+  mayForget(place: OperationPlace): boolean {
+    const findings = this.examine(place)
+    if (!findings.isOpen) return this.closeReport(place, findings)
+    this.changed(place)
+    // A deposit can be taken back only while the cell of its twin exists.
+    const ageMs = this.nowMs() - this.watched.get(keyOf(place))!.sinceMs
+    if (ageMs < REPORT_AFTER_MS && this.takeBack.due(place, findings)) return false
+    if (this.hasCurrentReport(place, findings)) return true
+    if (this.ports.canWrite(place.partition)) this.writeReport(place, findings, findings.applications)
+    return false
+  }
+
+  /** Half of the retention leaves a margin for wall clocks that differ, so that a lawful reuse is not reported. */
+  private examine(place: OperationPlace): Findings {
+    return examine(place, this.ports.operationRetentionMs / 2)
   }
 
   private workAfter(delayMs: number): void {
@@ -130,7 +151,7 @@ export class DuplicateWatch {
 
   /** Does what the duplicate needs now, and returns whether it must be reviewed again. */
   private review(watched: Watched): boolean {
-    const findings = examine(watched)
+    const findings = this.examine(watched)
     if (!findings.isOpen) return !this.closeReport(watched, findings) || watched.isTakingBack
     const ageMs = this.nowMs() - watched.sinceMs
     if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched, ageMs >= RIGHTS_PATIENCE_MS)
@@ -157,7 +178,7 @@ export class DuplicateWatch {
       watched.isTakingBack = false
       this.takingBack -= 1
       if (!isWritten || this.isStopped) return
-      const findings = examine(watched)
+      const findings = this.examine(watched)
       if (findings.standing.length < 2) this.ports.announce(describeDuplicate(watched, findings, 'reversed'))
     }
     this.takeBack.attempt(watched, isLastChance).then(end, (error: unknown) => {
@@ -195,9 +216,8 @@ export class DuplicateWatch {
     { reports }: Findings,
     applications: readonly Application[],
   ): void {
-    const { own, table } = place.partition
-    const entry = table.entry(table.namespace(CellKind.duplicate, place.storage), place.operationId)
-    own.setObject(entry, reportToValue(this.nowMs() + this.retentionMs, applications, reports))
+    const { entry, object } = reportWrite(place, { applications, reports }, this.nowMs() + this.retentionMs)
+    place.partition.own.setObject(entry, object)
     this.ports.host.groupOf(place.partition)
   }
 

@@ -2,15 +2,17 @@ import { isWellFormed } from '../../base/codec/encode.js'
 import { ConflictError, InvalidArgumentError, OverloadedError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
-import type { ObjectValue } from '../../state/model/cell.js'
+import { CellKind } from '../../state/model/cell.js'
+import { isOfServer } from '../../state/model/fold.js'
 import type { Quantity } from '../../state/model/rights.js'
+import { effectiveOf, examine, reportWrite, type WrittenCell } from '../../state/operations/applications.js'
+import { operationToValue, UNDONE } from '../../state/operations/operation-cell.js'
 import type { OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { operationHash } from '../../state/table/hash.js'
-import type { StoredOperation } from '../../state/table/operation-log.js'
-import { operationFromValue, operationToValue, UNDONE } from '../retries/core/operation-cell.js'
 
 /** Longest operation id. */
 export const MAX_OPERATION_ID_LENGTH = 128
@@ -37,11 +39,6 @@ export interface OperationRecord {
   readonly position: WritePosition | undefined
   /** What an operation that may move fewer items than it was asked for really moved. */
   readonly amount: bigint | undefined
-}
-
-/** An operation cell, and where it was written. */
-interface Remembered extends Pick<OperationRecord, 'position'> {
-  readonly value: ObjectValue
 }
 
 /**
@@ -74,12 +71,12 @@ export class IdempotencyStore {
       this.requireRoom()
       return undefined
     }
-    const { position, value } = found
     // Records written by earlier versions hold long descriptions in full, without hashing.
-    if (value[1] !== content && value[1] !== shortened(content)) {
-      throw new ConflictError(`operation id ${operationId} was used for something else: ${String(value[1])}`)
-    }
-    const { amount, withdrawalId } = operationFromValue(value)
+    if (found.content !== content && found.content !== shortened(content))
+      throw new ConflictError(`operation id ${operationId} was used for something else: ${found.content}`)
+    const { amount, number, withdrawalId, writer } = found
+    const position =
+      number === undefined ? undefined : { partition: this.partition.name, replica: writer.replica, number }
     return { withdrawalId, position, amount }
   }
 
@@ -113,41 +110,70 @@ export class IdempotencyStore {
     )
   }
 
-  private lookUp(storage: string, operationId: string): Remembered | undefined {
+  private lookUp(storage: string, operationId: string): WrittenCell | undefined {
     requireOperationId(operationId)
+    const { partition } = this
+    // Nearly every id is new, and then costs only these two probes.
     const hash = operationHash(storage, operationId)
-    const pending = this.partition.pendingOperation(storage, operationId, hash)
-    const found = pending
-      ? { value: pending, position: undefined }
-      : this.remembered(this.partition.table.operations.find(storage, operationId, hash))
-    return found && found.value[1] !== UNDONE ? found : undefined
+    const isNew =
+      partition.table.operations.find(storage, operationId, hash).length === 0 &&
+      partition.pendingOperation(storage, operationId, hash) === undefined
+    return isNew ? undefined : effectiveOf({ partition, storage, operationId })
   }
 
-  private remembered(cells: readonly StoredOperation[]): Remembered | undefined {
-    if (cells.length === 0) return undefined
-    const { name: partition, ownReplica } = this.partition
-    const values = new Map<string, Remembered>()
-    for (const stored of cells) {
-      if (this.partition.hasExpired(stored)) continue
-      const { batchRest, cell } = stored
-      const replica = this.partition.replicaAt(stored.replica)
-      values.set(replica, {
-        value: cell.value,
-        position: { partition, replica, number: cell.number + batchRest },
-      })
+  /**
+   * Gives up this server's claim to the id of an operation that a save has forgotten, so that the game can repeat it.
+   * `reversal` is written in the same batch, also if the operation has no id or the id has passed to a later one.
+   */
+  release(operation: ScopedOperation, reversal: readonly OwnWrite[] = []): void {
+    const { partition } = this
+    const claim = this.claimOf(operation)
+    if (!claim) {
+      if (reversal.length > 0) partition.own.batch(reversal)
+      return
     }
-    // Prefer the current replica's cell: it may have undone an operation that a former incarnation still records as
-    // done.
-    const preferred = values.get(ownReplica.replica) ?? values.values().next().value
-    if (!preferred || !isTakenBack(preferred)) return preferred
-    // A receipt must follow the deposit that stays.
-    const stays = (other: Remembered) => other.value[1] === preferred.value[1] && !isTakenBack(other)
-    return [...values.values()].find(stays) ?? preferred
+    const { applications, own, place, reports, standing } = claim
+    const heir = standing.find((each) => each !== own && !each.cell && !each.isResolved)
+    if (!heir) {
+      partition.own.batch([...reversal, this.write({ ...place, content: UNDONE }, '')])
+      return
+    }
+    // A fold has left another server's application with nothing but a report. Its effect remains, so it takes over the
+    // cell, and the report says that this server's application is void.
+    const expiresAtMs = this.time.nowMs() + this.retentionMs
+    const entry = partition.table.operationEntry(place.storage, place.operationId)
+    partition.own.batch([
+      ...reversal,
+      { entry, object: operationToValue({ ...heir, expiresAtMs, isReversible: false }) },
+    ])
+    const voided = applications.map((each) => (each === own ? { ...each, isVoid: true } : each))
+    partition.own.batch([reportWrite(place, { applications: voided, reports }, expiresAtMs)])
   }
 
-  /** Returns the write that releases an id for reuse. It belongs in the batch that undoes the operation. */
-  undone(storage: string, operationId: string): OwnWrite {
-    return this.write({ storage, operationId, content: UNDONE }, '')
+  /** Finds this server's application of the operation, unless a later one has reused the id since it was freed or expired. */
+  private claimOf({ id, isWithdrawal, madeAtMs, operationId, storage }: ScopedOperation) {
+    if (operationId === undefined) return undefined
+    const { partition } = this
+    const place = { partition, storage, operationId }
+    const findings = examine(place)
+    const own = findings.applications.findLast(
+      ({ cell, isVoid, origin }) => isOfServer(origin, partition.ownReplica.replica) && (cell || !isVoid),
+    )
+    if (!own) return undefined
+    const isSame = isWithdrawal ? own.withdrawalId === id : own.madeAtMs - madeAtMs < this.retentionMs
+    return isSame ? { ...findings, own, place } : undefined
+  }
+
+  /** Whether the id was recorded by a write that this server holds but leaves to another copy of its directory to number. */
+  isLeft(storage: string, operationId: string): boolean {
+    const { leftTo, table } = this.partition
+    const entry = table.findByHash(
+      operationHash(storage, operationId),
+      CellKind.operation,
+      storage,
+      operationId,
+    )
+    return entry !== undefined && leftTo?.(entry) !== undefined
   }
 
   /** Returns the write that records an operation. It belongs in the same batch as the operation. */
@@ -166,10 +192,6 @@ export class IdempotencyStore {
     })
     return { entry, object }
   }
-}
-
-function isTakenBack({ value }: Remembered): boolean {
-  return operationFromValue(value).takenBack !== undefined
 }
 
 function shortened(content: string): string {

@@ -33,15 +33,16 @@ export class IdempotentCalls {
    */
   receipt(call: NamedCall | undefined, quantity: number | bigint): Receipt | undefined {
     const known = call && this.find(call)
-    return known && new Receipt(this.host, this.groupOf(known.position), known.amount ?? quantity)
+    if (!call || !known) return undefined
+    return new Receipt(this.host, this.groupOf(call, known.position), known.amount ?? quantity)
   }
 
   /** Returns the withdrawal made by the earlier call with this id, in its current state. @throws as `receipt` */
   withdrawal(call: NamedCall | undefined, quantity: number | bigint): Withdrawal | undefined {
     const known = call && this.find(call)
-    if (!known) return undefined
+    if (!call || !known) return undefined
     const made = this.withdrawals.recall(this.storage, known.withdrawalId)
-    return new Withdrawal(this.host, this.groupOf(known.position), known.amount ?? quantity, made)
+    return new Withdrawal(this.host, this.groupOf(call, known.position), known.amount ?? quantity, made)
   }
 
   /**
@@ -68,13 +69,14 @@ export class IdempotentCalls {
   }
 
   /** Returns a write group for an earlier write: the current group if it is pending, otherwise one at its position. */
-  private groupOf(position: WritePosition | undefined): WriteGroup {
-    if (position === undefined) return this.host.groupOf(this.partition)
-    if (position.replica !== this.partition.ownReplica.replica)
+  private groupOf({ operationId }: NamedCall, position: WritePosition | undefined): WriteGroup {
+    if (position && position.replica !== this.partition.ownReplica.replica)
       return new ReceivedWrite(this.partition, position)
+    if (!position && !this.log.isLeft(this.storage, operationId)) return this.host.groupOf(this.partition)
+    // A write that is left to another process gets no number here, and so reaches no level beyond LOCAL.
     const group = new WriteGroup()
     group.durable.reach(undefined)
-    group.numbered.reach(position)
+    if (position) group.numbered.reach(position)
     return group
   }
 }

@@ -5,6 +5,7 @@ import { TimerScope } from '../../base/util/timer-scope.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { ExpirySweep } from '../../state/gc/expiry.js'
 import { CellKind } from '../../state/model/cell.js'
+import type { MayForget } from '../../state/operations/applications.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ReplicaState } from '../../state/partition/replica-state.js'
 import { clockToValue, witnessedToValue } from '../../state/partition/writer-clocks.js'
@@ -28,6 +29,7 @@ export interface ExpiryDriverOptions {
   readonly paceOf: (replica: ReplicaId, partition: Partition) => number
   /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
+  readonly mayForget: MayForget
   /** Drops expired unnumbered writes, yielding once per change examined. */
   readonly forgetUnnumbered: (partition: Partition, nowMs: number) => Iterator<undefined>
   /** Schedules a flush of the partition's writes. */
@@ -81,8 +83,8 @@ export class ExpiryDriver {
       this.start()
       return
     }
-    const { meshTime, scheduler, stateRetentionMs } = this.options
-    const sweep = new ExpirySweep(partition, meshTime.nowMs() - stateRetentionMs)
+    const { mayForget, meshTime, scheduler, stateRetentionMs } = this.options
+    const sweep = new ExpirySweep(partition, meshTime.nowMs() - stateRetentionMs, mayForget)
     const unnumbered = this.options.forgetUnnumbered(partition, this.options.runningTime.nowMs())
     const work = () => {
       if (this.timers.isStopped) return

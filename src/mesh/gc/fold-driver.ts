@@ -22,6 +22,7 @@ import { uuidV7Ms } from '../../base/util/uuid.js'
 import { FoldWriter, latest } from '../../state/gc/fold-writer.js'
 import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
+import type { MayForget } from '../../state/operations/applications.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
 import { RetiredGrants } from '../../state/partition/retired-grants.js'
@@ -50,6 +51,7 @@ export interface FoldDriverOptions {
   readonly canWrite: () => boolean
   /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
+  readonly mayForget: MayForget
   /** Says which retired servers this server must take over. */
   readonly succession: Succession
 }
@@ -214,7 +216,7 @@ export class FoldDriver {
     if (known) return known
     const work = {
       rights: new RightsReclaimer(partition),
-      fold: new FoldWriter(partition),
+      fold: new FoldWriter(partition, this.options.mayForget),
       retiredGrants: new RetiredGrants(partition),
     }
     this.work.set(partition, work)

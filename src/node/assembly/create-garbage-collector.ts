@@ -1,6 +1,8 @@
+import type { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import { CellGcDriver } from '../../mesh/gc/cell-gc-driver.js'
 import { ExpiryDriver } from '../../mesh/gc/expiry-driver.js'
 import { FoldDriver } from '../../mesh/gc/fold-driver.js'
+import type { OperationPlace } from '../../state/operations/applications.js'
 import type { NodeStatus } from '../status/status.js'
 import type { NodeParts } from './node-parts.js'
 
@@ -13,7 +15,7 @@ export interface GarbageCollector {
 }
 
 /** Creates the drivers that fold former replicas, remove empty cells and expire old ones. */
-export function createGarbageCollector(parts: NodeParts): GarbageCollector {
+export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWatch): GarbageCollector {
   const { canWrite, config, durableState, environment, gossip, view } = parts
   const { committer, partitions, runningTime } = durableState
   const common = {
@@ -23,6 +25,8 @@ export function createGarbageCollector(parts: NodeParts): GarbageCollector {
     meshTime: gossip.time,
     canWrite: () => canWrite() && !committer.numberingHeld,
     flush: durableState.groupOf.bind(durableState),
+    // An observer can write no report, and would keep the cells for ever.
+    mayForget: (place: OperationPlace) => config.observer || duplicates.mayForget(place),
   }
   const mesh = {
     serverId: config.serverId,

@@ -1,8 +1,8 @@
 import { Consistency } from '../../items/levels/consistency.js'
 import { ReceivedWrite } from '../../items/levels/received-writes.js'
-import { operationToValue } from '../../items/retries/core/operation-cell.js'
 import { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import { TakeBack } from '../../items/retries/take-back.js'
+import { operationToValue } from '../../state/operations/operation-cell.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 10, workload: 'retries', invariant: 'W19' }

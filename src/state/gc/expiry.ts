@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { CellKind, type ObjectValue } from '../model/cell.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
+import type { MayForget } from '../operations/applications.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 import { keptUntilMs, type OperationChunk, type StoredOperation } from '../table/operation-log.js'
@@ -30,6 +31,7 @@ export class ExpirySweep {
   constructor(
     private readonly partition: Partition,
     private readonly wallMs: number,
+    private readonly mayForget: MayForget = () => true,
   ) {
     this.rows = partition.table.objectCells()
     this.chunks = partition.table.operations.allChunks()
@@ -81,7 +83,7 @@ export class ExpirySweep {
       seen += 1
       const untilMs = keptUntilMs(stored.cell)
       const isPast = this.isOperationPast(stored)
-      if (isPast && this.isWholeIdPast(stored)) {
+      if (isPast && this.mayRemoveId(stored)) {
         operations.remove(stored)
         this.removed += 1
         continue
@@ -96,10 +98,12 @@ export class ExpirySweep {
     return this.partition.clocks.isPast(this.partition.replicaAt(replica), cell.number, keptUntilMs(cell))
   }
 
-  private isWholeIdPast({ cell: { key, namespace } }: StoredOperation): boolean {
+  private mayRemoveId({ cell: { key, namespace } }: StoredOperation): boolean {
     const { partition } = this
     if (partition.pendingOperation(namespace, key)) return false
-    return partition.table.operations.find(namespace, key).every((stored) => this.isOperationPast(stored))
+    const cells = partition.table.operations.find(namespace, key)
+    if (!cells.every((stored) => this.isOperationPast(stored))) return false
+    return cells.length === 1 || this.mayForget({ partition, storage: namespace, operationId: key })
   }
 
   private wait(state: ReplicaState, untilMs: number): void {

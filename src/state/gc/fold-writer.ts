@@ -3,6 +3,8 @@ import { CellKind, type ObjectValue } from '../model/cell.js'
 import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
+import { cellToKeep, type MayForget } from '../operations/applications.js'
+import { isSameApplication } from '../operations/operation-cell.js'
 import { isAmong } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { provisionalToValue, readProvisional } from '../partition/provisional.js'
@@ -47,7 +49,10 @@ export class FoldWriter {
    */
   private mark = 0
 
-  constructor(private readonly partition: Partition) {}
+  constructor(
+    private readonly partition: Partition,
+    private readonly mayForget: MayForget = () => true,
+  ) {}
 
   /** Former replicas of this server, as far as they are known here. */
   formers(): ReplicaState[] {
@@ -194,16 +199,29 @@ export class FoldWriter {
     return true
   }
 
-  /** Copies an operation cell, unless this replica has its own under the id. Returns whether it did. */
+  /**
+   * Takes over an operation cell, and returns whether something was left to do. A replica has one cell for each id, so
+   * where several meet, a duplicate among them must be reported before all but one are lost.
+   */
   private takeOperation(stored: StoredOperation): boolean {
     const { partition } = this
     const { own, ownReplica, table } = partition
-    const { key, namespace, value } = stored.cell
-    if (partition.hasExpired(stored) || partition.pendingOperation(namespace, key)) return false
-    if (table.operations.find(namespace, key).some(({ replica }) => replica === ownReplica.index))
-      return false
-    own.setObject(table.operationEntry(namespace, key), this.inOwnTime(value, stored.replica))
-    return true
+    const { key: operationId, namespace: storage, value } = stored.cell
+    const copy = (taken: ObjectValue, writer: ReplicaIndex) => {
+      own.setObject(table.operationEntry(storage, operationId), this.inOwnTime(taken, writer))
+      return true
+    }
+    const present =
+      partition.pendingOperation(storage, operationId) ??
+      table.operations.find(storage, operationId).find(({ replica }) => replica === ownReplica.index)?.cell
+        .value
+    if (present === undefined && !partition.hasExpired(stored)) return copy(value, stored.replica)
+    if (present !== undefined && isSameApplication(present, value)) return false
+
+    const place = { partition, storage, operationId }
+    if (!this.mayForget(place)) return true
+    const kept = cellToKeep(place)
+    return kept !== undefined && kept.writer !== ownReplica && copy(kept.value, kept.writer.index)
   }
 
   /** Converts the expiry of a former replica's value to this replica's running time. */

@@ -40,7 +40,7 @@ const uuidText = Buffer.alloc(UUID_LENGTH, DASH)
 /** By character code: the value of a lower-case hexadecimal digit, or -1. */
 const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)))
 
-/** The value of nearly every operation cell. items/retries/core/operation-cell.ts explains the fields. */
+/** The value of nearly every operation cell. state/operations/operation-cell.ts explains the fields. */
 export type UsualValue = readonly [
   expiresAtMs: number,
   content: string,

@@ -1,5 +1,5 @@
-import type { ReplicaId } from '../../../base/model/identity.js'
-import type { ObjectValue } from '../../../state/model/cell.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { ObjectValue } from '../model/cell.js'
 
 /** The content of an operation that a checkpoint has undone. */
 export const UNDONE = ''
@@ -43,6 +43,12 @@ export function operationFromValue(value: ObjectValue): OperationCell {
     isReversible: isReversible === true,
     takenBack: amountFromWire(takenBack),
   }
+}
+
+/** Whether two cell values record the same application, as a cell and a fold's copy of it do. */
+export function isSameApplication(left: ObjectValue, right: ObjectValue): boolean {
+  const [one, other] = [operationFromValue(left), operationFromValue(right)]
+  return one.origin === other.origin && one.madeAtMs === other.madeAtMs && one.content === other.content
 }
 
 /** Reads a decimal amount. Anything else counts as absent. */

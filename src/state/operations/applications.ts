@@ -2,18 +2,22 @@
  * Two servers that have not heard from each other can both apply one operation id. Each such *application* leaves an
  * operation cell under the same key, so every server sees the duplicate once it has merged both.
  *
+ * This module is the only one that interprets the cells under an id. `examine` turns them into applications, and
+ * `effectiveOf` picks the one that a retry is answered with and that a fold keeps.
+ *
  * Operation cells expire, and a fold keeps only one per id. A duplicate that needs a person is therefore copied into a
  * *report cell*, which is renewed until the duplicate is resolved. Any server may write one, and their values merge
  * by union: an application's `takenBack`, `isVoid` and `isResolved` are each set once and never unset.
  */
 
-import type { WireValue } from '../../../base/codec/wire-value.js'
-import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import { CellKind, type ObjectValue } from '../../../state/model/cell.js'
-import { isUpTo } from '../../../state/model/fold.js'
-import type { Partition } from '../../../state/partition/partition.js'
-import { outcomeOf, readProvisional } from '../../../state/partition/provisional.js'
-import type { ReplicaState } from '../../../state/partition/replica-state.js'
+import type { WireValue } from '../../base/codec/wire-value.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { CellKind, type ObjectValue } from '../model/cell.js'
+import { isUpTo } from '../model/fold.js'
+import type { EntryRow } from '../model/rows.js'
+import type { Partition } from '../partition/partition.js'
+import { outcomeOf, readProvisional } from '../partition/provisional.js'
+import type { ReplicaState } from '../partition/replica-state.js'
 import {
   amountFromWire,
   depositOf,
@@ -29,8 +33,13 @@ export interface OperationPlace {
   readonly operationId: string
 }
 
-/** An operation cell that has not expired. */
-export interface LiveCell extends OperationCell {
+/** Whether cells under an id may be dropped now without erasing a duplicate that has not been reported. */
+export type MayForget = (place: OperationPlace) => boolean
+
+/** An operation cell, and where it was written. */
+export interface WrittenCell extends OperationCell {
+  readonly value: ObjectValue
+  readonly isExpired: boolean
   readonly writer: ReplicaState
   /** The last sequence number of the cell's batch, or undefined while the cell is on its way to the journal. */
   readonly number: number | undefined
@@ -49,8 +58,10 @@ export interface Application {
   /** True if it was undone by a checkpoint, or was a provisional withdrawal and has been compensated. */
   readonly isVoid: boolean
   readonly isResolved: boolean
-  /** Undefined when only a report remembers the application. */
-  readonly cell?: LiveCell | undefined
+  /** Undefined once the cell has expired, or when only a report remembers the application. */
+  readonly cell?: WrittenCell | undefined
+  /** True if the cell has expired but is still stored. */
+  readonly isExpired?: boolean | undefined
 }
 
 /** One server's report cell. */
@@ -71,18 +82,53 @@ export interface Findings {
   readonly reports: readonly Report[]
 }
 
-export function examine(place: OperationPlace): Findings {
+/**
+ * An expired cell normally means nothing, since its id may be used again. With `retryWindowMs`, it still counts if
+ * another cell was made within that time of it, because the second caller cannot have waited for the expiry.
+ */
+export function examine(place: OperationPlace, retryWindowMs = 0): Findings {
+  const cells = cellsOf(place)
+  const wasRetried = (cell: WrittenCell) =>
+    cell.madeAtMs > 0 &&
+    cells.some((other) => other !== cell && Math.abs(other.madeAtMs - cell.madeAtMs) < retryWindowMs)
+  const counted = cells.filter((cell) => !cell.isExpired || cell.content === UNDONE || wasRetried(cell))
+  return findingsOf(place, counted)
+}
+
+/**
+ * Returns the application that holds the id, or undefined if the id is free. An undo frees an id. A compensated
+ * withdrawal and a deposit that was taken back still hold it, but yield to an application whose effect remains.
+ */
+export function effectiveOf(place: OperationPlace, cells = liveCellsOf(place)): WrittenCell | undefined {
+  const { applications, standing } = findingsOf(place, cells)
+  const intact = standing.filter(({ cell, takenBack }) => cell && takenBack === undefined)
+  // Only the writer of an application can undo it or take it back, so a fold must not overwrite this replica's own.
+  const own = intact.filter(({ cell }) => cell?.writer === place.partition.ownReplica)
+  return [...own, ...intact, ...standing, ...applications].find((each) => each.cell && !isUndone(each, cells))
+    ?.cell
+}
+
+/** Returns the one cell under an id that this replica has to hold once the replicas that it folds are dropped. */
+export function cellToKeep(place: OperationPlace): WrittenCell | undefined {
+  const { ownReplica } = place.partition
+  const cells = liveCellsOf(place).filter(
+    ({ writer }) => writer === ownReplica || writer.coveredBy.some(({ by }) => by === ownReplica),
+  )
+  const undone = cells.filter(({ content }) => content === UNDONE)
+  return effectiveOf(place, cells) ?? undone.find(({ writer }) => writer === ownReplica) ?? undone[0]
+}
+
+function findingsOf(place: OperationPlace, cells: readonly WrittenCell[]): Findings {
   const reports = reportsOf(place)
-  const cells = liveCells(place)
   const merged = new Map<string, Application>()
   const add = (next: Application) => merged.set(identityOf(next), join(merged.get(identityOf(next)), next))
   for (const report of reports) report.applications.forEach(add)
   for (const cell of cells) {
     const application = cell.content === UNDONE ? undefined : applicationOf(cell, cells, merged)
-    if (application) add(application)
+    if (application) add(cell.isExpired ? { ...application, cell: undefined, isExpired: true } : application)
   }
   const applications = [...merged.values()]
-    .map((each) => ({ ...each, isVoid: each.isVoid || hasBecomeVoid(place, each, cells) }))
+    .map((each) => ({ ...each, isVoid: each.isVoid || isUndone(each, cells) || isCompensated(place, each) }))
     .sort((left, right) => left.madeAtMs - right.madeAtMs || (left.origin < right.origin ? -1 : 1))
   // An id may be used again once it has expired, so a resolved application counts only while its cell lives.
   const standing = applications.filter(
@@ -120,15 +166,25 @@ export function covers(report: Report, applications: readonly Application[]): bo
   })
 }
 
-/** Returns the value of a report cell. It omits past uses of the id that every report has closed. */
-export function reportToValue(
-  expiresAtMs: number,
-  applications: readonly Application[],
-  reports: readonly Report[],
-): ObjectValue {
+/**
+ * Returns the write of this replica's report cell, which omits past uses of the id that every report has closed. The
+ * report lasts at least as long as the operation cells, which would otherwise show a resolved duplicate again.
+ */
+export function reportWrite(
+  { operationId, partition, storage }: OperationPlace,
+  { applications, reports }: Pick<Findings, 'applications' | 'reports'>,
+  leastExpiryMs: number,
+): { readonly entry: EntryRow; readonly object: ObjectValue } {
+  const { table } = partition
   const open = new Set(reports.flatMap((report) => report.applications.filter(isUnresolved).map(identityOf)))
-  const kept = applications.filter((each) => each.cell !== undefined || open.has(identityOf(each)))
-  return [expiresAtMs, kept.map(toWire)]
+  const kept = applications.filter((each) => each.cell || each.isExpired || open.has(identityOf(each)))
+  const expiries = kept.map(({ cell }) =>
+    cell ? partition.inOwnTime(cell.expiresAtMs, cell.writer.replica) : 0,
+  )
+  return {
+    entry: table.entry(table.namespace(CellKind.duplicate, storage), operationId),
+    object: [Math.max(leastExpiryMs, ...expiries), kept.map(toWire)],
+  }
 }
 
 export function isUnresolved({ isResolved }: Application): boolean {
@@ -150,6 +206,7 @@ function join(known: Application | undefined, next: Application): Application {
     takenBack: known.takenBack ?? next.takenBack,
     isVoid: known.isVoid || next.isVoid,
     isResolved: known.isResolved || next.isResolved,
+    isExpired: known.isExpired || next.isExpired,
     // Of a cell and its copy, the copy lasts longer.
     cell: next.cell && next.cell.writer.coveredBy.length === 0 ? next.cell : (known.cell ?? next.cell),
   }
@@ -157,8 +214,8 @@ function join(known: Application | undefined, next: Application): Application {
 
 /** Returns undefined for a cell that merely repeats another one. */
 function applicationOf(
-  cell: LiveCell,
-  cells: readonly LiveCell[],
+  cell: WrittenCell,
+  cells: readonly WrittenCell[],
   known: ReadonlyMap<string, Application>,
 ): Application | undefined {
   const { content, madeAtMs, takenBack, withdrawalId, writer } = cell
@@ -178,28 +235,36 @@ function applicationOf(
   return { ...facts, origin: isCopy && original ? original.origin : writer.replica }
 }
 
-function hasBecomeVoid(
-  { partition, storage }: OperationPlace,
-  { origin, withdrawalId }: Application,
-  cells: readonly LiveCell[],
-): boolean {
-  if (cells.some((cell) => cell.content === UNDONE && isUpTo(origin, cell.origin ?? cell.writer.replica)))
-    return true
+function isUndone({ origin }: Application, cells: readonly WrittenCell[]): boolean {
+  return cells.some((cell) => cell.content === UNDONE && isUpTo(origin, cell.origin ?? cell.writer.replica))
+}
+
+function isCompensated({ partition, storage }: OperationPlace, { withdrawalId }: Application): boolean {
   const entry = partition.table.findNamespace(CellKind.provisional, storage)?.entries.get(withdrawalId)
   const found = entry === undefined ? undefined : readProvisional(partition, entry)
   return found !== undefined && outcomeOf(found.withdrawal.state) === 'compensated'
 }
 
-function liveCells({ operationId, partition, storage }: OperationPlace): LiveCell[] {
+function liveCellsOf(place: OperationPlace): WrittenCell[] {
+  return cellsOf(place).filter(({ isExpired }) => !isExpired)
+}
+
+function cellsOf({ operationId, partition, storage }: OperationPlace): WrittenCell[] {
   const stored = partition.table.operations.find(storage, operationId).map((each) => ({
     value: each.cell.value,
     writer: partition.stateAt(each.replica),
     number: each.cell.number + each.batchRest,
     isExpired: partition.hasExpired(each),
   }))
-  return latestValues(partition, stored, partition.pendingOperation(storage, operationId))
-    .filter(({ isExpired }) => !isExpired)
-    .map(({ number, value, writer }) => ({ ...operationFromValue(value), writer, number }))
+  return latestValues(partition, stored, partition.pendingOperation(storage, operationId)).map(
+    ({ isExpired = false, number, value, writer }) => ({
+      ...operationFromValue(value),
+      value,
+      writer,
+      number,
+      isExpired,
+    }),
+  )
 }
 
 /** Includes expired reports. They are all removed together, so an open one cannot outlast the one that closed it. */
