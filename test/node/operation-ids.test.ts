@@ -159,6 +159,46 @@ t.test('a compensated withdrawal that a save forgets frees its id, and only once
   t.equal(inVault(a), 20n)
 })
 
+for (const crash of ['before the rename', 'after its end', 'never'] as const) {
+  t.test(`an undo follows a rename that has ended, with a crash ${crash}`, async (t) => {
+    const { mesh, b, save, ...nodes } = await threeServers(t)
+    let { a } = nodes
+    const restartIf = async (when: typeof crash) => {
+      if (when !== crash) return
+      mesh.crash('a')
+      a = await mesh.start('a')
+      await mesh.pass(10_000)
+    }
+    vaultOf(a).deposit('grass', 64)
+    const load = await save(a)
+    vaultOf(a).tryWithdraw('grass', 24, { scope: STEVE })
+    const writes = [
+      { item: 'grass', withdraw: 1 },
+      { item: 'dirt', deposit: 1 },
+    ]
+    await mesh.passUntil(vaultOf(a).batch(writes, { scope: STEVE }).durable)
+    await restartIf('before the rename')
+    await mesh.passUntil(b.renames.create('grass', 'short_grass'))
+    await mesh.pass(5_000)
+    await mesh.passUntil(b.renames.delete('grass'))
+    await mesh.pass(1_000)
+    // The former id is a separate item again, and so is what is done with it from now on.
+    vaultOf(a).deposit('grass', 30)
+    await mesh.passUntil(
+      vaultOf(a)
+        .withdraw('grass', 24, { scope: STEVE })
+        .then(({ durable }) => durable),
+    )
+    await restartIf('after its end')
+
+    t.same(await load(a), ['undone', 'undone', 'undone'])
+    t.same(
+      ['short_grass', 'grass', 'dirt'].map((item) => vaultOf(a).quantity(item)),
+      [64n, 30n, 0n],
+    )
+  })
+}
+
 const LEVEL_WAITS: Record<
   string,
   (deposit: () => { reached(level: 'STRONG'): Promise<void> }, node: MeshNode) => Promise<void>

@@ -7,6 +7,7 @@ import {
   OverloadedError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
+import type { ItemNames } from '../../base/model/items/item-names.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { LOST_CHECKPOINTS_REMEDY } from '../../base/model/remedies.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
@@ -25,7 +26,13 @@ import {
   marksFromTuple,
   type ScopeMarks,
 } from './scope-marks.js'
-import { encodeOperation, isUndone, operationFromTuple, type ScopedOperation } from './scoped-operation.js'
+import {
+  encodeOperation,
+  isUndone,
+  operationFromTuple,
+  type ScopedChange,
+  type ScopedOperation,
+} from './scoped-operation.js'
 import { SingleChange } from './single-change.js'
 
 /**
@@ -78,7 +85,7 @@ export class CheckpointLog {
   private readonly scopes = new Map<string, Followed>()
   private next = 1
   private changes = 0
-  private readonly interner = new OperationInterner()
+  private interner = new OperationInterner()
 
   /**
    * The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item.
@@ -146,6 +153,36 @@ export class CheckpointLog {
   undo(operation: ScopedOperation, undone: Quantity): JournalNote {
     operation.undone = undone
     return noteOf(this.find(operation) ?? { operation, journalled: undefined })
+  }
+
+  /** The operations that may yet be undone. Those after a sealed mark must not change, since they are sent in pages. */
+  unsealed(): ScopedOperation[] {
+    const found: ScopedOperation[] = []
+    for (const { marks, operations } of this.scopes.values()) {
+      if (marks.at(-1)?.kind === 'sealed') continue
+      for (const { operation } of operations.values()) found.push(operation)
+    }
+    return found
+  }
+
+  /**
+   * Gives an operation the present keys of its items. Returns the record that the caller has to journal, or undefined if
+   * nothing has changed or the operation's own note has yet to be encoded.
+   */
+  rename(operation: ScopedOperation, names: ItemNames): Uint8Array | undefined {
+    const changes = operation.changes.map((change) => ({ ...change, item: names.current(change.item) }))
+    if (!this.rekey(operation, changes)) return undefined
+    const journalled = this.find(operation)?.journalled
+    return journalled === undefined ? undefined : encodeOperation(operation, journalled)
+  }
+
+  /** Returns whether any key differs. The operation changes in place, because an undo in progress may refer to it. */
+  private rekey(operation: ScopedOperation, changes: readonly ScopedChange[]): boolean {
+    if (operation.changes.every(({ item }, index) => item === changes[index]?.item)) return false
+    operation.changes = changes
+    // The interner may remember the operation under its former key.
+    this.interner = new OperationInterner()
+    return true
   }
 
   /**
@@ -305,6 +342,7 @@ export class CheckpointLog {
   private replayOperation(operation: ScopedOperation): void {
     const known = this.find(operation)
     if (known) {
+      this.rekey(known.operation, operation.changes)
       known.operation.undone = operation.undone
       known.journalled = operation.undone
     } else this.keep({ operation: this.interner.intern(operation), journalled: operation.undone })

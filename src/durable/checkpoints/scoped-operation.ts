@@ -48,7 +48,8 @@ export interface ScopedOperation {
   readonly partition: string
   /** The storage whose method was called, which is where the operation id is recorded. */
   readonly storage: string
-  readonly changes: readonly ScopedChange[]
+  /** Only a rename changes them, and then only their item keys. */
+  changes: readonly ScopedChange[]
   /** How much has been undone. A single deposit can be undone in part; anything else has 0 or its whole amount. */
   undone: Quantity
 }

@@ -47,7 +47,7 @@ export class SingleChange implements ScopedOperation {
   readonly storage: string
   undone: Quantity = 0
   private readonly serial: number
-  private readonly item: string
+  private item: string
   private readonly deposited: Quantity
   private readonly withdrawn: Quantity
 
@@ -80,5 +80,9 @@ export class SingleChange implements ScopedOperation {
   get changes(): readonly ScopedChange[] {
     const { deposited, item, storage, withdrawn } = this
     return [{ storage, item, deposited, withdrawn }]
+  }
+
+  set changes([change]: readonly ScopedChange[]) {
+    this.item = this.series.shared(change!.item)
   }
 }

@@ -1,9 +1,11 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
+import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import type { ItemSettings } from '../../items/storage/amounts.js'
+import { RENAMES_KEY } from '../../structure/registry/keys.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
@@ -16,7 +18,18 @@ export function createCheckpoints(
   core.onSaveMessage = (server, type, tuple) => saves.receive(server, type, tuple)
   core.on('incarnation', () => saves.marksLost())
   core.on('stopped', () => saves.stopped())
+  watchRenames(core, parts)
   return { checkpoints: new Checkpoints(parts), saves }
+}
+
+/** The first pass makes up for one that a crash has interrupted. */
+function watchRenames({ config, registry }: NodeCore, parts: CheckpointParts): void {
+  const follow = () =>
+    followRenames(parts, registry.names).catch((error: unknown) =>
+      config.logger.warn({ error }, 'the undo log could not follow a rename; the next start tries again'),
+    )
+  registry.parts.store.watch(RENAMES_KEY, follow)
+  follow()
 }
 
 function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointParts {
