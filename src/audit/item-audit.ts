@@ -4,7 +4,7 @@ import { nextTurn } from '../base/util/next-turn.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition } from '../state/partition/partition.js'
-import { hasItems, targetOfTransit } from '../state/table/namespace.js'
+import { hasItems, transitOf } from '../state/table/namespace.js'
 import { type AuditSources, ItemAuditor, type ItemSums } from './core/item-sums.js'
 import { counterEntries } from './core/survey.js'
 
@@ -79,7 +79,7 @@ function lookAtSome(sources: AuditSources, entries: IterableIterator<[Partition,
 }
 
 export function auditEntry({ partition, rights, storage, ...sums }: ItemSums): AuditEntry {
-  const target = targetOfTransit(storage)
+  const target = transitOf(storage)?.target
   const place = target ?? { storage, world: worldOfPartition(partition) }
   return jsonSafe({ ...sums, ...place, inTransit: target !== undefined, rightsSum: rights })
 }

@@ -4,7 +4,7 @@ import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { DuplicateOperation } from '../items/retries/duplicate-operation.js'
 import type { ForgeryState } from '../mesh/gossip/core/signed-sum.js'
 import { CellKind } from '../state/model/cell.js'
-import { targetOfTransit } from '../state/table/namespace.js'
+import { transitOf } from '../state/table/namespace.js'
 import type { AuditOutcome, ComparisonOutcome, Difference, ServerFindings } from './core/report.js'
 import type { OverdrawnItem, OwnVerdict, Place } from './core/survey.js'
 import { type AuditEntry, auditEntry } from './item-audit.js'
@@ -183,7 +183,7 @@ function describeDifference({ cells, ...place }: Difference): StateDifference {
 }
 
 function describeStorage(namespace: string): string {
-  const target = targetOfTransit(namespace)
+  const target = transitOf(namespace)?.target
   return target ? `in transit to ${target.storage} (${target.world})` : namespace
 }
 

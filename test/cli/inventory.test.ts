@@ -199,3 +199,27 @@ t.test('an import is remembered by other servers, and for much longer than opera
   t.match(await alone.json(['storage', 'import', path]), { rows_added: 0 })
   t.equal(vault.quantity('diamond'), 5n)
 })
+
+t.test('doctor, the audit and an export count items in transit', async (t) => {
+  const { a, b } = await servedThree(t, (name) => ({ worlds: [name] }))
+  await b.node.storages.create({ id: 'box', world: 'b', capacity: { items: 1 } })
+  const end = { storage: 'box', ownWorld: true, position: { x: 0, y: 0, z: 0 } }
+  const from = await a.node.anchors.create({ ...end, world: 'a' })
+  const to = await a.node.anchors.create({ ...end, world: 'b' })
+  a.node.storageOf(from).deposit('stone', 10)
+  const words = ['transfer', 'create', from.id, to.id, '--item', '*', '--leave-in-storage', '4']
+  const { id, leave_in_storage } = await a.json(words)
+  t.equal(leave_in_storage, 4)
+  t.match(await a.run(['transfer', 'show', id]), { stdout: /leaving 4 of each/ })
+  await eventually(() => a.node.storageOf(from).quantity('stone') === 4n)
+  await eventually(() => b.node.storageOf(to).quantity('stone') === 1n)
+  await eventually(async () => (await b.json(['doctor'])).in_transit === '5')
+  for (const command of ['doctor', 'audit'])
+    t.match(await b.run([command]), { stdout: /^5 items are in transit/m }, command)
+  const exported = async ({ run }: typeof a) => {
+    const { stderr, stdout } = await run(['storage', 'export', '--format', 'jsonl'])
+    return [stdout.match(/(?<="quantity":")\d+/g), /5 items in transit/.test(stderr)]
+  }
+  t.same(await exported(a), [['4'], false])
+  t.same(await exported(b), [['1', '5'], true])
+})

@@ -257,6 +257,33 @@ t.test('anchors and both kinds of transfers', async (t) => {
     ],
   )
   t.equal(node.storage('mine').totals().items, 47n)
+
+  const coal = (amount: number) => ({ item: 'coal', amount })
+  const machine = { anchor: to, ...place(5), items: ['coal'], keepInContainer: 10 }
+  const drain = await create('containerTransfers', { ...machine, direction: 'input' })
+  const supply = await create('containerTransfers', { ...machine, direction: 'output', leaveInStorage: 20 })
+  const fetch = { op: 'containerTransfers.fetch', id: supply, amount: 64 }
+  t.match(
+    await run(
+      { op: 'containerTransfers.offer', id: drain, stacks: [coal(30), coal(8)] },
+      { ...fetch, contents: [coal(3), coal(4)] },
+      { ...fetch, contents: [] },
+      { ...fetch, contents: [] },
+      fetch,
+    ),
+    [
+      { amounts: [/^28$/, /^0$/] },
+      { amount: /^3$/ },
+      { amount: /^5$/ },
+      { amount: /^0$/ },
+      { error: { message: /contents must list/ } },
+    ],
+    'stock levels hold for a remote container',
+  )
+  for (const id of [drain, supply]) await run({ op: 'containerTransfers.delete', id })
+  t.match(await run({ op: 'transfers.update', id: transfer, leaveInStorage: 4 }), [
+    { entity: { leaveInStorage: 4 } },
+  ])
   for (const [kind, id] of [
     ['containerTransfers', input],
     ['transfers', transfer],

@@ -272,3 +272,80 @@ t.test('attached containers are bounded, and detaching one makes room', async (t
   first.abort()
   t.doesNotThrow(() => attach(-1))
 })
+
+t.test('an output for named items starts at once in a large storage, also after a rename', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const vault = node.storage('vault')
+  for (let damage = 0; damage < 5_000; damage++) vault.deposit(`bow[damage=${damage}]`, 1)
+  for (const item of [ORE, 'grass']) vault.deposit(item, 5)
+  await link(mesh, node, { direction: 'output', items: [ORE, 'grass', '*_log'] })
+  await mesh.passUntil(node.renames.create('grass', 'short_grass'))
+  await mesh.pass(5_000)
+  const chest = new Chest()
+  using _ = node.containers.attach(chest, { ...PLACE, scope: null })
+  await mesh.pass(800)
+  t.same(chest.items, { [ORE]: 5, 'minecraft:short_grass': 5 })
+})
+
+for (const trickle of [[4], [1, 1, 7]])
+  t.test(`equal outputs share deposits of ${trickle} evenly`, async (t) => {
+    await using mesh = new TestMesh()
+    const node = await mesh.start('a')
+    const { anchor } = await link(mesh, node)
+    const chests = [new Chest(), new Chest(), new Chest()]
+    for (const [x, chest] of chests.entries()) {
+      const place = { world: 'overworld', position: { x, y: 0, z: 0 } }
+      await mesh.passUntil(node.containerTransfers.create({ ...place, anchor, direction: 'output' }))
+      node.containers.attach(chest, { ...place, scope: null })
+      await mesh.pass(70)
+    }
+    for (let second = 0; second < 120; second++) {
+      node.storage('vault').deposit(ORE, trickle[second % trickle.length]!)
+      await mesh.pass(1_000)
+    }
+    const shares = chests.map(({ items }) => items[ORE] ?? 0)
+    t.ok(Math.min(...shares) >= 0.85 * Math.max(...shares), `${shares}`)
+  })
+
+t.test('an output fills its container to one level, and leaves another in the storage', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const vault = node.storage('vault')
+  vault.deposit(ORE, 100)
+  vault.deposit(DIRT, 33)
+  const { id } = await link(mesh, node, { direction: 'output', keepInContainer: 8, leaveInStorage: 30 })
+  const chest = new Chest({ [ORE]: 2 })
+  using attached = node.containers.attach(chest, { ...PLACE, scope: null })
+  await mesh.pass(3_000)
+  t.same(chest.items, { [ORE]: 8, [DIRT]: 3 })
+  t.match(attached.progress(), [{ state: 'target-full' }])
+  chest.items[ORE] = 1
+  vault.deposit(DIRT, 2)
+  await mesh.pass(1_000)
+  t.same([chest.items, vault.quantity(ORE), vault.quantity(DIRT)], [{ [ORE]: 8, [DIRT]: 5 }, 87n, 30n])
+
+  const update = (changes: ContainerTransferChanges) =>
+    mesh.passUntil(node.containerTransfers.update(id, changes))
+  t.has(await update({ rate: 500 }), { keepInContainer: 8, leaveInStorage: 30 }, 'an update keeps them')
+  await t.rejects(update({ direction: 'input' }), { message: /leaveInStorage: an input/ })
+  await t.rejects(update({ keepInContainer: 1.5 }), { message: /keepInContainer: a whole number/ })
+  await update({ direction: 'input', keepInContainer: 6, leaveInStorage: null })
+  await mesh.pass(1_000)
+  t.same(chest.items, { [ORE]: 6, [DIRT]: 5 }, 'an input leaves its level in the container')
+  await update({ keepInContainer: null })
+  await mesh.pass(1_000)
+  t.same(chest.items, { [ORE]: 0, [DIRT]: 0 })
+})
+
+t.test('an output borrows no rights for what its container has no space for', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  a.storage('vault').deposit(ORE, 10)
+  await link(mesh, a, { direction: 'output' })
+  const full = Object.assign(new Chest({}, 0), { spaceFor: () => 0 })
+  using attached = b.containers.attach(full, { ...PLACE, scope: null })
+  await mesh.pass(10_000)
+  t.match(attached.progress(), [{ state: 'target-full' }])
+  t.ok(a.storage('vault').tryWithdraw(ORE, 10), 'the depositor still has all rights')
+})

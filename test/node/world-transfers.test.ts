@@ -1,5 +1,7 @@
 import t from 'tap'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
+import { countInTransit } from '../../src/node/status/storage-scan.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const ORE = 'minecraft:iron_ore'
@@ -202,4 +204,70 @@ t.test('a receiver that has lost its disk goes on with what is in transit to it'
     ]),
     100n,
   )
+})
+
+/** A transfer of 20 items a second from a's mine to b's chest, which is full. */
+async function blocked(mesh: TestMesh, capacity: object) {
+  const a = await mesh.start('a', { worlds: ['overworld'] })
+  const b = await mesh.start('b', { worlds: ['nether'] })
+  await mesh.passUntil(a.storages.create({ id: 'chest', world: 'nether', capacity }))
+  const [mine, chest] = [a.storage('mine', { world: 'overworld' }), b.storage('chest', { world: 'nether' })]
+  chest.deposit('dirt', 10)
+  const id = await link(mesh, a, MINE, CHEST)
+  await mesh.passUntil(a.transfers.update(id, { rate: 20 }))
+  return { a, b, id, mine, chest }
+}
+
+t.test('a transfer has one bound on what is in transit, and its deletion returns that', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, id, mine, chest } = await blocked(mesh, { items: 10 })
+  for (let damage = 1; damage <= 200; damage++) mine.deposit(`bow[damage=${damage}]`, 1)
+  await mesh.pass(30_000)
+  t.same([mine.totals().items, countInTransit(coreOf(a))], [160n, 40n])
+
+  await mesh.passUntil(a.storages.create({ id: 'mine', world: 'overworld', capacity: { items: 160 } }))
+  await mesh.passUntil(a.transfers.update(id, { enabled: false }))
+  await mesh.pass(5_000)
+  t.equal(countInTransit(coreOf(a)), 40n, 'a pause returns nothing')
+  chest.tryWithdraw('dirt', 3)
+  await mesh.passUntil(a.transfers.delete(id))
+  await mesh.pass(5_000)
+  t.same([mine.totals().items, chest.totals().items, countInTransit(coreOf(a))], [197n, 10n, 0n])
+})
+
+t.test('a kind that the target refuses does not hold up the others', async (t) => {
+  await using mesh = new TestMesh()
+  const { mine, chest } = await blocked(mesh, { perKind: 10 })
+  mine.deposit('dirt', 500)
+  await mesh.pass(10_000)
+  mine.deposit(ORE, 10)
+  await mesh.pass(10_000)
+  t.same([mine.quantity('dirt'), chest.quantity(ORE)], [480n, 10n])
+})
+
+t.test('returned items wait for the host of their source, through a crash of their holder', async (t) => {
+  await using mesh = new TestMesh()
+  const { b, id, mine } = await blocked(mesh, { items: 10 })
+  await mesh.start('c')
+  mine.deposit(ORE, 100)
+  await mesh.pass(15_000)
+  mesh.crash('a')
+  await mesh.pass(15_000)
+  await mesh.passUntil(b.transfers.delete(id))
+  await mesh.pass(5_000)
+  mesh.crash('b')
+  await mesh.start('b')
+  const a = await mesh.start('a')
+  await mesh.pass(20_000)
+  t.same([held(a, MINE), countInTransit(coreOf(a))], [100n, 0n])
+})
+
+t.test('items return when the target anchor opens another storage', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, b, id, mine } = await blocked(mesh, { items: 10 })
+  mine.deposit(ORE, 100)
+  await mesh.pass(10_000)
+  await mesh.passUntil(a.anchors.update((await a.transfers.get(id))!.to, { storage: 'barrel' }))
+  await mesh.pass(20_000)
+  t.equal(held(b, { storage: 'barrel', world: 'nether' }), 100n)
 })

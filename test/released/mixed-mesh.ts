@@ -66,13 +66,15 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
   )
   const link = { from: from.id, to: to.id, rate: 1_000 }
   const excluding = await current.transfers.create({ ...link, items: ['*', `!${DIRT}`] }, PATIENT)
+  const stocked = await current.transfers.create({ ...link, items: ['minecraft:clay'] }, PATIENT)
+  const leaving = await current.transfers.update(stocked.id, { leaveInStorage: 2 }, PATIENT)
   await current.stop()
 
   t.match(await old.storages.get('bank', STRONGLY), { metadata: { tier: 'iron' } })
   t.same(
     (await old.transfers.list(STRONGLY)).entries.map(({ id }) => id),
     [excluding.id],
-    'a container transfer is not taken for a transfer',
+    'it sees neither a container transfer nor one with a stock level',
   )
   await old.storages.update('bank', { metadata: { tier: 'gold' } }, PATIENT)
   await old.anchors.update(to.id, { metadata: { owner: 'Zoë' } }, PATIENT)
@@ -81,18 +83,19 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
     { code: 'INVALID_ARGUMENT' },
     'the old server cannot rewrite the exclusions',
   )
+  await t.rejects(old.transfers.update(leaving.id, { rate: 5 }, PATIENT), { code: 'NOT_FOUND' })
 
   // A plain transfer out of the same storage shows when the old server has had its turn at moving items.
   await until('the old server owns the transfer', () => old.transfers.owned().has(excluding.id))
   const quarry = old.storage('quarry')
-  for (const item of [DIRT, ORE, 'minecraft:sand']) quarry.deposit(item, 5)
+  for (const item of [DIRT, ORE, 'minecraft:clay', 'minecraft:sand']) quarry.deposit(item, 5)
   const pit = await anchorAt(old, 'pit', 4)
   const plain = await old.transfers.create({ ...link, to: pit.id, items: ['minecraft:sand'] }, PATIENT)
   await until('the plain transfer has run', () => old.storage('pit').quantity('minecraft:sand') === 5n)
   await old.transfers.delete(plain.id, PATIENT)
   t.strictSame(
-    [quarry.quantity(DIRT), quarry.quantity(ORE)],
-    [5n, 5n],
+    [quarry.quantity(DIRT), quarry.quantity(ORE), quarry.quantity('minecraft:clay')],
+    [5n, 5n, 5n],
     'it moves nothing that it cannot filter',
   )
   const listen = listenAgain(old)
@@ -110,6 +113,7 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
     () => bank.quantity(ORE) === 5n && bank.quantity('minecraft:wheat') === 7n,
   )
   t.equal(upgraded.storage('quarry').quantity(DIRT), 5n, 'the excluded item stays')
+  t.same(await upgraded.transfers.get(leaving.id, STRONGLY), leaving)
 }
 
 function chestOf(item: string, amount: number): Container {

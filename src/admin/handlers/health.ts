@@ -45,7 +45,7 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
 }
 
 function describeHealth(facts: HealthFacts) {
-  const { disk, items, loopDelayMs, raft, status, storages } = facts
+  const { disk, inTransit, items, loopDelayMs, raft, status, storages } = facts
   const servers = facts.servers.map((server) => {
     const { serverId, self, status, version, lag, clockOffsetMs, outOfReach, linkedWith } = server
     return {
@@ -71,5 +71,6 @@ function describeHealth(facts: HealthFacts) {
     loopDelayMs,
     storages,
     items,
+    inTransit,
   })
 }

@@ -4,7 +4,7 @@ import { itemSettings } from '../../items/storage/amounts.js'
 import { PartitionImport } from '../../node/imports.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { scanStorages } from '../../node/status/storage-scan.js'
+import { scanStorages, scanTransit } from '../../node/status/storage-scan.js'
 import { presentKeys } from '../../node/status/storage-search.js'
 import type { Handlers } from '../handler.js'
 import type { inventoryRoutes } from '../routes/inventory.js'
@@ -28,26 +28,44 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
       const onlyStorage = only.storage && checkStorageId(only.storage)
       const onlyWorld = only.world && openStorage(node, 'any', checkWorldId(only.world)).world
       const hosted = new Set<string | undefined>([undefined, ...node.worlds.list()])
+      const isAsked = (storage: string, world: string | undefined) =>
+        hosted.has(world) && (!onlyStorage || storage === onlyStorage) && (!onlyWorld || world === onlyWorld)
       let line = { world: null as string | null, rows: [] as [string, string, string][] }
       let cost = 0
+      let isInTransit = false
       const endLine = async (world: string | undefined) => {
-        if (line.rows.length > 0) await send(line)
+        if (line.rows.length > 0) await send({ ...line, ...(isInTransit && { in_transit: true }) })
         line = { world: world ?? null, rows: [] }
         cost = 0
         await nextTurn(environment.scheduler)
+      }
+      const addRow = (storage: string, item: string, quantity: number | bigint) => {
+        const text = definitionOf(node, item) ?? item
+        line.rows.push([storage, text, quantity.toString()])
+        cost += storage.length + text.length
       }
       for (const { namespace, world } of scanStorages(core)) {
         cost += STORAGE_COST
         if (cost > LINE_CHARACTERS || line.world !== (world ?? null)) await endLine(world)
         if (signal.aborted) return
         const { name } = namespace
-        if (!hosted.has(world) || (onlyStorage && name !== onlyStorage) || (onlyWorld && world !== onlyWorld))
-          continue
+        if (!isAsked(name, world)) continue
         for (const { item, quantity } of openStorage(node, name, world).items()) {
-          const text = definitionOf(node, item) ?? item
-          line.rows.push([name, text, quantity.toString()])
-          cost += name.length + text.length
+          addRow(name, item, quantity)
           if (cost > LINE_CHARACTERS) await endLine(world)
+        }
+      }
+      await endLine(undefined)
+      // Items in transit go with the storage that they are heading for, so an import of the export loses none.
+      isInTransit = true
+      for (const { namespace, partition, target } of scanTransit(core)) {
+        if (!isAsked(target.storage, target.world)) continue
+        await endLine(target.world)
+        for (const [item, entry] of namespace.entries) {
+          if (signal.aborted) return
+          const quantity = partition.table.total(entry)
+          if (quantity > 0) addRow(target.storage, item, quantity)
+          if (cost > LINE_CHARACTERS) await endLine(target.world)
         }
       }
       await endLine(undefined)

@@ -3,7 +3,9 @@ import type { OverdrawnEntry, ServerAudit } from '../../audit/mesh-audit.js'
 import type { AuditProgress } from '../../audit/mesh-auditor.js'
 import { NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
+import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { countInTransit } from '../../node/status/storage-scan.js'
 import type { Handlers } from '../handler.js'
 import type { reportRoutes } from '../routes/reports.js'
 import { toWire } from '../wire.js'
@@ -61,6 +63,7 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
         outcome,
         other_groups: toWire(otherGroups),
         duplicates: toWire(duplicates),
+        in_transit: toWire(countInTransit(coreOf(node))),
       })
     },
     ledger: async ({ since_ms: sinceMs, ...query }, send, signal) => {

@@ -47,8 +47,8 @@ export function structureHandlers(
       if (transfer === undefined) throw new NotFoundError(`no transfer ${id} as this server sees it`)
       return describeRun(node, transfer)
     },
-    transfer_create: async ({ timeout_ms: timeoutMs, ...content }) =>
-      toWire(await transfers.create(content, { timeoutMs })),
+    transfer_create: async ({ timeout_ms: timeoutMs, leave_in_storage: leaveInStorage = null, ...content }) =>
+      toWire(await transfers.create({ ...content, leaveInStorage }, { timeoutMs })),
     transfer_delete: async ({ id, timeout_ms: timeoutMs }) => {
       await transfers.delete(id, { timeoutMs })
       return { id, deleted: true }

@@ -34,6 +34,8 @@ const health = {
   loop_delay_ms: v.number(),
   storages: nullableNumber,
   items: v.nullable(quantity),
+  /** Items between two worlds, which `items` does not include. */
+  in_transit: v.optional(v.nullable(quantity)),
 }
 
 /** The health of a server, and the process around it. */

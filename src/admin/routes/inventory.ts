@@ -24,7 +24,12 @@ export const inventoryRoutes = {
     'GET /v1/inventory',
     'List all items of all storages, or of some, several rows on a line',
     { storage: optionalText, world: optionalText },
-    v.object({ world: nullableText, rows: v.array(v.tuple([v.string(), v.string(), quantity])) }),
+    v.object({
+      world: nullableText,
+      rows: v.array(v.tuple([v.string(), v.string(), quantity])),
+      /** Set if the items have not reached the storage yet. */
+      in_transit: v.optional(v.boolean()),
+    }),
   ),
   import_progress: call(
     'POST /v1/imports/{id}/progress',

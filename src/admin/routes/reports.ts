@@ -267,6 +267,7 @@ export const reportRoutes = {
         outcome: v.picklist(['balanced', 'mismatch', 'incomplete']),
         other_groups: v.array(v.object({ server_id: v.string(), group_id: v.string() })),
         duplicates: v.optional(v.array(duplicate)),
+        in_transit: v.optional(quantity),
       }),
     ]),
   ),

@@ -36,6 +36,8 @@ const transfer = {
   to: v.string(),
   items: v.array(v.string()),
   rate: v.number(),
+  /** Present if the transfer leaves so many of each kind in its source. */
+  leave_in_storage: v.optional(nullableNumber),
   enabled: v.boolean(),
   metadata,
   ...entity,
@@ -135,6 +137,7 @@ export const structureRoutes = {
       to: v.string(),
       items: v.array(v.string()),
       rate: optionalNumber,
+      leave_in_storage: optionalNumber,
       metadata: v.exactOptional(metadata),
       timeout_ms: timeoutMs,
     },

@@ -64,9 +64,9 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
     }
     return { outcome: 'incomplete', other_groups: [] }
   })
-  const { outcome, other_groups, duplicates = [] } = conclusion
+  const { outcome, other_groups, duplicates = [], in_transit = '0' } = conclusion
   if (options.json) {
-    printJson(stdout, { outcome, servers, other_groups, duplicates })
+    printJson(stdout, { outcome, servers, other_groups, duplicates, in_transit })
     return outcome
   }
   const paint = painter(stdout, variables)
@@ -84,6 +84,7 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   for (const { server_id, group_id } of other_groups)
     stdout.write(`${server_id} belongs to another strong group, ${group_id}: see \`silo-mesh status\`\n`)
   for (const duplicate of duplicates) stdout.write(`${describeDuplicate(duplicate)}\n`)
+  if (in_transit !== '0') stdout.write(`${in_transit} items are in transit between worlds\n`)
   const tone = { balanced: 'good', mismatch: 'bad', incomplete: 'doubtful' } as const
   stdout.write(`${paint(outcome, tone[outcome])}\n`)
   if (outcome === 'mismatch')

@@ -38,6 +38,8 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
   stdout.write(`${describeVerdict(health, paint)}\n`)
   for (const { check, message, remedy, severity } of health.findings)
     stdout.write(`\n${paint(severity, TONES[severity])} (${check}): ${message}\n  ${remedy}\n`)
+  const inTransit = ('servers' in health && health.in_transit) || '0'
+  if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []
   const rows = peers.map(({ clock_offset_ms: offset, lag, server_id, status, version }) => [
     server_id,

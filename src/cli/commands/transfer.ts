@@ -17,6 +17,7 @@ import {
 interface CreateOptions extends TimedOptions {
   readonly item: string[]
   readonly rate?: number
+  readonly leaveInStorage?: number
   readonly id?: string
   readonly metadata?: string[]
 }
@@ -52,6 +53,11 @@ export function addTransfer(program: Command, context: CommandContext): void {
       appended,
     )
     .option('--rate <n>', 'items per second, at most', wholeNumber(1, MAX_RATE))
+    .option(
+      '--leave-in-storage <n>',
+      'how many of each kind stay in the source',
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+    )
     .option('--id <uuid>', 'for a retry after an unknown outcome: the same id makes one transfer')
     .option('--metadata <name=value>', 'metadata to store with it (repeatable)', appended)
   addTimeout(addClientOptions(create)).action((from: string, to: string, options: CreateOptions) =>
@@ -77,12 +83,12 @@ async function listTransfers(
   }
   if (all.length === 0) context.stderr.write('no transfer as this server sees it\n')
   const rows = all.map((each) => {
-    const { id, from, to, items, rate, enabled, owner, moved } = each
+    const { id, from, to, rate, enabled, owner, moved } = each
     return [
       id,
       from,
       to,
-      items.join(' '),
+      describeItems(each),
       enabled ? `${rate}/s` : 'off',
       owner ?? 'nobody',
       describeState(each),
@@ -94,6 +100,10 @@ async function listTransfers(
     ['transfer', 'from', 'to', 'items', 'rate', 'run by', 'state', 'moved here'],
     rows,
   )
+}
+
+function describeItems({ items, leave_in_storage: leave }: Given<'transfer'>): string {
+  return items.join(' ') + (leave ? `, leaving ${leave} of each` : '')
 }
 
 /** Describes a transfer's state, which is empty on any server but its owner. */
@@ -112,12 +122,12 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
     printJson(context.stdout, transfer)
     return
   }
-  const { created_by: creator, enabled, from, items, moved, owner, rate, to, version } = transfer
+  const { created_by: creator, enabled, from, moved, owner, rate, to, version } = transfer
   const lines: [string, string][] = [
     ['transfer', id],
     ['from', from],
     ['to', to],
-    ['items', items.join(' ')],
+    ['items', describeItems(transfer)],
     ['rate', enabled ? `${rate} items a second` : `${rate} items a second, disabled`],
     ['run by', owner ?? 'nobody yet'],
     ['state', transfer.state === null ? `ask ${owner ?? 'again'}` : describeState(transfer)],
@@ -131,13 +141,14 @@ async function createTransfer(
   context: CommandContext,
   from: string,
   to: string,
-  { item, rate, id, metadata, timeoutMs, ...options }: CreateOptions,
+  { item, rate, leaveInStorage, id, metadata, timeoutMs, ...options }: CreateOptions,
 ): Promise<void> {
   const input = {
     from,
     to,
     items: item,
     rate,
+    leave_in_storage: leaveInStorage,
     id,
     metadata: metadata && parseMetadata(metadata),
     timeout_ms: timeoutMs,

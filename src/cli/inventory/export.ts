@@ -37,10 +37,12 @@ export async function exportStorages(
     ({ hosted }) => !hosted,
   )
   let rows = 0
+  let inTransit = 0n
   async function* texts(): AsyncGenerator<string> {
     if (isCsv) yield (output === undefined && stdout.isTTY ? '' : BYTE_ORDER_MARK) + csvLines([[...COLUMNS]])
     for await (const line of linesOf(context, client, storages, options)) {
       rows += line.rows.length
+      if (line.in_transit) for (const [, , quantity] of line.rows) inTransit += BigInt(quantity)
       yield isCsv ? csvOf(line) : jsonLinesOf(line)
     }
   }
@@ -48,6 +50,8 @@ export async function exportStorages(
   // A pipe gets the exact names. A terminal gets them escaped, like all other output.
   else for await (const text of texts()) (stdout.verbatim ?? stdout).write(text)
   stderr.write(`exported ${rows} rows${output === undefined ? '' : ` to ${output}`}\n`)
+  if (inTransit > 0n)
+    stderr.write(`${inTransit} items in transit are listed with the storages that they are heading for\n`)
   if (world === undefined && elsewhere.length > 0)
     stderr.write(
       `not included, because only other servers host them: the worlds ${elsewhere.map((each) => each.world).join(', ')}\n`,

@@ -35,6 +35,7 @@ interface EntityKind {
 const metadata = v.exactOptional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])))
 const patterns = v.array(v.string())
 const pace = { rate: v.exactOptional(v.number()), enabled: flag }
+const stockLevel = v.exactOptional(v.nullable(v.number()))
 const limit = v.exactOptional(whole)
 const capacity = v.strictObject({ items: limit, kinds: v.exactOptional(v.number()), perKind: limit })
 
@@ -51,7 +52,7 @@ const KINDS: readonly EntityKind[] = [
     name: 'transfers',
     noun: 'a transfer between two anchors',
     fixed: { id: text, from: v.string(), to: v.string() },
-    changeable: { items: patterns, ...pace, metadata },
+    changeable: { items: patterns, ...pace, leaveInStorage: stockLevel, metadata },
     filter: { anchor: text },
   },
   {
@@ -63,6 +64,8 @@ const KINDS: readonly EntityKind[] = [
       filter: v.exactOptional(v.picklist(['whitelist', 'blacklist'])),
       items: v.exactOptional(patterns),
       ...pace,
+      keepInContainer: stockLevel,
+      leaveInStorage: stockLevel,
       metadata,
     },
     filter: { anchor: text },

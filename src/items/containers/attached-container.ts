@@ -1,7 +1,7 @@
 import { WorldNotHostedError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { Anchor } from '../../structure/registry/anchor.js'
@@ -9,9 +9,9 @@ import type { ContainerTransfer } from '../../structure/registry/container-trans
 import type { ContainerPlace } from '../../structure/registry/container-transfers.js'
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Storage } from '../storage/storage.js'
-import { VISIT_US } from '../transfers/core/transfer-run.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import { type Container, GuardedContainer } from './container.js'
+import type { ContainerRounds, Visit } from './container-rounds.js'
 import { ContainerRun } from './container-run.js'
 
 /** What one transfer of an attached container is doing. */
@@ -20,9 +20,9 @@ export interface ContainerProgress {
   readonly transferId: string
   /**
    * - 'moving': it moves items, as fast as its rate allows
-   * - 'idle': the source has nothing that its filter admits
+   * - 'idle': the source has nothing that its filter admits and its stock levels let go
    * - 'waiting-for-rights': the storage has the items, but other servers hold the rights
-   * - 'target-full': the container or the storage has no space
+   * - 'target-full': the container or the storage has no space, or an output has reached `keepInContainer`
    * - 'disabled': it has `enabled: false`
    * - 'no-anchor': a server that predates container transfers has deleted its anchor
    * - 'no-host': the anchor's storage belongs to a world that this server does not host
@@ -58,9 +58,12 @@ interface Running {
   state: ContainerProgress['state']
   error?: unknown
   retryAtUs?: number
+  recentlyTaken: number
 }
 
 const RETRY_US = 1_000_000
+/** What each visit leaves of `recentlyTaken`, which gives it a half-life of about nine seconds. */
+const DECAY = 0.98
 
 /** A container that the game has handed to the node. */
 export class AttachedContainer implements Disposable {
@@ -72,7 +75,6 @@ export class AttachedContainer implements Disposable {
   readonly #options: OperationOptions
   readonly #running = new Map<string, Running>()
   readonly #onDetached: (() => void)[]
-  #timer: Timer | undefined
 
   /** @internal */
   constructor(
@@ -91,8 +93,8 @@ export class AttachedContainer implements Disposable {
   }
 
   /** @internal */
-  start(signal: AbortSignal | undefined): void {
-    this.#schedule()
+  start(rounds: ContainerRounds, signal: AbortSignal | undefined): void {
+    this.#onDetached.push(rounds.join(() => this.#visits()))
     this.#onDetached.push(onAbort(signal, () => this.detach()))
   }
 
@@ -105,8 +107,6 @@ export class AttachedContainer implements Disposable {
 
   /** Pauses the container's transfers. No further move begins after this call. Idempotent. */
   detach(): void {
-    this.#timer?.cancel()
-    this.#timer = undefined
     for (const { run } of this.#running.values()) run?.stop()
     this.#running.clear()
     for (const release of this.#onDetached.splice(0)) release()
@@ -117,30 +117,27 @@ export class AttachedContainer implements Disposable {
     this.detach()
   }
 
-  #schedule(): void {
-    this.#timer = this.#host.environment.scheduler.after(VISIT_US / 1_000, () => {
-      this.#schedule()
-      this.#visitAll()
-    })
-  }
-
   /** Reading the definitions on each visit costs one indexed lookup, and spares a watch that must survive resets. */
-  #visitAll(): void {
+  #visits(): Visit[] {
     const transfers = this.#host.registry.containerTransfers.at(this.#place)
     for (const [id, { run }] of this.#running) {
       if (transfers.some((transfer) => transfer.id === id)) continue
       run?.stop()
       this.#running.delete(id)
     }
-    // A callback may detach its own container.
-    for (const transfer of transfers) if (this.#timer) this.#visit(transfer)
+    return transfers.map((transfer) => {
+      const running = this.#running.get(transfer.id) ?? { state: 'idle', recentlyTaken: 0 }
+      this.#running.set(transfer.id, running)
+      running.recentlyTaken *= DECAY
+      return { recentlyTaken: running.recentlyTaken, run: () => this.#visit(transfer, running) }
+    })
   }
 
-  #visit(transfer: ContainerTransfer): void {
+  #visit(transfer: ContainerTransfer, running: Running): void {
+    // The container may have been detached since the round began, even by one of its own callbacks.
+    if (this.#running.get(transfer.id) !== running) return
     const { environment, logger } = this.#host
     const nowUs = Math.floor(environment.clock.monotonicMs() * 1_000)
-    const running = this.#running.get(transfer.id) ?? { state: 'idle' }
-    this.#running.set(transfer.id, running)
     if (nowUs < (running.retryAtUs ?? 0)) return
     try {
       running.state = this.#runOnce(transfer, running, nowUs)
@@ -172,6 +169,9 @@ export class AttachedContainer implements Disposable {
       run = new ContainerRun(parts, nowUs, run)
       running.run = run
     }
-    return run.visit(nowUs)
+    const before = run.moved
+    const state = run.visit(nowUs)
+    if (transfer.direction === 'output') running.recentlyTaken += Number(run.moved - before)
+    return state
   }
 }

@@ -2,18 +2,20 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { TokenBucket } from '../../base/util/token-bucket.js'
 import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
-import { matchesUnderAnyName } from '../../structure/registry/item-patterns.js'
 import type { Storage } from '../storage/storage.js'
 import { Candidates } from '../transfers/core/candidates.js'
 import { budgetRate } from '../transfers/core/transfer-run.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import type { GuardedContainer } from './container.js'
+import { admits, ContainerStock, outputCandidates, surplusInStorage } from './container-rules.js'
 
 /** Kinds of items in the storage that an output examines in one visit. */
 const LOOKS_PER_VISIT = 256
 
 /** What a visit found. */
 export type RunState = 'moving' | 'idle' | 'waiting-for-rights' | 'target-full'
+
+type Kinds = ReturnType<GuardedContainer['kinds']>['kinds']
 
 export interface ContainerRunParts {
   readonly transfer: ContainerTransfer
@@ -36,6 +38,8 @@ export class ContainerRun {
   private readonly budget: TokenBucket
   private readonly candidates: Candidates<string>
   private readonly stopped = new AbortController()
+  /** What the container holds, if it has been listed in this visit and has not changed since. */
+  private listed: Kinds | undefined
 
   /** `before` is the run of the transfer's previous version, whose budget continues so that an update gives no burst. */
   constructor(
@@ -47,7 +51,7 @@ export class ContainerRun {
     this.budget = before?.budget ?? new TokenBucket({ ...rate, tokens: 0, nowUs })
     this.budget.setRate(rate, nowUs)
     this.moved = before?.moved ?? 0n
-    this.candidates = new Candidates(() => this.storedKeys())
+    this.candidates = new Candidates(() => outputCandidates(parts.transfer, parts.storage, parts.names))
     if (parts.transfer.direction === 'output') void this.followStorage()
   }
 
@@ -58,31 +62,34 @@ export class ContainerRun {
   /** Moves what the rate allows. @throws what the container or the storage throws, after settling any partial move */
   visit(nowUs: number): RunState {
     const before = this.moved
+    this.listed = undefined
     const state =
       this.parts.transfer.direction === 'input' ? this.fillStorage(nowUs) : this.fillContainer(nowUs)
     return this.moved > before ? 'moving' : state
   }
 
   private fillStorage(nowUs: number): RunState {
-    const { container, options, storage } = this.parts
+    const { container, names, options, storage, transfer } = this.parts
     const { kinds, error } = container.kinds()
+    const stock = new ContainerStock(transfer, names, kinds.values())
     let state: RunState = 'idle'
     for (const { item, amount } of kinds.values()) {
-      if (amount === 0 || !this.matches(item.key)) continue
-      const due = Math.min(amount, this.budget.available(nowUs))
+      const spare = Math.min(amount, stock.movable(item.key))
+      if (spare === 0 || !this.matches(item.key)) continue
+      const due = Math.min(spare, this.budget.available(nowUs))
       if (due === 0) return 'moving'
       const fitting = Number(storage.transaction().insert(item, due))
       if (fitting < due) state = 'target-full'
-      if (fitting > 0)
-        this.move('extract', item, fitting, amount, (moved) => storage.deposit(item, moved, options))
+      if (fitting === 0) continue
+      const deposit = (moved: number) => storage.deposit(item, moved, options)
+      stock.add(item.key, -this.move('extract', item, fitting, amount, deposit))
     }
     if (error !== undefined) throw error
     return state
   }
 
   private fillContainer(nowUs: number): RunState {
-    const { container, options, prepare, storage } = this.parts
-    let kinds: ReturnType<GuardedContainer['kinds']>['kinds'] | undefined
+    const { storage, transfer } = this.parts
     let state: RunState = 'idle'
     this.candidates.retry()
     for (let looks = 0; looks < LOOKS_PER_VISIT; looks++) {
@@ -90,26 +97,44 @@ export class ContainerRun {
       if (credit === 0) return 'moving'
       const key = this.candidates.next()
       if (key === undefined) break
-      if (!this.matches(key) || storage.quantity(key) === 0n) continue
-      // The kind stays a candidate for as long as the storage has some.
+      const surplus = this.matches(key) ? surplusInStorage(transfer, storage, key) : 0
+      if (surplus <= 0) continue
+      // The kind stays a candidate for as long as the storage has some to spare.
       this.candidates.wait(key)
-      // An uncommitted extraction says how much is backed, and makes the node fetch the rights to the rest.
-      const backed = Number(storage.transaction().extract(key, credit))
-      if (backed === 0) {
-        state = 'waiting-for-rights'
-        continue
-      }
-      const item = prepare(key)
-      kinds ??= container.kinds().kinds
-      const moved = this.move('insert', item, backed, kinds.get(key)?.amount ?? 0, (amount) => {
-        if (!storage.tryWithdraw(item, amount, options))
-          throw new Error(
-            'insert() has itself withdrawn the items from the storage; a container must only change its own slots',
-          )
-      })
-      if (moved < backed) state = 'target-full'
+      state = this.put(key, Math.min(credit, surplus)) ?? state
     }
     return state
+  }
+
+  /** Moves up to `most` of one kind into the container, and returns what held it back, if anything. */
+  private put(key: string, most: number): RunState | undefined {
+    const { container, options, prepare, storage } = this.parts
+    const item = prepare(key)
+    const belowLevel = Math.min(most, this.missingInContainer(key))
+    const wanted = belowLevel > 0 ? container.space(item, belowLevel) : 0
+    if (wanted === 0) return 'target-full'
+    // An uncommitted extraction says how much is backed, and makes the node fetch the rights to the rest.
+    const backed = Number(storage.transaction().extract(key, wanted))
+    if (backed === 0) return 'waiting-for-rights'
+    const moved = this.move('insert', item, backed, this.contents().get(key)?.amount ?? 0, (amount) => {
+      if (!storage.tryWithdraw(item, amount, options))
+        throw new Error(
+          'insert() has itself withdrawn the items from the storage; a container must only change its own slots',
+        )
+    })
+    if (moved > 0) this.listed = undefined
+    return moved < backed ? 'target-full' : undefined
+  }
+
+  private missingInContainer(key: string): number {
+    const { names, transfer } = this.parts
+    const stacks = transfer.keepInContainer === undefined ? [] : this.contents().values()
+    return new ContainerStock(transfer, names, stacks).movable(key)
+  }
+
+  private contents(): Kinds {
+    this.listed ??= this.parts.container.kinds().kinds
+    return this.listed
   }
 
   private move(
@@ -130,12 +155,7 @@ export class ContainerRun {
   }
 
   private matches(key: string): boolean {
-    const { names, transfer } = this.parts
-    return matchesUnderAnyName(transfer.items, key, names) === (transfer.filter === 'whitelist')
-  }
-
-  private *storedKeys(): IterableIterator<string> {
-    for (const { item } of this.parts.storage.items()) yield item
+    return admits(this.parts.transfer, key, this.parts.names)
   }
 
   private async followStorage(): Promise<void> {

@@ -12,6 +12,7 @@ import type { ContainerPlace } from '../../structure/registry/container-transfer
 import { checkOperationOptions } from '../withdrawals/withdraw-options.js'
 import { AttachedContainer, type AttachmentHost } from './attached-container.js'
 import type { Container } from './container.js'
+import { ContainerRounds } from './container-rounds.js'
 
 /** The most containers that can be attached to one node. */
 export const MAX_ATTACHED_CONTAINERS = 65_536
@@ -35,11 +36,13 @@ const METHODS = ['contents', 'extract', 'insert'] as const
 export class Containers {
   readonly #host: AttachmentHost
   readonly #attached = new Map<string, AttachedContainer>()
+  readonly #rounds: ContainerRounds
   #isStopped = false
 
   /** @internal */
   constructor(host: AttachmentHost) {
     this.#host = host
+    this.#rounds = new ContainerRounds(host.environment)
   }
 
   /**
@@ -79,7 +82,7 @@ export class Containers {
       this.#attached.delete(key),
     )
     this.#attached.set(key, attached)
-    attached.start(signal)
+    attached.start(this.#rounds, signal)
     return attached
   }
 

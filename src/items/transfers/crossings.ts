@@ -6,7 +6,7 @@ import { CellKind } from '../../state/model/cell.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { transitTo } from '../../state/table/namespace.js'
+import { type Transit, transitName } from '../../state/table/namespace.js'
 import type { Arrival } from './core/arrivals.js'
 
 export interface CrossingsOptions {
@@ -25,25 +25,25 @@ export interface CrossingsOptions {
 export class Crossings {
   constructor(private readonly options: CrossingsOptions) {}
 
-  /** Moves items to a storage in another partition that this server hosts. */
-  move(from: Partition, entry: EntryRow, amount: Quantity, to: Partition, storage: string): void {
+  /** Moves items to another namespace, in any partition that this server hosts, and returns their entry there. */
+  move(from: Partition, entry: EntryRow, amount: Quantity, to: Partition, storage: string): EntryRow {
     const { table } = to
     const target = table.entry(table.namespace(CellKind.counter, storage), from.table.keyOf(entry))
-    this.options.joined.write(from, [{ entry, withdrawn: amount }], to, { entry: target, deposited: amount })
+    const [taken, put] = [
+      { entry, withdrawn: amount },
+      { entry: target, deposited: amount },
+    ]
+    if (from === to) from.own.batch([taken, put])
+    else this.options.joined.write(from, [taken], to, put)
     this.written(from, entry, to, target)
+    return target
   }
 
   /** Puts items in transit and grants all rights to them to the receiving server. */
-  send(
-    from: Partition,
-    entry: EntryRow,
-    amount: Quantity,
-    to: Omit<Arrival, 'entry' | 'item' | 'amount'>,
-    receiver: ReplicaId,
-  ): void {
+  send(from: Partition, entry: EntryRow, amount: Quantity, transit: Transit, receiver: ReplicaId): void {
     const { joined, shared } = this.options
     const { table } = shared
-    const namespace = table.namespace(CellKind.counter, transitTo(to.world, to.storage))
+    const namespace = table.namespace(CellKind.counter, transitName(transit))
     const target = table.entry(namespace, from.table.keyOf(entry))
     const put = { entry: target, deposited: amount, granted: [receiver, amount] } as const
     // From a shared storage both sides are one batch.

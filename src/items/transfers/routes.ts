@@ -4,14 +4,18 @@ import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { transitTo } from '../../state/table/namespace.js'
+import { type Transit, transitName } from '../../state/table/namespace.js'
 import { storageOf } from '../../structure/registry/anchor.js'
 import { matchesUnderAnyName } from '../../structure/registry/item-patterns.js'
 import type { Registry } from '../../structure/registry/registry.js'
-import type { Transfer } from '../../structure/registry/transfer.js'
+import { type Transfer, transferOf } from '../../structure/registry/transfer.js'
+import { TRANSFERS } from '../../structure/registry/transfer-records.js'
 import type { Room } from '../storage/room.js'
 import type { Route } from './core/transfer-run.js'
 import type { Crossings } from './crossings.js'
+
+/** A transfer has at most this many seconds of its rate in transit, of all kinds together (invariant T5). */
+export const MAX_SECONDS_IN_TRANSIT = 2
 
 /** Why there is no route: see `PauseReason`. */
 type NoRoute = 'same-storage' | 'no-anchor' | 'no-host'
@@ -24,7 +28,7 @@ export interface FoundRoute {
 
 export interface RoutesOptions {
   readonly partitions: ReadonlyMap<string, Partition>
-  readonly registry: Pick<Registry, 'anchors' | 'names' | 'storages'>
+  readonly registry: Pick<Registry, 'anchors' | 'names' | 'parts'>
   readonly roomIn: (partition: Partition, place: StoragePlace) => Room
   readonly crossings: Crossings
   /** Returns a reachable server that hosts the world and can deliver items there, if there is one. */
@@ -35,7 +39,7 @@ export interface RoutesOptions {
 export class Routes {
   constructor(private readonly options: RoutesOptions) {}
 
-  of({ from, items, rate, to }: Transfer): FoundRoute | NoRoute {
+  of({ from, id, items, leaveInStorage, rate, to }: Transfer): FoundRoute | NoRoute {
     const { names } = this.options.registry
     const start = this.placeOf(from)
     const end = this.placeOf(to)
@@ -49,9 +53,13 @@ export class Routes {
       target: end.storage,
       targetWorld: end.world,
     }
-    const route = { ...ends, rate, matches: (item: string) => matchesUnderAnyName(items, item, names) }
+    const matches = (item: string) => matchesUnderAnyName(items, item, names)
+    const route = { ...ends, rate, leave: leaveInStorage, matches }
     const target = this.partitionOf(end)
-    if (!target) return this.handOver(source, route, end)
+    if (!target) {
+      const origin = { transferId: id, source: start }
+      return this.handOver(source, route, { target: { ...end, world: end.world! }, origin })
+    }
     const fits = (item: string, most: number) =>
       Number(this.options.roomIn(target, end).fits(names.current(item), BigInt(most)))
     if (target === source) {
@@ -70,6 +78,24 @@ export class Routes {
     }
   }
 
+  /** Whether the transfer that sent these items still connects the same storages, in this server's copy. */
+  stillLeads({ origin, target }: Required<Pick<Transit, 'origin' | 'target'>>): boolean {
+    try {
+      const { anchors, parts } = this.options.registry
+      const stored = TRANSFERS.find(parts.store, origin.transferId)
+      const transfer = stored && transferOf(stored)
+      const opens = (id: string, place: StoragePlace) => {
+        const anchor = anchors.peek(id)
+        return anchor !== undefined && placeText(storageOf(anchor)) === placeText(place)
+      }
+      return transfer !== undefined && opens(transfer.from, origin.source) && opens(transfer.to, target)
+    } catch (error) {
+      // What a later version wrote may well lead there.
+      if (error instanceof FrameError) return true
+      throw error
+    }
+  }
+
   /** Whether this server has the partition and takes writes there. */
   isHere(partition: Partition): boolean {
     return partition.takes === 'everything' && this.options.partitions.get(partition.name) === partition
@@ -83,29 +109,34 @@ export class Routes {
   }
 
   /** Builds a route that hands the items to another server. The receiver is chosen anew on each visit. */
-  private handOver(source: Partition, route: Route, { storage, world }: StoragePlace): FoundRoute | NoRoute {
+  private handOver(source: Partition, route: Route, transit: Transit): FoundRoute | NoRoute {
     const { crossings, receiver } = this.options
-    const to = { storage, world: world! }
+    const to = transit.target
     let next = receiver(to.world)
     if (next === undefined) return 'no-host'
-    const carry: Route['carry'] = (entry, _, amount) => crossings.send(source, entry, amount, to, next!)
+    const carry: Route['carry'] = (entry, _, amount) => crossings.send(source, entry, amount, transit, next!)
     const isOpen = () => {
       next = receiver(to.world)
       return next !== undefined && this.isHere(source) && !this.partitionOf(to)
     }
-    // This server cannot see how full the target is. The receiver leaves what does not fit in transit, so a backlog
-    // of one second's rate there is the sign to stop.
-    const fits = (item: string, most: number) =>
-      this.options.registry.storages.capacityOf(to)
-        ? Math.max(0, Math.min(most, route.rate - this.inTransit(to, item)))
-        : most
+    const name = transitName(transit)
+    const bound = MAX_SECONDS_IN_TRANSIT * route.rate
+    const fits = (item: string, most: number) => Math.min(most, this.roomInTransit(name, bound, item, next!))
     return { source, route: { ...route, carry, fits, isHandOver: true, isOpen } }
   }
 
-  private inTransit({ storage, world }: { storage: string; world: string }, item: string): number {
-    const { table } = this.options.partitions.get(SHARED_PARTITION)!
-    const entry = table.findNamespace(CellKind.counter, transitTo(world, storage))?.entries.get(item)
-    return entry === undefined ? 0 : Number(table.total(entry))
+  /**
+   * This server cannot see how full the target is. The receiver leaves what does not fit in transit, so a backlog is
+   * the sign to stop. One kind at one receiver gets half of the room that the rest leaves. Otherwise a single kind that
+   * the target refuses, or a receiver that is cut off, would hold up everything else.
+   */
+  private roomInTransit(name: string, bound: number, item: string, receiver: ReplicaId): number {
+    const shared = this.options.partitions.get(SHARED_PARTITION)!
+    const namespace = shared.table.findNamespace(CellKind.counter, name)
+    const entry = namespace?.entries.get(item)
+    const waiting = entry === undefined ? 0 : Math.max(0, Number(shared.rightsOf(entry).get(receiver) ?? 0))
+    const rest = Math.max(0, Number(namespace?.totalItems ?? 0) - waiting)
+    return Math.max(0, Math.ceil((bound - rest) / 2) - waiting)
   }
 
   private placeOf(anchor: string): StoragePlace | undefined {

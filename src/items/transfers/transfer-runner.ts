@@ -5,11 +5,13 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import type { EncodedDelta } from '../../durable/commit/committer.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { transitName } from '../../state/table/namespace.js'
 import { lastSegment } from '../../structure/registry/keys.js'
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Transfer } from '../../structure/registry/transfer.js'
 import { Room } from '../storage/room.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
+import { AbandonedTransfers } from './abandoned-transfers.js'
 import { type Arrival, Arrivals } from './core/arrivals.js'
 import type { Move, MoverPorts, Route } from './core/transfer-run.js'
 import type { Crossings } from './crossings.js'
@@ -93,6 +95,7 @@ export class TransferRunner {
   private readonly movers: Movers
   private readonly routes: Routes
   private readonly arrivals: Arrivals
+  private readonly abandoned: AbandonedTransfers
   private readonly owned = new Map<string, Owned>()
   /** Anchor → owned transfers at it. */
   private readonly atAnchor = new Map<string, Set<string>>()
@@ -115,13 +118,18 @@ export class TransferRunner {
       roomIn: (partition, place) => this.roomIn(partition, place),
     })
     this.movers = new Movers((partition) => this.portsOf(partition))
+    this.abandoned = new AbandonedTransfers(registry.parts.store, this.routes)
     this.arrivals = new Arrivals({
       partition: shared,
       hosts: (world) => this.routes.partitionOf({ world }) !== undefined,
       receiver,
-      fits: ({ amount, item, ...place }) =>
-        Number(this.roomIn(this.routes.partitionOf(place)!, place).fits(item, BigInt(amount))),
-      deliver: (arrival) => this.receive(arrival),
+      fits: ({ amount, item, target }) => {
+        const room = this.roomIn(this.routes.partitionOf(target)!, target)
+        return Number(room.fits(registry.names.current(item), BigInt(amount)))
+      },
+      deliver: (arrival) => this.receive(arrival, arrival.target),
+      isAbandoned: (arrival) => this.abandoned.has(arrival),
+      sendBack: (arrival) => this.sendBack(arrival),
       passOn: (arrival, next) => crossings.passOn(arrival, next),
     })
     registry.ownership.on('acquired', ({ transfer }) => this.take(transfer))
@@ -205,13 +213,24 @@ export class TransferRunner {
     }
   }
 
-  /** Delivers items in transit to a world that is hosted here. */
-  private receive({ amount, entry, item, storage, world }: Arrival): void {
+  /** Delivers items in transit to a storage that is hosted here. */
+  private receive({ amount, entry, item }: Arrival, { storage, world }: StoragePlace): void {
     const { crossings, shared } = this.options
     const target = this.routes.partitionOf({ world })!
     crossings.move(shared, entry, amount, target, storage)
     const places = { source: '', target: storage, targetWorld: world }
     this.report(target, { transferId: '', ...places, item, amount, circles: false, half: 'put' })
+  }
+
+  /** Items for a world that is hosted elsewhere get a transit entry of their own, and then travel like any others. */
+  private sendBack(arrival: Arrival): void {
+    const { crossings, shared } = this.options
+    const { source } = arrival.origin!
+    if (this.routes.partitionOf(source)) this.receive(arrival, source)
+    else if (source.world !== undefined) {
+      const name = transitName({ target: { ...source, world: source.world }, isReturning: true })
+      this.arrivals.changed(crossings.move(shared, arrival.entry, arrival.amount, shared, name))
+    }
   }
 
   private report(partition: Partition, move: Move): void {
@@ -289,6 +308,7 @@ export class TransferRunner {
     this.reopen(nowUs)
     this.movers.step(nowUs)
     if (canHandOver()) this.arrivals.step(nowUs)
+    this.abandoned.verify()
     this.schedule()
   }
 

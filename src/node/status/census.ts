@@ -3,12 +3,13 @@ import { inSlices } from '../../base/util/slices.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeCore } from '../node-core.js'
-import { scanStorages } from './storage-scan.js'
+import { countInTransit, scanStorages } from './storage-scan.js'
 
 /** The figures that need a walk over all storages. */
 export interface Census {
   readonly storages: number
   readonly items: bigint
+  readonly inTransit: bigint
   /** By server, how many items cannot be withdrawn here because that server holds the rights to them. */
   readonly outOfReach: ReadonlyMap<string, bigint>
 }
@@ -41,7 +42,7 @@ export async function takeCensus(
     }
   }
   if (unlinked.size + elsewhere.size > 0) await inSlices(environment, everyItem(core), count, signal)
-  return { storages, items, outOfReach }
+  return { storages, items, inTransit: countInTransit(core), outOfReach }
 }
 
 function* everyItem(core: NodeCore): IterableIterator<[Partition, EntryRow]> {

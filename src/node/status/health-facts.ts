@@ -36,4 +36,6 @@ export interface HealthFacts {
   /** Undefined until the first census has ended. */
   readonly storages: number | undefined
   readonly items: bigint | undefined
+  /** Items between two worlds, which are in no storage. */
+  readonly inTransit: bigint | undefined
 }

@@ -70,6 +70,7 @@ export class Monitor {
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,
+      inTransit: this.census?.inTransit,
     }
   }
 

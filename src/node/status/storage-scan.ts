@@ -1,6 +1,6 @@
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { isStorage, type Namespace } from '../../state/table/namespace.js'
+import { isStorage, type Namespace, type Transit, transitOf } from '../../state/table/namespace.js'
 import type { NodeCore } from '../node-core.js'
 
 export interface ScannedStorage {
@@ -17,4 +17,19 @@ export function* scanStorages(core: NodeCore): IterableIterator<ScannedStorage> 
     for (const namespace of partition.table.namespaces.values())
       if (isStorage(namespace) && namespace.entries.size > 0) yield { partition, namespace, world }
   }
+}
+
+/** Walks the namespaces of items in transit between worlds, which every server has. */
+export function* scanTransit(core: NodeCore): IterableIterator<Transit & Omit<ScannedStorage, 'world'>> {
+  const partition = core.durableState.partitions.shared
+  for (const namespace of partition.table.namespaces.values()) {
+    const transit = namespace.totalKinds > 0 ? transitOf(namespace.name) : undefined
+    if (transit) yield { ...transit, partition, namespace }
+  }
+}
+
+export function countInTransit(core: NodeCore): bigint {
+  let items = 0n
+  for (const { namespace } of scanTransit(core)) items += BigInt(namespace.totalItems)
+  return items
 }

@@ -112,7 +112,9 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
         if (event.revision <= this.comparedAt) continue
         if (event.kind === 'put') await this.put(event.current)
         else {
-          await this.remove(this.idOf.get(event.key), event.revision)
+          const id = this.idOf.get(event.key)
+          // An entity that the same transaction has put under another key has only moved.
+          if (id !== undefined && this.held.get(id) !== event.revision) await this.remove(id, event.revision)
           this.idOf.delete(event.key)
         }
         if (this.isBehind || this.ended.signal.aborted) break
@@ -164,8 +166,8 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
     onChange({ kind: 'registered', entity, revision: version })
   }
 
-  private async remove(id: string | undefined, revision: number): Promise<void> {
-    if (id === undefined || !this.held.has(id)) return
+  private async remove(id: string, revision: number): Promise<void> {
+    if (!this.held.has(id)) return
     const { delegate, onChange } = this.options
     await this.insist(() => delegate.unregister(id, revision))
     if (this.ended.signal.aborted) return

@@ -9,13 +9,14 @@ import type { StrongOptions } from '../../structure/group/strong-store.js'
 import type { KeyValue } from '../../structure/kv/key-value-store.js'
 import { type Anchor, anchorOf } from '../../structure/registry/anchor.js'
 import type { AnchorDeletionOptions, NewAnchor, VersionOptions } from '../../structure/registry/anchors.js'
-import { ANCHOR_PREFIX, STORAGE_PREFIX, TRANSFER_PREFIX } from '../../structure/registry/keys.js'
+import { ANCHOR_PREFIX, STORAGE_PREFIX } from '../../structure/registry/keys.js'
 import {
   type NewStorageDefinition,
   readDefinition,
   type StorageDefinition,
 } from '../../structure/registry/storages.js'
 import { type Transfer, transferOf } from '../../structure/registry/transfer.js'
+import { TRANSFERS } from '../../structure/registry/transfer-records.js'
 import type { NewTransfer } from '../../structure/registry/transfers.js'
 import { WatchStream } from '../../structure/registry/watch-stream.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
@@ -133,7 +134,7 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
   /** Starts mirroring into the delegate. */
   constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<Transfer>) {
     const node = nodeOf(mesh)
-    super(node, delegate, { prefix: TRANSFER_PREFIX, decode: transferOf })
+    super(node, delegate, { prefix: TRANSFERS.stem, decode: transferOf })
     this.#node = node
   }
 

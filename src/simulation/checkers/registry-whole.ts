@@ -1,4 +1,5 @@
-import { ANCHOR_PREFIX, lastSegment, TRANSFER_PREFIX } from '../../structure/registry/keys.js'
+import { ANCHOR_PREFIX, lastSegment } from '../../structure/registry/keys.js'
+import { TRANSFERS } from '../../structure/registry/transfer-records.js'
 import type { Run } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
 import type { Checker } from './checker.js'
@@ -28,7 +29,7 @@ export function registryWhole(run: Run): Checker {
 function brokenRule(entries: readonly (readonly [key: string, text: string])[]): string | undefined {
   const keys = new Set(entries.map(([key]) => key))
   const isAnchor = (id: string) => keys.has(ANCHOR_PREFIX + id)
-  const isTransfer = (id: string) => keys.has(TRANSFER_PREFIX + id)
+  const isTransfer = (id: string) => TRANSFERS.prefixes.some((prefix) => keys.has(prefix + id))
   const counts = new Map<string, number>()
   for (const [key, text] of entries) {
     const kind = kindOf(key)
@@ -45,10 +46,10 @@ function brokenRule(entries: readonly (readonly [key: string, text: string])[]):
   const count = (kind: string) => counts.get(kind) ?? 0
   if (count('anchor-at') !== count(ANCHOR_PREFIX)) return 'not one position for each anchor'
   if (count('anchor-in') !== count(ANCHOR_PREFIX)) return 'not one storage for each anchor'
-  return count('transfer-at') === 2 * count(TRANSFER_PREFIX) ? undefined : 'not two ends for each transfer'
+  return count('transfer-at') === 2 * count(TRANSFERS.stem) ? undefined : 'not two ends for each transfer'
 }
 
 function kindOf(key: string): string {
   if (key.startsWith(ANCHOR_PREFIX)) return ANCHOR_PREFIX
-  return key.startsWith(TRANSFER_PREFIX) ? TRANSFER_PREFIX : key.slice(0, key.indexOf('/'))
+  return key.startsWith(TRANSFERS.stem) ? TRANSFERS.stem : key.slice(0, key.indexOf('/'))
 }

@@ -1,14 +1,14 @@
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { targetOfTransit } from '../../state/table/namespace.js'
+import { transitOf } from '../../state/table/namespace.js'
 
 /** Items on their way to storages of worlds, as a server sees it. */
 export function inTransit(node: MeshNode): Map<string, bigint> {
   const { table } = inspect(node).partitions.get(SHARED_PARTITION)!
   const found = new Map<string, bigint>()
   for (const { entries, name } of table.namespaces.values()) {
-    if (targetOfTransit(name) === undefined) continue
+    if (transitOf(name) === undefined) continue
     for (const [item, entry] of entries) found.set(item, (found.get(item) ?? 0n) + BigInt(table.total(entry)))
   }
   return found

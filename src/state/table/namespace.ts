@@ -1,11 +1,14 @@
 import type { StoragePlace } from '../../base/model/storage-place.js'
 import { CellKind } from '../model/cell.js'
+import { MAX_NAMESPACE_LENGTH } from '../model/limits.js'
 import type { EntryIndex } from './entry-index.js'
 
 /** The namespace of shared counters. It is not a valid storage id. */
 export const COUNTERS = ''
-/** Prefixes the world and the storage in a transit namespace. No id may contain this character. */
+/** Precedes each part of the name of a transit namespace. No id may contain this character. */
 const TRANSIT = '\u0001'
+/** Stands in place of the transfer's id in the name of items that are on their way back. */
+const RETURNING = 'back'
 
 /** The entries of one kind under one name: the items of a storage, the registers, the members. */
 export interface Namespace {
@@ -34,14 +37,32 @@ export function isStorage(namespace: Pick<Namespace, 'kind' | 'name'>): boolean 
   return hasItems(namespace) && !namespace.name.startsWith(TRANSIT)
 }
 
-/** Returns the namespace, in the shared partition, of items in transit to a world's storage. */
-export function transitTo(world: string, storage: string): string {
-  return TRANSIT + world + TRANSIT + storage
+/** Where items in transit are going, and where they come from. */
+export interface Transit {
+  readonly target: StoragePlace & { readonly world: string }
+  /** The transfer that sent them, and its source. Earlier versions did not record it. */
+  readonly origin?: { readonly transferId: string; readonly source: StoragePlace }
+  /** Whether the target is the storage that they once left, which takes them back whatever its capacity. */
+  readonly isReturning?: boolean
 }
 
-/** Returns the destination of a transit namespace, or undefined for any other namespace. */
-export function targetOfTransit(name: string): (StoragePlace & { readonly world: string }) | undefined {
+/**
+ * Returns the namespace, in the shared partition, of items in transit. The target comes first, because earlier versions
+ * read no further. They also refuse a longer name, so an origin that does not fit is left out.
+ */
+export function transitName({ isReturning, origin, target }: Transit): string {
+  const plain = TRANSIT + target.world + TRANSIT + target.storage
+  const more = origin ? [origin.transferId, origin.source.world ?? '', origin.source.storage] : []
+  const full = [plain, ...(isReturning ? [RETURNING] : more)].join(TRANSIT)
+  return full.length <= MAX_NAMESPACE_LENGTH ? full : plain
+}
+
+/** The reverse of `transitName`. Returns undefined for any other namespace. */
+export function transitOf(name: string): Transit | undefined {
   if (!name.startsWith(TRANSIT)) return undefined
-  const [, world, storage] = name.split(TRANSIT)
-  return { world: world!, storage: storage! }
+  const [, world, storage, transferId, sourceWorld, sourceStorage] = name.split(TRANSIT)
+  const target = { world: world!, storage: storage! }
+  if (sourceStorage === undefined) return { target, isReturning: transferId === RETURNING }
+  const source = { world: sourceWorld || undefined, storage: sourceStorage }
+  return { target, origin: { transferId: transferId!, source } }
 }

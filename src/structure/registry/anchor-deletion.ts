@@ -9,7 +9,6 @@ import { containerTransferOf, removeContainerTransfer } from './container-transf
 import {
   anchorKey,
   containerOfAnchorKey,
-  containerTransferKey,
   DELETION_KEY,
   lastSegment,
   linksKey,
@@ -17,10 +16,10 @@ import {
   positionKey,
   storageKey,
   transferAtKey,
-  transferKey,
   transfersAtPrefix,
 } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
+import { CONTAINER_TRANSFERS, TRANSFERS } from './transfer-records.js'
 import { NO_VALUE, put, remove } from './values.js'
 
 /** Transfers removed per step of a cascading deletion. This many always fit into one transaction. */
@@ -59,12 +58,13 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   const last = transfers.length <= CASCADE_BATCH
   const operations = [putDeletion(parts)]
   for (const [index, transfer] of transfers.slice(0, CASCADE_BATCH).entries()) {
-    if (index < betweenAnchors.length)
-      operations.push(...removeTransfer(transferOf(store.get(transferKey(transfer))!)))
-    else
-      operations.push(
-        ...removeContainerTransfer(containerTransferOf(store.get(containerTransferKey(transfer))!)),
-      )
+    if (index < betweenAnchors.length) {
+      const stored = TRANSFERS.find(store, transfer)!
+      operations.push(...removeTransfer(transferOf(stored), stored.key))
+    } else {
+      const stored = CONTAINER_TRANSFERS.find(store, transfer)!
+      operations.push(...removeContainerTransfer(containerTransferOf(stored), stored.key))
+    }
   }
   if (last) {
     operations.push(remove(anchorKey(id)), remove(positionKey(world, position)))
@@ -86,9 +86,9 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
 }
 
 /** Returns the operations that delete all keys of a transfer and touch the links keys of its two anchors. */
-export function removeTransfer({ id, from, to }: Transfer): Operation[] {
+export function removeTransfer({ id, from, to }: Transfer, key: string): Operation[] {
   return [
-    remove(transferKey(id)),
+    remove(key),
     remove(transferAtKey(from, id)),
     remove(transferAtKey(to, id)),
     remove(ownerKey(id)),

@@ -7,9 +7,9 @@ import { checkPosition, type Position } from '../../base/model/world-position.js
 import type { Operation } from '../kv/commands.js'
 import { checkEntityId, decodeEntity, type Entity, type StoredEntity } from './entity.js'
 import { checkItemPatterns, type ItemPattern, MAX_ITEM_PATTERNS } from './item-patterns.js'
-import { containerAtKey, containerOfAnchorKey, containerTransferKey, lastSegment, linksKey } from './keys.js'
+import { containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
-import { checkPace } from './transfer.js'
+import { checkPace, checkStockLevel, stockLevelFromWire } from './transfer.js'
 import { NO_VALUE, put, remove } from './values.js'
 
 /** What a container transfer says. */
@@ -28,6 +28,10 @@ export interface ContainerTransferContent {
   readonly items: readonly ItemPattern[]
   /** The most items per second. */
   readonly rate: number
+  /** How many of each kind an output fills the container up to, or an input leaves in it. Absent if there is no level. */
+  readonly keepInContainer?: number
+  /** How many of each kind an output leaves in the storage. Absent if it takes everything. */
+  readonly leaveInStorage?: number
   /** While this is false, the transfer moves nothing. */
   readonly enabled: boolean
   /** The application's own data. */
@@ -41,7 +45,7 @@ const UUID_LENGTH = 36
 
 /** @throws InvalidArgumentError */
 export function checkContainerContent(
-  given: Partial<ContainerTransferContent>,
+  given: Partial<Record<keyof ContainerTransferContent, unknown>>,
   itemNamespace: string | undefined,
 ): ContainerTransferContent {
   const { direction, items = [] } = given
@@ -52,6 +56,11 @@ export function checkContainerContent(
     )
   if (filter !== 'whitelist' && filter !== 'blacklist')
     throw new InvalidArgumentError("filter must be 'whitelist' or 'blacklist'")
+  const leave = checkStockLevel('leaveInStorage', given.leaveInStorage)
+  if (direction === 'input' && leave.leaveInStorage !== undefined)
+    throw new InvalidArgumentError(
+      'leaveInStorage: an input takes nothing out of the storage. Set it to null, or use keepInContainer',
+    )
   return {
     anchor: checkEntityId(given.anchor, 'anchor'),
     world: checkWorldId(given.world as string),
@@ -60,25 +69,31 @@ export function checkContainerContent(
     filter,
     items: Array.isArray(items) && items.length === 0 ? [] : checkItemPatterns(items, itemNamespace),
     ...checkPace(given),
+    ...checkStockLevel('keepInContainer', given.keepInContainer),
+    ...leave,
     metadata: checkMetadata(given.metadata),
   }
+}
+
+export function hasStockLevel({ keepInContainer, leaveInStorage }: ContainerTransferContent): boolean {
+  return keepInContainer !== undefined || leaveInStorage !== undefined
 }
 
 export function containerContentToWire(content: ContainerTransferContent): WireValue {
   const { anchor, world, position, direction, filter, items, rate, enabled, metadata } = content
   const place = [position.x, position.y, position.z]
   const flags = [direction === 'input', filter === 'whitelist', enabled]
-  return [anchor, world, place, ...flags, items, rate, metadataToWire(metadata)]
+  const stock = hasStockLevel(content)
+    ? [content.keepInContainer ?? null, content.leaveInStorage ?? null]
+    : []
+  return [anchor, world, place, ...flags, items, rate, metadataToWire(metadata), ...stock]
 }
 
 /** Decodes a container transfer from its entry in the strong store. @throws FrameError */
 export function containerTransferOf({ key, modRevision, value }: StoredEntity): ContainerTransfer {
   const { entity, content } = decodeEntity(lastSegment(key), modRevision, value)
-  const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata] = expectTuple(
-    content,
-    9,
-    'transfer',
-  )
+  const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata, keep, leave] =
+    expectTuple(content, 9, 'transfer')
   const [x, y, z] = expectTuple(place, 3, 'transfer.position')
   if (![x, y, z].every(Number.isInteger)) throw new FrameError('transfer.position: whole numbers expected')
   const patterns = expectArray(items, MAX_ITEM_PATTERNS, 'transfer.items')
@@ -93,15 +108,20 @@ export function containerTransferOf({ key, modRevision, value }: StoredEntity): 
       patterns.map((each) => expectString(each, MAX_ITEM_KEY_LENGTH + 1, 'transfer.items')),
     ),
     rate: expectUint(rate, 'transfer.rate'),
+    ...stockLevelFromWire('keepInContainer', keep),
+    ...stockLevelFromWire('leaveInStorage', leave),
     enabled: expectBoolean(enabled, 'transfer.enabled'),
     metadata: metadataFromWire(metadata),
   })
 }
 
 /** Returns the operations that delete all keys of a container transfer and touch the links key of its anchor. */
-export function removeContainerTransfer({ id, anchor, world, position }: ContainerTransfer): Operation[] {
+export function removeContainerTransfer(
+  { id, anchor, world, position }: ContainerTransfer,
+  key: string,
+): Operation[] {
   return [
-    remove(containerTransferKey(id)),
+    remove(key),
     remove(containerAtKey(world, position, id)),
     remove(containerOfAnchorKey(anchor, id)),
     put(linksKey(anchor), NO_VALUE),

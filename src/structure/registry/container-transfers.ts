@@ -12,21 +12,15 @@ import {
   checkContainerContent,
   containerContentToWire,
   containerTransferOf,
+  hasStockLevel,
   removeContainerTransfer,
 } from './container-transfer.js'
-import { checkEntityId, checkExpectedVersion, encodeEntity, requireVersion } from './entity.js'
+import { checkEntityId, checkExpectedVersion, requireVersion } from './entity.js'
 import type { ItemPattern } from './item-patterns.js'
-import {
-  anchorKey,
-  CONTAINER_TRANSFER_PREFIX,
-  containerAtKey,
-  containerOfAnchorKey,
-  containerTransferKey,
-  lastSegment,
-  linksKey,
-} from './keys.js'
+import { anchorKey, containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
+import { CONTAINER_TRANSFERS, type TransferWrite } from './transfer-records.js'
 import { NO_VALUE, put, sameWire } from './values.js'
 
 /** Where a container stands. */
@@ -47,6 +41,13 @@ export interface ContainerTransferChanges {
   readonly items?: readonly ItemPattern[]
   /** The most items per second, a whole number from 1 to 1,000,000,000. The default is 64. */
   readonly rate?: number
+  /**
+   * The stock of each kind in the container: an output fills it up to this many, and an input leaves this many in it.
+   * The default, null, sets no level.
+   */
+  readonly keepInContainer?: number | null
+  /** How many of each kind an output leaves in the storage, as its server sees it. The default, null, leaves none. */
+  readonly leaveInStorage?: number | null
   /** False pauses the transfer. The default is true. */
   readonly enabled?: boolean
   /** The application's own data. */
@@ -75,6 +76,8 @@ const CHANGES: OptionNames<ContainerTransferChanges> = {
   filter: true,
   items: true,
   rate: true,
+  keepInContainer: true,
+  leaveInStorage: true,
   enabled: true,
   metadata: true,
 }
@@ -105,11 +108,8 @@ export class ContainerTransfers {
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
     const nowMs = Math.floor(environment.clock.wallMs())
     const wire = containerContentToWire(content)
-    const value = encodeEntity(
-      { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs },
-      wire,
-    )
-    const key = containerTransferKey(id)
+    const author = { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
+    let written!: TransferWrite
     let existing: ContainerTransfer | undefined
     const committed = await change(this.#parts, `creation of container transfer ${id}`, options, () => {
       existing = this.peek(id)
@@ -123,15 +123,16 @@ export class ContainerTransfers {
         containerOfAnchorKey(anchor, id),
         linksKey(anchor),
       ]
+      written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
       return {
         comparisons: [
-          { key, target: 'exists', exists: false },
+          ...CONTAINER_TRANSFERS.absent(id),
           { key: anchorKey(anchor), target: 'exists', exists: true },
         ],
-        operations: [put(key, value), ...indexes.map((index) => put(index, NO_VALUE))],
+        operations: [...written.operations, ...indexes.map((index) => put(index, NO_VALUE))],
       }
     })
-    return committed ? containerTransferOf({ key, value, modRevision: committed.revision }) : existing!
+    return committed ? containerTransferOf({ ...written, modRevision: committed.revision }) : existing!
   }
 
   /** Changes the given fields. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
@@ -141,16 +142,17 @@ export class ContainerTransfers {
     options: VersionOptions = {},
   ): Promise<ContainerTransfer> {
     requireKnownOptions('containerTransfers.update', changes, CHANGES)
-    const { environment, itemNamespace, serverId } = this.#parts
-    const key = containerTransferKey(id)
-    let value: Uint8Array = NO_VALUE
+    const { environment, itemNamespace, serverId, store } = this.#parts
+    let written!: TransferWrite
     const revision = await this.#changeExisting('update', id, options, (before) => {
       const content = checkContainerContent({ ...before, ...changes }, itemNamespace)
       const updatedAtMs = Math.floor(environment.clock.wallMs())
-      value = encodeEntity({ ...before, updatedBy: serverId, updatedAtMs }, containerContentToWire(content))
-      return [put(key, value)]
+      const author = { ...before, updatedBy: serverId, updatedAtMs }
+      const wire = containerContentToWire(content)
+      written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
+      return [...written.operations]
     })
-    return containerTransferOf({ key, value, modRevision: revision })
+    return containerTransferOf({ ...written, modRevision: revision })
   }
 
   /** Deletes a transfer. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
@@ -167,7 +169,7 @@ export class ContainerTransfers {
 
   /** Reads one transfer from this server's copy, synchronously. @throws InvalidArgumentError */
   peek(id: string): ContainerTransfer | undefined {
-    const entry = this.#parts.store.get(containerTransferKey(checkEntityId(id, 'id')))
+    const entry = CONTAINER_TRANSFERS.find(this.#parts.store, checkEntityId(id, 'id'))
     if (!entry) return undefined
     const transfer = this.#decoded.get(entry) ?? containerTransferOf(entry)
     this.#decoded.set(entry, transfer)
@@ -188,7 +190,7 @@ export class ContainerTransfers {
     const { anchor, limit: _limit, after: _after, ...read } = filter
     const prefix =
       anchor === undefined
-        ? CONTAINER_TRANSFER_PREFIX
+        ? CONTAINER_TRANSFERS.prefixes
         : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
     await readBarrier(this.#parts.store, read)
     return readPage(this.#parts.store, prefix, filter, ({ key }) => this.peek(lastSegment(key)))
@@ -200,15 +202,16 @@ export class ContainerTransfers {
     options: VersionOptions,
     operationsOf: typeof removeContainerTransfer,
   ): Promise<number> {
-    const key = containerTransferKey(checkEntityId(id, 'id'))
+    checkEntityId(id, 'id')
     requireKnownOptions(`containerTransfers.${call}`, options, { ...OPTIONS, expectedVersion: true })
     checkExpectedVersion(options.expectedVersion)
     const what = `container transfer ${id}`
     const committed = await change(this.#parts, `${call} of ${what}`, options, () => {
       const before = requireVersion(this.peek(id), what, options.expectedVersion)
+      const key = CONTAINER_TRANSFERS.keyIn(this.#parts.store, id)
       return {
         comparisons: [{ key, target: 'mod-revision', operator: '=', operand: before.version }],
-        operations: operationsOf(before),
+        operations: operationsOf(before, key),
       }
     })
     return committed!.revision

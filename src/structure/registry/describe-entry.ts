@@ -2,8 +2,9 @@ import { FrameError } from '../../base/model/errors.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf } from './anchor.js'
 import type { Entity } from './entity.js'
-import { ANCHOR_PREFIX, TRANSFER_PREFIX } from './keys.js'
+import { ANCHOR_PREFIX } from './keys.js'
 import { transferOf } from './transfer.js'
+import { TRANSFERS } from './transfer-records.js'
 
 /**
  * Converts an entry of the strong store to readable JSON with snake_case names. Anchors and transfers show their
@@ -16,9 +17,10 @@ export function describeEntry(entry: KeyValue): Readonly<Record<string, unknown>
       const content = { storage, own_world: ownWorld, world, position, metadata }
       return { type: 'anchor', ...authorship(entity), ...content }
     }
-    if (entry.key.startsWith(TRANSFER_PREFIX)) {
-      const { from, to, items, rate, enabled, metadata, ...entity } = transferOf(entry)
-      return { type: 'transfer', ...authorship(entity), from, to, items, rate, enabled, metadata }
+    if (entry.key.startsWith(TRANSFERS.stem)) {
+      const { from, to, items, rate, enabled, metadata, leaveInStorage, ...entity } = transferOf(entry)
+      const stock = leaveInStorage !== undefined && { leave_in_storage: leaveInStorage }
+      return { type: 'transfer', ...authorship(entity), from, to, items, rate, enabled, metadata, ...stock }
     }
   } catch (error) {
     // A later version wrote this entry, so fall back to its raw bytes.

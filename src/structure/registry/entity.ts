@@ -27,6 +27,8 @@ export interface Entity {
 
 /** The format version of encoded entities. A reader refuses versions that it does not know. */
 const FORMAT_VERSION = 1
+/** The format of transfers whose content goes on with stock levels, which a reader must not ignore. */
+export const FORMAT_WITH_STOCK = 2
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[1-8][0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/
 
 /** @throws InvalidArgumentError unless a UUID in lower case */
@@ -57,9 +59,13 @@ export function requireVersion<E extends Entity>(
 export type Authorship = Pick<Entity, 'createdBy' | 'createdAtMs' | 'updatedBy' | 'updatedAtMs'>
 
 /** `id` and `version` are the key and its revision in the store, so they are not part of the value. */
-export function encodeEntity(authorship: Authorship, content: WireValue): Uint8Array {
+export function encodeEntity(
+  authorship: Authorship,
+  content: WireValue,
+  format = FORMAT_VERSION,
+): Uint8Array {
   const { createdBy, createdAtMs, updatedBy, updatedAtMs } = authorship
-  return encodeMessage([FORMAT_VERSION, createdBy, createdAtMs, updatedBy, updatedAtMs, content])
+  return encodeMessage([format, createdBy, createdAtMs, updatedBy, updatedAtMs, content])
 }
 
 /** @throws FrameError */
@@ -77,7 +83,7 @@ function entityFromTuple(
   tuple: WireTuple,
 ): { entity: Entity; content: WireValue | undefined } {
   const [format, createdBy, createdAtMs, updatedBy, updatedAtMs, content] = tuple
-  if (format !== FORMAT_VERSION)
+  if (format !== FORMAT_VERSION && format !== FORMAT_WITH_STOCK)
     throw new FrameError(`an entity of format ${String(format)} is not known here`)
   const entity = {
     id,

@@ -6,8 +6,9 @@ import type { Logger } from '../../base/model/logger.js'
 import type { StrongChange, StrongStore } from '../group/strong-store.js'
 import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
-import { ANCHOR_PREFIX, DELETION_KEY, ENTITY_PREFIX, lastSegment, TRANSFER_PREFIX } from './keys.js'
+import { ANCHOR_PREFIX, DELETION_KEY, ENTITY_PREFIX, lastSegment } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
+import { TRANSFERS } from './transfer-records.js'
 import { WatchStream } from './watch-stream.js'
 
 /** An anchor or a transfer was created, updated or deleted. For a deletion, `entity` is its last known state. */
@@ -44,6 +45,7 @@ export interface StoredChange {
  * current one, so every listener converges on the current state.
  */
 export class RegistryFeed {
+  /** By `identityOf` their keys. */
   private readonly known = new Map<string, KeyValue>()
   private readonly listeners = new Set<(change: StoredChange) => void>()
   private readonly streams = new Set<{ end(): void }>()
@@ -91,7 +93,7 @@ export class RegistryFeed {
 
   /** Yields the ids of the transfers as last reported, in no particular order. */
   *transferIds(): Iterable<string> {
-    for (const key of this.known.keys()) if (key.startsWith(TRANSFER_PREFIX)) yield lastSegment(key)
+    for (const key of this.known.keys()) if (key.startsWith(TRANSFERS.stem)) yield lastSegment(key)
   }
 
   watchAnchors(signal: AbortSignal | undefined): AsyncIterableIterator<EntityChange<Anchor>> {
@@ -143,7 +145,7 @@ export class RegistryFeed {
   }
 
   private happened(event: KeyEvent): void {
-    const key = event.kind === 'put' ? event.current.key : event.key
+    const key = identityOf(event.kind === 'put' ? event.current.key : event.key)
     if (key === DELETION_KEY) {
       if (event.kind === 'put') this.rememberDeletion(event.current)
       return
@@ -195,7 +197,10 @@ export class RegistryFeed {
   private read(): Map<string, KeyValue> {
     const { store } = this.options
     return new Map(
-      [...store.list(ANCHOR_PREFIX), ...store.list(TRANSFER_PREFIX)].map((entry) => [entry.key, entry]),
+      [...store.list(ANCHOR_PREFIX), ...store.list(TRANSFERS.stem)].map((entry) => [
+        identityOf(entry.key),
+        entry,
+      ]),
     )
   }
 
@@ -208,4 +213,9 @@ export class RegistryFeed {
       return undefined
     }
   }
+}
+
+/** A transfer remains the same entity when its record moves to the other prefix. */
+function identityOf(key: string): string {
+  return TRANSFERS.isHiddenFromOlder(key) ? TRANSFERS.prefixes[0] + lastSegment(key) : key
 }

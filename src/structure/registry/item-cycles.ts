@@ -6,8 +6,9 @@ import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf, storageOf } from './anchor.js'
 import type { RegistryFeed } from './feed.js'
 import { type ItemPattern, matchesUnderAnyName } from './item-patterns.js'
-import { anchorKey, lastSegment, storagePrefix, transferKey, transfersAtPrefix } from './keys.js'
+import { anchorKey, lastSegment, storagePrefix, transfersAtPrefix } from './keys.js'
 import { transferOf } from './transfer.js'
+import { TRANSFERS } from './transfer-records.js'
 
 /**
  * The most storages visited per query. Longer cycles go undetected, which is harmless because items return slowly.
@@ -77,7 +78,7 @@ export class ItemCycles {
     for (const opened of this.store.list(storagePrefix(storage), { limit: MAX_CYCLE_ANCHORS })) {
       const anchor = lastSegment(opened.key)
       for (const link of this.store.list(transfersAtPrefix(anchor))) {
-        const transfer = this.read(transferKey(lastSegment(link.key)), transferOf)
+        const transfer = this.read(TRANSFERS.keyIn(this.store, lastSegment(link.key)), transferOf)
         if (transfer?.from !== anchor || !transfer.enabled) continue
         // A storage of another world may have the same id.
         const source = this.read(anchorKey(anchor), anchorOf)

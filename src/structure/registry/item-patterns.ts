@@ -68,6 +68,13 @@ export function patternFromWire(stored: string): ItemPattern {
   return stored.startsWith(INCLUDES) ? stored.slice(1) : stored
 }
 
+/** The items that a list names by their keys, and whether it selects nothing else. */
+export function namedItems(patterns: readonly ItemPattern[]): { keys: string[]; areAll: boolean } {
+  const included = patterns.filter((pattern) => !isExclusion(pattern))
+  const keys = included.filter((pattern) => !isPattern(pattern))
+  return { keys, areAll: keys.length === included.length && (keys.length > 0 || patterns.length === 0) }
+}
+
 function isExclusion(pattern: ItemPattern): boolean {
   return pattern.startsWith(EXCLUDES)
 }

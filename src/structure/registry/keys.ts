@@ -6,6 +6,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *
  *     registry/anchor/<id>                       the anchor
  *     registry/transfer/<id>                     the transfer
+ *     registry/transfer-2/<id>                   the transfer, once it has had a stock level (transfer-records.ts)
  *     registry/deletion                          who deleted last, and when; put with each deletion
  *     anchor-at/<world>/<x>,<y>,<z>              id of the anchor there; one for each position
  *     anchor-in/<storage>/<id>                   anchors that open the storage
@@ -13,6 +14,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     transfer-at/<anchor>/<id>                  transfers from or to the anchor
  *     transfer-owner/<id>                        server that runs it; under that server's lease
  *     container/transfer/<id>                    a container transfer
+ *     container/transfer-2/<id>                  a container transfer, once it has had a stock level
  *     container/at/<world>/<x>,<y>,<z>/<id>      the container transfers of a block
  *     container/of/<anchor>/<id>                 the container transfers of an anchor
  *     storage/<storage>                          a storage that somebody has defined
@@ -39,10 +41,6 @@ export const RENAME_PREFIX = 'item-name/'
 
 export function anchorKey(id: string): string {
   return ANCHOR_PREFIX + id
-}
-
-export function transferKey(id: string): string {
-  return TRANSFER_PREFIX + id
 }
 
 export function ownerKey(transfer: string): string {
@@ -79,10 +77,6 @@ export function transfersAtPrefix(anchor: string): string {
 
 export function transferAtKey(anchor: string, id: string): string {
   return transfersAtPrefix(anchor) + id
-}
-
-export function containerTransferKey(id: string): string {
-  return CONTAINER_TRANSFER_PREFIX + id
 }
 
 /** With an empty id, this is the prefix of all container transfers at the block. */

@@ -33,13 +33,13 @@ export function checkPageOptions({ limit, after }: PageOptions): void {
 }
 
 /**
- * Reads one page of the keys under `prefix`, mapped through `read`. Keys for which `read` returns undefined are
- * skipped and do not count towards the limit. The cost depends on the keys visited, not on the size of the store. An
+ * Reads one page of the keys under one or several prefixes, mapped through `read`. Keys for which it returns undefined
+ * are skipped and do not count towards the limit. The cost depends on the keys visited, not on the size of the store. An
  * entry that changes between two pages may or may not be seen; no other entry is missed or repeated.
  */
 export function readPage<T>(
   store: StrongStore,
-  prefix: string,
+  prefixes: string | readonly string[],
   { limit = DEFAULT_PAGE_SIZE, after }: PageOptions,
   read: (entry: KeyValue) => T | undefined,
 ): Page<T> {
@@ -49,11 +49,19 @@ export function readPage<T>(
   for (;;) {
     // Fetch one extra entry to learn whether another page follows.
     const asked = limit - entries.length + 1
-    const part = store.list(prefix, { limit: asked, ...(last !== undefined && { after: prefix + last }) })
-    for (const entry of part) {
+    const part = [prefixes]
+      .flat()
+      .flatMap((prefix) =>
+        store
+          .list(prefix, { limit: asked, ...(last !== undefined && { after: prefix + last }) })
+          .map((entry) => ({ entry, name: entry.key.slice(prefix.length) })),
+      )
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+      .slice(0, asked)
+    for (const { entry, name } of part) {
       if (entries.length >= limit) return { entries, revision, next: last }
       const found = read(entry)
-      last = entry.key.slice(prefix.length)
+      last = name
       if (found !== undefined) entries.push(found)
     }
     if (part.length < asked) return { entries, revision, next: undefined }

@@ -64,7 +64,7 @@ function transferEvents(
   }
   const events: SyncEvent[] = []
   if (previous === undefined) events.push(event('TRANSFER_CREATED', current, current.createRevision))
-  if (current.modRevision !== current.createRevision) {
+  if (previous !== undefined || current.modRevision !== current.createRevision) {
     events.push(event('TRANSFER_UPDATED', current, current.modRevision))
   }
   return events

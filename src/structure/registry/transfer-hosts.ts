@@ -3,8 +3,9 @@ import type { StrongStore } from '../group/strong-store.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf, storageOf } from './anchor.js'
 import type { RegistryFeed } from './feed.js'
-import { anchorKey, lastSegment, transferKey, transfersAtPrefix } from './keys.js'
+import { anchorKey, lastSegment, transfersAtPrefix } from './keys.js'
 import { transferOf } from './transfer.js'
+import { TRANSFERS } from './transfer-records.js'
 
 /** The worlds of the two storages that a transfer connects. Undefined stands for a shared storage. */
 interface Ends {
@@ -55,7 +56,7 @@ export class TransferHosts {
   private endsOf(transfer: string): Ends {
     const known = this.known.get(transfer)
     if (known) return known
-    const content = this.read(transferKey(transfer), transferOf)
+    const content = this.read(TRANSFERS.keyIn(this.store, transfer), transferOf)
     if (content === undefined) return SHARED
     const [from, to] = [content.from, content.to].map((anchor) => {
       const opened = this.read(anchorKey(anchor), anchorOf)

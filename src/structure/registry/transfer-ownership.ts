@@ -6,9 +6,10 @@ import { hashString } from '../../base/util/text-hash.js'
 import type { LeasePool, LeaseUse } from '../group/lease-pool.js'
 import type { StrongStore } from '../group/strong-store.js'
 import type { RegistryFeed } from './feed.js'
-import { lastSegment, OWNER_PREFIX, ownerKey, transferKey } from './keys.js'
+import { lastSegment, OWNER_PREFIX, ownerKey } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
 import type { TransferHosts } from './transfer-hosts.js'
+import { TRANSFERS } from './transfer-records.js'
 import { text } from './values.js'
 
 /** The most claims and releases that one server may have in flight. */
@@ -246,7 +247,7 @@ export class TransferOwnership {
   }
 
   private read(id: string): Transfer | undefined {
-    const entry = this.options.store.get(transferKey(id))
+    const entry = TRANSFERS.find(this.options.store, id)
     try {
       return entry && transferOf(entry)
     } catch (error) {
@@ -283,14 +284,14 @@ export class TransferOwnership {
     const live = [...new Set([...(this.ids.size > 0 ? liveServers() : []), serverId])].sort()
     const share = Math.ceil(this.ids.size / live.length)
     for (const [id, revision] of this.releasing) this.change(id, () => this.release(id, revision))
-    const free = this.giveUp(share)
+    const free = this.giveUp(share, live)
     let scanned = 0
     let read = 0
     let claiming = [...this.changing].filter((id) => !this.releasing.has(id)).length
     for (const id of this.unowned) {
       if (this.changing.size >= MAX_OWNERSHIP_CHANGES || ++scanned > MAX_SCANNED) break
       if (!hosts.knows(id) && ++read > MAX_READ) break
-      const able = hosts.of(id)
+      const able = this.ableToRun(id, live)
       if (able === undefined && free + claiming >= share) continue
       const position = (able ?? live).indexOf(serverId)
       if (position < 0) continue
@@ -303,9 +304,13 @@ export class TransferOwnership {
    * Releases the transfers that this server cannot run, and the unrestricted ones beyond its share. Returns how many
    * unrestricted transfers it keeps.
    */
-  private giveUp(share: number): number {
-    const { hosts, serverId } = this.options
-    const mine = [...this.mine].map(([id, { fencingToken }]) => ({ id, fencingToken, able: hosts.of(id) }))
+  private giveUp(share: number, live: readonly string[]): number {
+    const { serverId } = this.options
+    const mine = [...this.mine].map(([id, { fencingToken }]) => ({
+      id,
+      fencingToken,
+      able: this.ableToRun(id, live),
+    }))
     let free = mine.filter(({ able }) => able === undefined).length
     for (const { able, fencingToken, id } of mine) {
       if (able ? able.includes(serverId) : free <= share) continue
@@ -317,6 +322,15 @@ export class TransferOwnership {
       this.change(id, () => this.release(id, revision))
     }
     return free
+  }
+
+  /**
+   * Returns the servers that may claim a transfer whatever their share, or undefined if shares apply. Older servers
+   * would leave their share of the transfers that are hidden from them unclaimed.
+   */
+  private ableToRun(id: string, live: readonly string[]): readonly string[] | undefined {
+    const { hosts, store } = this.options
+    return hosts.of(id) ?? (TRANSFERS.isHiddenFromOlder(TRANSFERS.keyIn(store, id)) ? live : undefined)
   }
 
   /** Starts `work` unless the transfer already has a change in flight or the overall limit is reached. */
@@ -354,7 +368,7 @@ export class TransferOwnership {
         {
           comparisons: [
             { key: ownerKey(id), target: 'exists', exists: false },
-            { key: transferKey(id), target: 'exists', exists: true },
+            { key: TRANSFERS.keyIn(this.options.store, id), target: 'exists', exists: true },
           ],
           success: [
             {

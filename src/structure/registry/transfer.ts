@@ -23,6 +23,8 @@ export interface TransferContent {
   readonly items: readonly ItemPattern[]
   /** The maximum number of items moved per second. */
   readonly rate: number
+  /** How many of each kind it leaves in the source. Absent if it takes everything. */
+  readonly leaveInStorage?: number
   /** While false, the transfer moves nothing. */
   readonly enabled: boolean
   /** Application-defined data. Empty by default. */
@@ -46,6 +48,7 @@ export function checkTransferContent(
     readonly to: unknown
     readonly items: unknown
     readonly rate?: unknown
+    readonly leaveInStorage?: unknown
     readonly enabled?: unknown
     readonly metadata?: unknown
   },
@@ -60,6 +63,7 @@ export function checkTransferContent(
     to,
     items: checkItemPatterns(items, itemNamespace),
     ...checkPace(given),
+    ...checkStockLevel('leaveInStorage', given.leaveInStorage),
     metadata: checkMetadata(metadata),
   }
 }
@@ -77,13 +81,28 @@ export function checkPace(given: {
   return { rate: rate as number, enabled }
 }
 
+type StockLevel = 'keepInContainer' | 'leaveInStorage'
+
+/** Returns the field if it is set. @throws InvalidArgumentError */
+export function checkStockLevel(name: StockLevel, given: unknown): { [Name in StockLevel]?: number } {
+  if (given === undefined || given === null) return {}
+  if (Number.isSafeInteger(given) && (given as number) >= 0) return { [name]: given }
+  throw new InvalidArgumentError(`${name}: a whole number of items, 0 or more, or null for none`)
+}
+
+/** @throws FrameError */
+export function stockLevelFromWire(name: StockLevel, stored: unknown): { [Name in StockLevel]?: number } {
+  return stored === undefined || stored === null ? {} : { [name]: expectUint(stored, `transfer.${name}`) }
+}
+
 export function transferContentToWire(content: TransferContent): WireValue {
-  const { from, to, items, rate, enabled, metadata } = content
-  return [from, to, patternsToWire(items), rate, enabled, metadataToWire(metadata)]
+  const { from, to, items, rate, enabled, metadata, leaveInStorage } = content
+  const stock = leaveInStorage === undefined ? [] : [leaveInStorage]
+  return [from, to, patternsToWire(items), rate, enabled, metadataToWire(metadata), ...stock]
 }
 
 function transferFrom({ entity, content }: { entity: Entity; content: WireValue | undefined }): Transfer {
-  const [from, to, items, rate, enabled, metadata] = expectTuple(content, 6, 'transfer')
+  const [from, to, items, rate, enabled, metadata, leave] = expectTuple(content, 6, 'transfer')
   const patterns = expectArray(items, MAX_ITEM_PATTERNS, 'transfer.items')
   return Object.freeze({
     ...entity,
@@ -95,6 +114,7 @@ function transferFrom({ entity, content }: { entity: Entity; content: WireValue 
       ),
     ),
     rate: expectUint(rate, 'transfer.rate', MAX_TRANSFER_RATE),
+    ...stockLevelFromWire('leaveInStorage', leave),
     enabled: expectBoolean(enabled, 'transfer.enabled'),
     metadata: metadataFromWire(metadata),
   })

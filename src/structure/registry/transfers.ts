@@ -5,22 +5,15 @@ import type { StrongOptions } from '../group/strong-store.js'
 import { putDeletion, removeTransfer } from './anchor-deletion.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
 import { change, readBarrier, type StrongReadOptions } from './attempts.js'
-import { checkEntityId, checkExpectedVersion, encodeEntity, requireVersion } from './entity.js'
+import { checkEntityId, checkExpectedVersion, requireVersion } from './entity.js'
 import type { EntityChange } from './feed.js'
 import type { ItemPattern } from './item-patterns.js'
-import {
-  anchorKey,
-  lastSegment,
-  linksKey,
-  TRANSFER_PREFIX,
-  transferAtKey,
-  transferKey,
-  transfersAtPrefix,
-} from './keys.js'
+import { anchorKey, lastSegment, linksKey, ownerKey, transferAtKey, transfersAtPrefix } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import { checkTransferContent, type Transfer, transferContentToWire, transferOf } from './transfer.js'
-import { NO_VALUE, put, sameWire } from './values.js'
+import { TRANSFERS, type TransferWrite } from './transfer-records.js'
+import { NO_VALUE, put, remove, sameWire } from './values.js'
 
 /** A transfer to create. */
 export interface NewTransfer {
@@ -37,6 +30,11 @@ export interface NewTransfer {
   readonly items: readonly ItemPattern[]
   /** The maximum number of items moved per second, a whole number from 1 to 1,000,000,000. Default 64. */
   readonly rate?: number
+  /**
+   * How many of each kind to leave in the source, as the server that runs the transfer sees it. The default, null, leaves
+   * none.
+   */
+  readonly leaveInStorage?: number | null
   /** While false, the transfer moves nothing. Default true. */
   readonly enabled?: boolean
   /** Application-defined data. Default: none. */
@@ -47,7 +45,9 @@ export interface NewTransfer {
  * Fields of a transfer to change. Absent fields stay as they are. Its anchors cannot change: create another
  * transfer.
  */
-export type TransferChanges = Partial<Pick<NewTransfer, 'items' | 'rate' | 'enabled' | 'metadata'>>
+export type TransferChanges = Partial<
+  Pick<NewTransfer, 'items' | 'rate' | 'leaveInStorage' | 'enabled' | 'metadata'>
+>
 
 /** Which transfers to list. */
 export interface TransferFilter extends PageOptions, StrongReadOptions {
@@ -77,6 +77,7 @@ export class Transfers {
       to: true,
       items: true,
       rate: true,
+      leaveInStorage: true,
       enabled: true,
       metadata: true,
     })
@@ -86,10 +87,9 @@ export class Transfers {
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
     const nowMs = Math.floor(environment.clock.wallMs())
     const author = { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
-    const key = transferKey(id)
     const { from, to } = content
     const wire = transferContentToWire(content)
-    const value = encodeEntity(author, wire)
+    let written!: TransferWrite
     let existing: Transfer | undefined
     const committed = await change(this.#parts, `create of transfer ${id}`, options, () => {
       existing = this.find(id)
@@ -100,14 +100,15 @@ export class Transfers {
       for (const anchor of [from, to]) {
         if (store.get(anchorKey(anchor)) === undefined) throw new NotFoundError(`no anchor ${anchor}`)
       }
+      written = TRANSFERS.write(store, id, author, wire, content.leaveInStorage !== undefined)
       return {
         comparisons: [
-          { key, target: 'exists', exists: false },
+          ...TRANSFERS.absent(id),
           { key: anchorKey(from), target: 'exists', exists: true },
           { key: anchorKey(to), target: 'exists', exists: true },
         ],
         operations: [
-          put(key, value),
+          ...written.operations,
           ...[from, to].flatMap((anchor) => [
             put(transferAtKey(anchor, id), NO_VALUE),
             put(linksKey(anchor), NO_VALUE),
@@ -116,7 +117,7 @@ export class Transfers {
       }
     })
     if (committed === undefined) return existing!
-    return transferOf({ key, value, modRevision: committed.revision })
+    return transferOf({ ...written, modRevision: committed.revision })
   }
 
   /**
@@ -128,32 +129,36 @@ export class Transfers {
     requireKnownOptions('transfers.update', changes, {
       items: true,
       rate: true,
+      leaveInStorage: true,
       enabled: true,
       metadata: true,
     })
     requireKnownOptions('transfers.update', options, { ...OPTIONS, expectedVersion: true })
     checkExpectedVersion(options.expectedVersion)
-    const key = transferKey(id)
-    const { environment, serverId } = this.#parts
-    let value: Uint8Array = NO_VALUE
+    const { environment, serverId, store } = this.#parts
+    let written!: TransferWrite
     const committed = await change(this.#parts, `update of transfer ${id}`, options, () => {
       const before = this.require(id, options.expectedVersion)
       const checked = checkTransferContent({ ...before, ...changes }, this.#parts.itemNamespace)
       // Checking stored patterns again would give a namespace to those that were stored without one.
       const content = changes.items === undefined ? { ...checked, items: before.items } : checked
       const updatedAtMs = Math.floor(environment.clock.wallMs())
-      value = encodeEntity({ ...before, updatedBy: serverId, updatedAtMs }, transferContentToWire(content))
+      const author = { ...before, updatedBy: serverId, updatedAtMs }
+      const key = TRANSFERS.keyIn(store, id)
+      const hasStock = content.leaveInStorage !== undefined
+      written = TRANSFERS.write(store, id, author, transferContentToWire(content), hasStock)
       return {
         comparisons: [{ key, target: 'mod-revision', operator: '=', operand: before.version }],
-        operations: [put(key, value)],
+        // The owner may be an older server, which loses sight of a record that moves.
+        operations: [...written.operations, ...(written.key === key ? [] : [remove(ownerKey(id))])],
       }
     })
-    return transferOf({ key, value, modRevision: committed!.revision })
+    return transferOf({ ...written, modRevision: committed!.revision })
   }
 
   /**
-   * Deletes a transfer. Items that it has moved stay where they are. @throws NotFoundError, or ConflictError for
-   * another version
+   * Deletes a transfer. Items that it has moved stay where they are, and those in transit that their target cannot take
+   * return to the source. @throws NotFoundError, or ConflictError for another version
    */
   async delete(id: string, options: VersionOptions = {}): Promise<void> {
     checkEntityId(id, 'id')
@@ -161,11 +166,10 @@ export class Transfers {
     checkExpectedVersion(options.expectedVersion)
     await change(this.#parts, `delete of transfer ${id}`, options, () => {
       const transfer = this.require(id, options.expectedVersion)
+      const key = TRANSFERS.keyIn(this.#parts.store, id)
       return {
-        comparisons: [
-          { key: transferKey(id), target: 'mod-revision', operator: '=', operand: transfer.version },
-        ],
-        operations: [putDeletion(this.#parts), ...removeTransfer(transfer)],
+        comparisons: [{ key, target: 'mod-revision', operator: '=', operand: transfer.version }],
+        operations: [putDeletion(this.#parts), ...removeTransfer(transfer, key)],
       }
     })
   }
@@ -195,7 +199,7 @@ export class Transfers {
     await readBarrier(this.#parts.store, options)
     const page = { ...(limit !== undefined && { limit }), ...(after !== undefined && { after }) }
     const { store } = this.#parts
-    if (anchor === undefined) return readPage(store, TRANSFER_PREFIX, page, transferOf)
+    if (anchor === undefined) return readPage(store, TRANSFERS.prefixes, page, transferOf)
     return readPage(store, transfersAtPrefix(anchor), page, ({ key }) => this.find(lastSegment(key)))
   }
 
@@ -206,7 +210,7 @@ export class Transfers {
   }
 
   private find(id: string): Transfer | undefined {
-    const found = this.#parts.store.get(transferKey(id))
+    const found = TRANSFERS.find(this.#parts.store, id)
     return found && transferOf(found)
   }
 

@@ -3,7 +3,7 @@ import { CellKind } from '../../../state/model/cell.js'
 import { lesser } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
-import { targetOfTransit } from '../../../state/table/namespace.js'
+import { type Transit, transitOf } from '../../../state/table/namespace.js'
 import { Candidates } from './candidates.js'
 
 /** Kinds of items looked at in one slice. */
@@ -12,13 +12,11 @@ const LOOKS_PER_SLICE = 256
 export const LOOK_AGAIN_US = 1_000_000
 
 /** Items in transit to which this server has the rights. */
-export interface Arrival {
+export interface Arrival extends Transit {
   /** The transit entry, which is in the shared partition. */
   readonly entry: EntryRow
   readonly item: string
   readonly amount: number
-  readonly world: string
-  readonly storage: string
 }
 
 export interface ArrivalPorts {
@@ -34,6 +32,10 @@ export interface ArrivalPorts {
   readonly deliver: (arrival: Arrival) => void
   /** Grants the rights to the items to another receiver. */
   readonly passOn: (arrival: Arrival, receiver: ReplicaId) => void
+  /** Whether the transfer that sent the items is known to lead to their target no more. */
+  readonly isAbandoned: (arrival: Arrival) => boolean
+  /** Atomically withdraws the items from transit and puts them on their way back to their source. */
+  readonly sendBack: (arrival: Arrival) => void
 }
 
 /**
@@ -42,6 +44,7 @@ export interface ArrivalPorts {
  *
  * Whoever holds the rights to the items is their receiver. Only that server deposits them in the target, or passes
  * the rights on if it does not host the world, so servers never need to agree on a receiver (docs/guide/worlds.md).
+ * For the same reason only that server sends back what an abandoned transfer could not deliver.
  */
 export class Arrivals {
   private readonly candidates: Candidates
@@ -58,7 +61,7 @@ export class Arrivals {
 
   /** Notes a changed entry of the shared partition, and returns whether it holds items in transit. */
   changed(entry: EntryRow): boolean {
-    if (targetOfTransit(this.ports.partition.table.namespaceOf(entry).name) === undefined) return false
+    if (transitOf(this.ports.partition.table.namespaceOf(entry).name) === undefined) return false
     this.candidates.mark(entry)
     this.dueUs = 0
     return true
@@ -79,31 +82,40 @@ export class Arrivals {
   }
 
   private take(entry: EntryRow): void {
-    const { deliver, fits, hosts, partition, passOn, receiver } = this.ports
+    const { isAbandoned, partition, sendBack } = this.ports
     const { own, table } = partition
-    const target = targetOfTransit(table.namespaceOf(entry).name)
+    const transit = transitOf(table.namespaceOf(entry).name)
     const total = table.total(entry)
     // The row may have been reused for another storage.
-    if (target === undefined || total <= 0) return
+    if (transit === undefined || total <= 0) return
     const backed = lesser(total, own.rights(entry))
     const amount = Number(lesser(backed, Number.MAX_SAFE_INTEGER))
     if (backed > amount) this.candidates.mark(entry)
-    const arrival = { ...target, entry, item: table.keyOf(entry), amount }
-    if (amount > 0 && hosts(target.world)) {
-      const fitting = fits(arrival)
+    const arrival = { ...transit, entry, item: table.keyOf(entry), amount }
+    const stuck = amount > 0 ? this.forward(arrival) : 0
+    if (stuck > 0 && isAbandoned(arrival)) sendBack({ ...arrival, amount: stuck })
+    // Without rights it waits too, since they may be with a former replica of this server.
+    if (stuck > 0 || amount <= 0) this.candidates.wait(entry)
+  }
+
+  /** Delivers the items or passes them on, and returns how many can go nowhere. */
+  private forward(arrival: Arrival): number {
+    const { deliver, fits, hosts, passOn, receiver } = this.ports
+    const { amount, isReturning, target } = arrival
+    if (hosts(target.world)) {
+      const fitting = isReturning ? amount : fits(arrival)
       if (fitting > 0) deliver({ ...arrival, amount: fitting })
-      if (fitting < amount) this.candidates.wait(entry)
-      return
+      return amount - fitting
     }
-    const next = amount > 0 ? receiver(target.world) : undefined
-    // Retry later: the rights are elsewhere, perhaps with a former replica of this server, or there is no receiver.
-    if (next === undefined) this.candidates.wait(entry)
-    else passOn(arrival, next)
+    const next = receiver(target.world)
+    if (next === undefined) return amount
+    passOn(arrival, next)
+    return 0
   }
 }
 
 function* entriesInTransit({ table }: Partition): IterableIterator<EntryRow> {
   for (const { entries, kind, name } of table.namespaces.values()) {
-    if (kind === CellKind.counter && targetOfTransit(name) !== undefined) yield* entries.values()
+    if (kind === CellKind.counter && transitOf(name) !== undefined) yield* entries.values()
   }
 }

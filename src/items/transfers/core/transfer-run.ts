@@ -1,6 +1,7 @@
 import type { StoragePlace } from '../../../base/model/storage-place.js'
 import { type BucketRate, TokenBucket } from '../../../base/util/token-bucket.js'
 import { CellKind } from '../../../state/model/cell.js'
+import { addQuantities } from '../../../state/model/quantity.js'
 import { lesser, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
@@ -17,6 +18,8 @@ export interface Route {
   readonly targetWorld?: string | undefined
   /** Items per second, at most. */
   readonly rate: number
+  /** How many of each kind stay in the source. Default 0. */
+  readonly leave?: number | undefined
   /** Whether an item, by its canonical key, is to be moved. */
   matches(item: string): boolean
   /** How many of `most` items the target has space for. Absent: all of them. */
@@ -167,7 +170,7 @@ export class TransferRun {
   /** Moves as many of one kind as there are, as the rights cover, and as the rate allows. Returns how many. */
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
-    const total = partition.table.total(entry)
+    const total = this.surplus(entry)
     // The row may have been garbage-collected and reused for another storage.
     if (partition.table.namespaceOf(entry) !== this.source) return 0
     if (total <= 0 || this.rest.holds(entry, nowUs)) return 0
@@ -184,7 +187,7 @@ export class TransferRun {
       const circles = this.circles(item)
       // Yield to a transfer that leads out of the cycle, which would otherwise lose the rights it borrowed every
       // time.
-      if (circles && [...siblings].some((run) => run.leadsOut(item, nowUs))) {
+      if (circles && [...siblings].some((run) => run.leadsOut(entry, item, nowUs))) {
         this.candidates.wait(entry)
         return 0
       }
@@ -199,6 +202,11 @@ export class TransferRun {
     return amount
   }
 
+  /** How many of a kind the source holds beyond what is to stay there. */
+  private surplus(entry: EntryRow): Quantity {
+    return addQuantities(this.ports.partition.table.total(entry), -(this.route.leave ?? 0))
+  }
+
   private circles(item: string): boolean {
     const { source, sourceWorld, target, targetWorld } = this.route
     return this.ports.leads(
@@ -209,9 +217,9 @@ export class TransferRun {
   }
 
   /** Whether it can move that kind now, to a storage from which it does not come back. */
-  private leadsOut(item: string, nowUs: number): boolean {
+  private leadsOut(entry: EntryRow, item: string, nowUs: number): boolean {
     const canMove = this.route.isOpen?.() !== false && this.budget.available(nowUs) > 0
-    return canMove && this.route.matches(item) && !this.circles(item)
+    return canMove && this.surplus(entry) > 0 && this.route.matches(item) && !this.circles(item)
   }
 
   private move(from: EntryRow, item: string, amount: number, circles: boolean): void {

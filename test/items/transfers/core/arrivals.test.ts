@@ -3,9 +3,10 @@ import t from 'tap'
 import { type Arrival, Arrivals, LOOK_AGAIN_US } from '../../../../src/items/transfers/core/arrivals.js'
 import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
-import { transitTo } from '../../../../src/state/table/namespace.js'
+import { transitName } from '../../../../src/state/table/namespace.js'
 
 const WORLD = 'nether'
+const TRANSIT = transitName({ target: { world: WORLD, storage: 'chest' } })
 const ORE = 'ore:iron'
 
 /** A server with the shared partition. What it puts into the chest is written down. */
@@ -26,11 +27,13 @@ class Server {
       hosts: () => this.hosts,
       receiver: () => this.others[0]?.replica,
       fits: ({ amount }) => amount,
-      deliver: ({ amount, entry, storage }) => {
+      deliver: ({ amount, entry, target: { storage } }) => {
         this.shared.own.withdraw(entry, amount)
         this.delivered += amount
         this.trace.push(`${name} puts ${amount} into ${storage}`)
       },
+      isAbandoned: () => false,
+      sendBack: () => t.fail('nothing is abandoned'),
       passOn: ({ amount, entry }: Arrival, receiver) => {
         this.shared.own.grant(entry, receiver, amount)
         this.trace.push(`${name} refuses ${amount}: ${receiver} is next`)
@@ -44,7 +47,7 @@ class Server {
 
   send(amount: number, receiver: Server): void {
     const { own, table } = this.shared
-    const entry = table.entry(table.namespace(CellKind.counter, transitTo(WORLD, 'chest')), ORE)
+    const entry = table.entry(table.namespace(CellKind.counter, TRANSIT), ORE)
     own.batch([{ entry, deposited: amount, granted: [receiver.replica, amount] }])
   }
 
@@ -60,7 +63,7 @@ class Server {
       const delta: Delta | undefined = from.shared.deltaSince(replica, this.shared.known(replica), 1_000_000)
       if (delta) this.shared.merge(delta)
     }
-    const { entries } = this.shared.table.namespace(CellKind.counter, transitTo(WORLD, 'chest'))
+    const { entries } = this.shared.table.namespace(CellKind.counter, TRANSIT)
     for (const entry of entries.values()) this.arrivals.changed(entry)
   }
 

@@ -1,0 +1,55 @@
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import { inSlices } from '../../base/util/slices.js'
+import { VISIT_US } from '../transfers/core/transfer-run.js'
+
+/** The visit of one container transfer in one round. */
+export interface Visit {
+  /** The items that the transfer has recently taken out of its storage. */
+  readonly recentlyTaken: number
+  run(): void
+}
+
+/**
+ * Visits the transfers of all attached containers, four times a second.
+ *
+ * Outputs that have recently taken least go first, so equal machines share a scarce item evenly. With a timer for each
+ * container, the one that fires first after each deposit would get everything.
+ */
+export class ContainerRounds {
+  /** For each attached container, the function that lists its visits. Detaching removes it. */
+  private readonly members = new Set<() => Visit[]>()
+  private timer: Timer | undefined
+  private isVisiting = false
+
+  constructor(private readonly environment: Pick<Environment, 'clock' | 'scheduler'>) {}
+
+  /** Returns a function that ends the membership. */
+  join(visits: () => Visit[]): () => void {
+    this.members.add(visits)
+    if (!this.timer) this.schedule()
+    return () => {
+      this.members.delete(visits)
+      if (this.members.size > 0) return
+      this.timer?.cancel()
+      this.timer = undefined
+    }
+  }
+
+  private schedule(): void {
+    this.timer = this.environment.scheduler.after(VISIT_US / 1_000, () => {
+      this.schedule()
+      if (!this.isVisiting) void inSlices(this.environment, this.round(), (step) => step())
+    })
+  }
+
+  private *round(): IterableIterator<() => unknown> {
+    this.isVisiting = true
+    try {
+      const visits: Visit[] = []
+      for (const member of this.members) yield () => visits.push(...member())
+      for (const { run } of visits.sort((left, right) => left.recentlyTaken - right.recentlyTaken)) yield run
+    } finally {
+      this.isVisiting = false
+    }
+  }
+}
