@@ -334,7 +334,7 @@ function takenByFormer(): { source: Partition; former: Partition; settlement: Se
   former.writeAs('a@1')
   catchUp(former, source)
   const settlement = new Settlement(former)
-  settlement.withdraw({ ...place, amount: 5, id: 'id-1', mode: 'optimistic', untilMs: 0 }, 0)
+  settlement.withdraw({ ...place, amount: 5, id: 'id-1' }, 0)
   flush(former)
   return { source, former, settlement }
 }

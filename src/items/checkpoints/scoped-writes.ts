@@ -29,15 +29,6 @@ interface Caller {
   readonly scope?: ScopeOption['scope'] | undefined
 }
 
-/** The arguments of `ScopedWrites.alsoWrite`. */
-interface ScopedWithdrawal {
-  readonly entry: EntryRow
-  readonly withdrawn: Quantity
-  readonly caller: Caller | undefined
-  readonly record: AlsoWrite | undefined
-  readonly withdrawalId?: string
-}
-
 /** What a provisional withdrawal remembers of its caller, or undefined if the caller gave no attribution. */
 export function withdrawalCaller({ by, operationId, scope }: Caller = {}): WithdrawalCaller | undefined {
   if (by === undefined && operationId === undefined && scope === undefined) return undefined
@@ -85,32 +76,6 @@ export class ScopedWrites {
       const note = this.note([{ entry, withdrawn }], caller, scopes, withdrawalId)
       return recorded ? { ...recorded, note } : { entry, note }
     }
-  }
-
-  /**
-   * Runs a withdrawal that may wait for rights, passing `withdraw` what `alsoWrite` would return. If the scope has been
-   * closed by the time the rights arrive, the same write puts the items back, because no save could contain them.
-   * @throws ScopeClosedError and the other errors of `CheckpointLog.admit`. Nothing was taken.
-   */
-  async borrowing<Made>(
-    { caller, entry, record, withdrawalId, withdrawn }: ScopedWithdrawal,
-    withdraw: (alsoWrite: AlsoWrite | undefined) => Promise<Made>,
-  ): Promise<Made> {
-    const alsoWrite = this.alsoWrite(entry, withdrawn, caller, record, withdrawalId)
-    const scope = caller?.scope
-    if (scope === undefined) return withdraw(alsoWrite)
-    let refusal: unknown
-    const made = await withdraw(() => {
-      try {
-        this.log.admit(scope)
-      } catch (error) {
-        refusal = error
-        return { entry, deposited: withdrawn }
-      }
-      return alsoWrite!()
-    })
-    if (refusal !== undefined) throw refusal
-    return made
   }
 
   /** `withdrawalId` is given for a withdrawal that may be provisional. */

@@ -65,7 +65,12 @@ export class Batches implements TransactionPorts {
   }
 
   lacks(entry: EntryRow, amount: Quantity): void {
-    this.parts.withdrawals.polled(entry, { amount, acceptsFewer: true, keepsWhenMet: true })
+    this.parts.withdrawals.polled(entry, {
+      amount,
+      acceptsFewer: true,
+      keepsWhenMet: true,
+      isTentative: true,
+    })
   }
 
   isRepeat({ operationId }: OperationOptions): boolean {
@@ -78,9 +83,12 @@ export class Batches implements TransactionPorts {
 
   /** Claims all items of a refused batch, so that those which are here stay until the others have arrived. */
   private fetchRights(writes: readonly BatchWrite[]): void {
+    const { withdrawals } = this.parts
     const items = rightsNeeded(this.place, writes)
+    // A batch that lacks one ingredient for good has no use for the others.
+    if (items.some(({ amount, entry }) => withdrawals.withinReach(entry) < amount)) return
     for (const { amount, entry } of items)
-      this.parts.withdrawals.polled(entry, { amount, acceptsFewer: false, keepsWhenMet: items.length === 1 })
+      withdrawals.polled(entry, { amount, acceptsFewer: false, keepsWhenMet: items.length === 1 })
   }
 
   private callOf(writes: readonly BatchWrite[], { operationId }: OperationOptions): NamedCall | undefined {

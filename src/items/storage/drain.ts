@@ -12,6 +12,7 @@ import type { ItemView } from './item-view.js'
 import { Receipt } from './receipt.js'
 import type { ItemQuantity } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
+import { whenDurable } from './when-durable.js'
 
 /** Options of `Storage.drain()`. A drain is many operations, so it takes no operation id; give it a `scope` instead. */
 export type DrainOptions = Omit<BorrowOptions, 'operationId'>
@@ -34,7 +35,10 @@ export interface DrainResult {
   readonly remaining: readonly ItemQuantity[]
   /** The receipt of the last withdrawal. Once that is durable, all of them are. */
   readonly receipt: Receipt
-  /** Why the drain ended early, or undefined when it went through all items. */
+  /**
+   * Why the drain ended early, or undefined when it went through all items. With durability 'sync', an
+   * OutcomeUnknownError says that the journal may lack some of `removed`.
+   */
   readonly interruptedBy: Error | undefined
 }
 
@@ -42,11 +46,12 @@ export interface DrainResult {
 const KINDS_PER_ROUND = 256
 
 export async function drain(
-  { host, id, partition, withdrawals }: StorageParts,
+  parts: StorageParts,
   view: ItemView,
   options: DrainOptions,
   takeHeld: (key: string, most: Quantity, options: OperationOptions) => Receipt,
 ): Promise<DrainResult> {
+  const { host, id, partition, withdrawals } = parts
   requireKnownOptions('drain', options, { by: true, scope: true, timeoutMs: true, signal: true })
   const { limit, operation } = checkBorrowOptions('drain', options)
   host.requireWritable()
@@ -85,5 +90,9 @@ export async function drain(
     if (removed.length === 0) throw error
     interruptedBy = error as Error
   }
+  // An interrupted drain has removed items too, and its caller must learn of them even if the journal fails.
+  await whenDurable(parts, receipt).catch((error: Error) => {
+    interruptedBy = error
+  })
   return { removed, remaining: [...view.items({})], receipt, interruptedBy }
 }

@@ -1,5 +1,5 @@
 import { checkAmount } from '../../base/model/checks.js'
-import { ConflictError, InsufficientQuantityError, OutcomeUnknownError } from '../../base/model/errors.js'
+import { ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import type { Limit } from '../../base/util/deadline.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
@@ -41,6 +41,7 @@ import type { StorageTotals } from './room.js'
 import type { ItemQuantity, QuantityChange, StorageHost } from './storage-host.js'
 import type { PartitionParts, StorageParts } from './storage-parts.js'
 import { readOnce } from './stored-key.js'
+import { whenDurable } from './when-durable.js'
 
 /** A named collection of items. All servers that host its partition share it. */
 export class Storage {
@@ -200,8 +201,7 @@ export class Storage {
     const withdrawal =
       this.#named.withdrawal(call, amount) ??
       (await this.#withdrawals.acquisitions.acquire(wanted, limit, takeNow))
-    if (this.#shared.awaitsDisk) await whenDurable(withdrawal)
-    return withdrawal
+    return whenDurable(this.#shared, withdrawal)
   }
 
   /** Takes up to `most` within the rights that are here now. */
@@ -211,9 +211,19 @@ export class Storage {
     const quantity = entry === undefined ? 0 : narrowQuantity(lesser(most, this.#withdrawals.takeable(entry)))
     if (entry === undefined || quantity === 0) return Withdrawal.ofNothing(this.#host)
     const record = call && (() => this.#named.record(call, '', quantity))
-    const alsoWrite = this.#scoped.alsoWrite(entry, quantity, options, record)
-    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite)) return Withdrawal.ofNothing(this.#host)
-    return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, options)
+    return this.#withdrawHeld(entry, quantity, options, record) ?? Withdrawal.ofNothing(this.#host)
+  }
+
+  /** The write of every backed withdrawal. It takes nothing unless the rights to all of `quantity` are here. */
+  #withdrawHeld(
+    entry: EntryRow,
+    quantity: number | bigint,
+    who: Attribution | undefined,
+    record: AlsoWrite | undefined,
+  ): Withdrawal | undefined {
+    const alsoWrite = this.#scoped.alsoWrite(entry, quantity, who, record)
+    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite)) return undefined
+    return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, who)
   }
 
   /**
@@ -230,7 +240,8 @@ export class Storage {
   /**
    * Empties the storage by backed withdrawals, and returns what it removed and what stayed behind because its rights
    * were out of reach. Once it has removed anything it no longer throws: an abort or a stopping node ends it with a
-   * partial result, so the caller always learns what it holds. The storage's definition stays.
+   * partial result, so the caller always learns what it holds. With durability 'sync' it waits for the journal. The
+   * storage's definition stays.
    * @throws what `take` throws, before anything was removed
    */
   drain(options: DrainOptions = {}): Promise<DrainResult> {
@@ -305,11 +316,8 @@ export class Storage {
     if (known) return known
     const entry = this.#lookup.find(item)
     if (entry === undefined) return undefined
-    const record = call && (() => this.#named.record(call))
-    const alsoWrite = this.#scoped.alsoWrite(entry, quantity, options, record)
-    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite))
-      return isPoll ? this.#refusePoll(entry, quantity) : undefined
-    return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, options)
+    const taken = this.#withdrawHeld(entry, quantity, options, call && (() => this.#named.record(call)))
+    return taken ?? (isPoll ? this.#refusePoll(entry, quantity) : undefined)
   }
 
   #refusePoll(entry: EntryRow, amount: number | bigint): undefined {
@@ -354,7 +362,7 @@ export class Storage {
         this.#shared.recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
       throw error
     }
-    if (this.#shared.awaitsDisk) await whenDurable(withdrawal)
+    await whenDurable(this.#shared, withdrawal)
     if (level === undefined) return withdrawal
     if (level === 'STRONG' && withdrawal.kind === 'provisional')
       throw new ConflictError(`operation ${options.operationId} was made before, and is not backed`)
@@ -378,32 +386,33 @@ export class Storage {
     if (known) return known
     if (mode === 'optimistic') return this.#withdrawAtOnce(key, quantity, call, options)
     const entry = this.#knownEntry(key, quantity)
-    const id = this.#host.withdrawalId()
-    const record = call && (() => this.#named.record(call, id))
+    // What no wait can mend is refused at once: a closed scope, or too few items.
+    if (options.scope !== undefined) this.#shared.checkpoints.admit(options.scope)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
-    // Another server's attempt may arrive while this one waits for rights, often along with them. The write that takes
-    // the items then puts them back.
-    let isRetry = false
-    const unlessRetry = (alsoWrite: AlsoWrite | undefined): AlsoWrite | undefined =>
-      call && alsoWrite
-        ? () => {
-            isRetry = this.#named.isUsed(call)
-            return isRetry ? { entry, deposited: quantity } : alsoWrite()
-          }
-        : alsoWrite
-    const made = await this.#named.alone(call, () =>
-      this.#scoped.borrowing(
-        { entry, withdrawn: quantity, caller: options, record, withdrawalId: id },
-        (alsoWrite) =>
-          this.#withdrawals.withdrawBacked(place, quantity, id, {
-            timeoutMs,
-            signal,
-            alsoWrite: unlessRetry(alsoWrite),
-          }),
+    this.#withdrawals.dryRun(place, quantity, 'optimistic')
+    const wanted = { items: [{ entry, amount: quantity }], acceptsFewer: false, waitsForUnreachable: true }
+    const taken = await this.#named.alone(call, () =>
+      this.#withdrawals.acquisitions.acquire(wanted, { timeoutMs, signal }, () =>
+        // Another server's attempt may arrive while this one waits for rights, often along with them.
+        call && this.#named.isUsed(call) ? undefined : this.#withdrawBacked(key, quantity, call, options),
       ),
     )
-    if (isRetry) return this.#withdrawInMode(key, quantity, options)
-    return this.#withdrawn(entry, quantity, made.group, made, options)
+    return taken ?? this.#withdrawInMode(key, quantity, options)
+  }
+
+  /** @throws InsufficientRightsError, after starting to fetch the rights for a retry */
+  #withdrawBacked(
+    key: string,
+    quantity: number | bigint,
+    call: NamedCall | undefined,
+    who: Attribution,
+  ): Withdrawal {
+    this.#host.requireWritable()
+    const entry = this.#knownEntry(key, quantity)
+    const taken = this.#withdrawHeld(entry, quantity, who, call && (() => this.#named.record(call)))
+    if (taken) return taken
+    this.#refusePoll(entry, quantity)
+    throw this.#withdrawals.notBacked(entry, quantity)
   }
 
   /**
@@ -443,9 +452,7 @@ export class Storage {
    * @throws OutcomeUnknownError with durability 'sync': repeat the call with the same `operationId`.
    */
   async borrowingBatch(writes: readonly BatchWrite[], options: BorrowOptions = {}): Promise<Receipt> {
-    const receipt = await this.#batches.borrowAndWrite(writes, options)
-    if (this.#shared.awaitsDisk) await whenDurable(receipt)
-    return receipt
+    return whenDurable(this.#shared, await this.#batches.borrowAndWrite(writes, options))
   }
 
   /**
@@ -641,15 +648,5 @@ export class Storage {
 
   #operation(type: Operation['type'], item: string, amount: number | bigint): Operation {
     return { type, storage: this.id, world: this.world, item, amount }
-  }
-}
-
-/** Waits for a withdrawal to reach the journal, as durability 'sync' requires. @throws OutcomeUnknownError */
-async function whenDurable(receipt: Receipt): Promise<void> {
-  try {
-    await receipt.durable
-  } catch (error) {
-    const detail = `taken, but not on disk yet (${(error as Error).message}); repeat it only with its operationId`
-    throw new OutcomeUnknownError(detail, { cause: error })
   }
 }

@@ -3,7 +3,7 @@ import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit, type Limit } from '../../base/util/deadline.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
-import { MAX_CLAIMS, POLLERS } from './core/claims.js'
+import { MAX_CLAIMS } from './core/claims.js'
 import type { Settlement } from './core/settlement.js'
 
 /** The rights that one asynchronous call wants before it writes. */
@@ -32,7 +32,7 @@ export interface AcquisitionPorts {
 /** The asynchronous calls of one partition that wait until this server holds the rights they need. */
 export class Acquisitions {
   private readonly waiting = new Map<number, Acquisition>()
-  private lastOwner = POLLERS
+  private lastOwner = 0
 
   constructor(private readonly ports: AcquisitionPorts) {}
 

@@ -15,19 +15,20 @@ import { narrowQuantity } from '../../state/model/quantity.js'
 import { type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
 
 /**
- * [type, partition, asker, [[storage, item, target, is urgent, known, is claim], …], donor]. Only claims carry the last
- * field. A version that does not know it treats a claim as a debt, which is safe because any grant is.
+ * [type, partition, asker, [[storage, item, target, is urgent, known, is claim, is awaited], …], donor]. Only claims
+ * carry the last two fields. A version that does not know one of them gives the request another rank, which is safe
+ * because any grant is.
  */
 export function asksToTuple(
   { partition, from, to }: { readonly partition: string; readonly from: ReplicaId; readonly to: ReplicaId },
   asks: readonly BorrowAsk[],
 ): WireTuple {
-  const list = asks.map(({ storage, item, target, purpose, known }) => [
+  const list = asks.map(({ storage, item, target, purpose, known, isAwaited }) => [
     storage,
     item,
     bigintToWire(BigInt(target)),
     purpose !== 'reserve',
-    ...(known === undefined ? [] : [known, ...claimField(purpose)]),
+    ...(known === undefined ? [] : [known, ...claimField(purpose), ...(isAwaited ? [true] : [])]),
   ])
   return [MessageType.borrow, partition, from, list, to]
 }
@@ -47,6 +48,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
     target: quantityOf(fields),
     purpose: purposeOf(fields),
     ...(fields.length > 4 && { known: expectUint(fields[4], 'borrow.known') }),
+    ...(fields.length > 6 && { isAwaited: expectBoolean(fields[6], 'borrow.is_awaited') }),
   }))
 }
 

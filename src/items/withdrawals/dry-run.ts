@@ -1,11 +1,11 @@
 import { InsufficientQuantityError, InsufficientRightsError } from '../../base/model/errors.js'
 import { CellKind } from '../../state/model/cell.js'
 import { addQuantities } from '../../state/model/quantity.js'
-import type { Quantity } from '../../state/model/rights.js'
+import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { ItemPlace, Shortage } from './core/effects.js'
-import type { Settlement, WithdrawRequest } from './core/settlement.js'
+import type { ItemPlace } from './core/effects.js'
+import type { Settlement } from './core/settlement.js'
 import { lockedRightsRemedy } from './locked-rights.js'
 import { rightsHolders } from './rights-holders.js'
 
@@ -18,7 +18,7 @@ export function dryRun(
   settlement: Settlement,
   { storage, item }: ItemPlace,
   amount: Quantity,
-  mode: WithdrawRequest['mode'],
+  mode: 'optimistic' | 'backed',
 ): 'backed' | 'provisional' {
   const namespace = partition.table.findNamespace(CellKind.counter, storage)
   const entry = namespace && settlement.entries.find(namespace, item)
@@ -27,12 +27,11 @@ export function dryRun(
   if (settlement.spendable(entry) >= amount) return 'backed'
   if (settlement.attainable(entry) < amount) throw tooFew(partition, settlement, entry, item, amount)
   if (mode === 'optimistic') return 'provisional'
-  const shortage = settlement.shortage(entry)
   let withinReach = settlement.spendable(entry)
-  for (const [replica, held] of shortage.rights)
+  for (const [replica, held] of settlement.entries.rightsOf(entry))
     if (held > 0 && settlement.reachable.has(replica)) withinReach = addQuantities(withinReach, held)
   if (withinReach >= amount) return 'backed'
-  throw notBacked(partition, item, amount, shortage)
+  throw notBacked(partition, settlement, entry, item, amount)
 }
 
 export function tooFew(
@@ -42,29 +41,31 @@ export function tooFew(
   item: string,
   amount: Quantity,
 ): InsufficientQuantityError {
-  const { quantity, rights } = settlement.shortage(entry)
+  const { entries } = settlement
   const attainable = BigInt(settlement.attainable(entry))
   return new InsufficientQuantityError({
     item,
     requested: BigInt(amount),
-    visible: BigInt(quantity),
+    visible: BigInt(notNegative(entries.total(entry))),
     attainable,
-    remedy: lockedRightsRemedy(partition, rights),
+    remedy: lockedRightsRemedy(partition, entries.rightsOf(entry)),
   })
 }
 
 export function notBacked(
   partition: Partition,
+  { entries }: Settlement,
+  entry: EntryRow,
   item: string,
   amount: Quantity,
-  { quantity, ownRights, rights }: Shortage,
 ): InsufficientRightsError {
+  const rights = entries.rightsOf(entry)
   const holders = rightsHolders(rights, partition.ownReplica.replica)
   return new InsufficientRightsError({
     item,
     requested: BigInt(amount),
-    visible: BigInt(quantity),
-    ownRights: BigInt(ownRights),
+    visible: BigInt(notNegative(entries.total(entry))),
+    ownRights: BigInt(partition.own.rights(entry)),
     holders,
     remedy: lockedRightsRemedy(partition, rights),
   })

@@ -1,6 +1,6 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { AbortedError, ConflictError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { ConflictError, type InsufficientRightsError, NotRunningError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
@@ -24,11 +24,11 @@ import {
   asksFromTuple,
   asksToTuple,
 } from './borrow-messages.js'
-import { type Claim, POLLS_AHEAD } from './core/claims.js'
+import { POLLS_AHEAD, type Poll } from './core/claims.js'
 import { type Effect, type ItemPlace, URGENT_EFFECTS } from './core/effects.js'
 import type { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
-import { Settlement, type WithdrawRequest } from './core/settlement.js'
+import { Settlement } from './core/settlement.js'
 import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
@@ -47,7 +47,7 @@ export interface MadeWithdrawal {
   readonly settled: Milestone<Settled>
 }
 
-/** The interval at which timeouts, retries and reserves are checked. */
+/** The interval at which claims, retries and reserves are checked. */
 const TICK_MS = 100
 /** Items settled in one turn of the event loop. */
 const ITEMS_PER_TURN = 64
@@ -56,7 +56,6 @@ const ITEMS_PER_TURN = 64
 export class WithdrawalDriver {
   private settlement: Settlement
   private readonly milestones = new Map<string, Milestone<Settled>>()
-  private readonly waiters = new BackedWaiters()
   readonly acquisitions: Acquisitions
   private timer: Timer | undefined
   private running = false
@@ -87,21 +86,20 @@ export class WithdrawalDriver {
   }
 
   /**
-   * Suspends settlement while this server gives its rights away, and rejects the withdrawals that wait for rights.
+   * Suspends settlement while this server gives its rights away, and rejects the calls that wait for rights.
    * Earlier decisions are still reported, and outstanding requests for rights stay valid.
    */
   pause(): void {
     this.paused = true
     this.timer?.cancel()
-    this.settlement.waiting.cancel()
-    this.rejectWaiting(new NotRunningError('this server is giving up its rights'))
+    this.acquisitions.rejectAll(new NotRunningError('this server is giving up its rights'))
   }
 
   stop(): void {
     this.stopped = true
     this.timer?.cancel()
     const error = new NotRunningError('the node stopped')
-    this.rejectWaiting(error)
+    this.acquisitions.rejectAll(error)
     for (const milestone of this.milestones.values()) milestone.fail(error, true)
   }
 
@@ -111,7 +109,7 @@ export class WithdrawalDriver {
     this.carryOut()
     this.settlement = this.settle()
     this.settlement.setReachable(this.reachable)
-    this.rejectWaiting(new NotRunningError('this server took a new incarnation'))
+    this.acquisitions.rejectAll(new NotRunningError('this server took a new incarnation'))
     // From now on this incarnation reports how former withdrawals end.
     this.runSoon()
   }
@@ -133,8 +131,13 @@ export class WithdrawalDriver {
   }
 
   /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
-  polled(entry: EntryRow, wanted: Omit<Claim, 'untilMs'>): void {
+  polled(entry: EntryRow, wanted: Poll): void {
     if (this.settlement.poll(entry, wanted, POLLS_AHEAD, this.nowMs())) this.runSoon()
+  }
+
+  /** How many items this server could take after borrowing from every server that it can reach. */
+  withinReach(entry: EntryRow): Quantity {
+    return this.settlement.withinReach(entry)
   }
 
   /** Fetches the rights to at most `amount` items ahead of a withdrawal. */
@@ -147,7 +150,7 @@ export class WithdrawalDriver {
     return notNegative(lesser(this.spendable(entry), this.entries.total(entry)))
   }
 
-  /** Returns the local rights that no waiting withdrawal needs. */
+  /** Returns the local rights that no waiting call has claimed. */
   available(entry: EntryRow): Quantity {
     return this.settlement.available(entry)
   }
@@ -187,43 +190,28 @@ export class WithdrawalDriver {
     alsoWrite?: AlsoWrite,
     caller?: WithdrawalCaller,
   ): MadeWithdrawal {
-    const request = { ...place, amount, id, mode: 'optimistic', untilMs: 0, caller } as const
-    const made = this.begin({ ...request, ...(alsoWrite && { alsoWrite }) })
-    if (made === 'waiting') throw new OverloadedError('an optimistic withdrawal never waits')
+    const { environment, groupOf, partition } = this.options
+    const { settlement } = this
+    const madeAtMs = Math.floor(environment.clock.wallMs())
+    const { type } = settlement.withdraw({ ...place, amount, id, caller, alsoWrite, madeAtMs }, this.nowMs())
+    if (type === 'insufficient-quantity')
+      throw tooFew(partition, settlement, settlement.index.itemEntry(place), place.item, amount)
+    const settled = type === 'backed' ? reached('confirmed') : new Milestone<Settled>()
+    const made = { id, kind: type, settled, group: groupOf(partition) }
+    if (type === 'backed') return made
+    this.milestones.set(id, settled)
+    this.carryOut()
     return made
   }
 
-  /** Rejects with InsufficientQuantityError, InsufficientRightsError, OverloadedError, AbortedError. */
-  withdrawBacked(
-    place: ItemPlace,
-    amount: Quantity,
-    id: string,
-    options: BackedOptions,
-  ): Promise<MadeWithdrawal> {
-    if (options.signal?.aborted)
-      return Promise.reject(new AbortedError('withdrawal aborted; nothing was taken'))
-    const untilMs = this.nowMs() + options.timeoutMs
-    return new Promise((resolve, reject) => {
-      this.waiters.add(id, { resolve, reject, place, amount })
-      try {
-        const { alsoWrite } = options
-        const made = this.begin({
-          ...place,
-          amount,
-          id,
-          mode: 'backed',
-          untilMs,
-          ...(alsoWrite && { alsoWrite }),
-        })
-        if (made !== 'waiting') this.waiters.settle(id, (waiter) => waiter.resolve(made))
-      } catch (error) {
-        this.waiters.settle(id, (waiter) => waiter.reject(error as Error))
-      }
-    })
+  /** Explains why a backed withdrawal did not get its rights. */
+  notBacked(entry: EntryRow, amount: Quantity): InsufficientRightsError {
+    const { partition } = this.options
+    return notBacked(partition, this.settlement, entry, partition.table.keyOf(entry), amount)
   }
 
   /** Predicts a withdrawal's kind without making it. @throws InsufficientQuantityError, InsufficientRightsError */
-  dryRun(place: ItemPlace, amount: Quantity, mode: WithdrawRequest['mode']): MadeWithdrawal['kind'] {
+  dryRun(place: ItemPlace, amount: Quantity, mode: 'optimistic' | 'backed'): MadeWithdrawal['kind'] {
     return dryRun(this.options.partition, this.settlement, place, amount, mode)
   }
 
@@ -290,50 +278,10 @@ export class WithdrawalDriver {
     return outcome === 'decided'
   }
 
-  private rejectWaiting(error: Error): void {
-    this.waiters.rejectAll(error)
-    this.acquisitions.rejectAll(error)
-  }
-
   private settle(): Settlement {
     const { conditions, entries, environment, partition, resolver } = this.options
     const reports = environment.probe && reportSettlement(environment.probe, partition)
     return new Settlement(partition, resolver, conditions, reports, entries)
-  }
-
-  private begin(request: WithdrawRequest): MadeWithdrawal | 'waiting' {
-    const madeAtMs = Math.floor(this.options.environment.clock.wallMs())
-    const outcome = this.settlement.withdraw({ ...request, madeAtMs }, this.nowMs())
-    const { amount, id, item } = request
-    switch (outcome.type) {
-      case 'insufficient-quantity':
-        throw tooFew(
-          this.options.partition,
-          this.settlement,
-          this.settlement.index.itemEntry(request),
-          item,
-          amount,
-        )
-      case 'overloaded':
-        throw new OverloadedError('too many withdrawals wait for rights')
-      case 'waiting':
-        this.carryOut()
-        return 'waiting'
-      case 'backed':
-        return this.made(id, 'backed')
-      case 'provisional': {
-        const made = this.made(id, 'provisional')
-        this.carryOut()
-        return made
-      }
-    }
-  }
-
-  private made(id: string, kind: MadeWithdrawal['kind']): MadeWithdrawal {
-    const settled = new Milestone<Settled>()
-    if (kind === 'backed') settled.reach('confirmed')
-    else this.milestones.set(id, settled)
-    return { id, kind, settled, group: this.options.groupOf(this.options.partition) }
   }
 
   /** Performs the core's effects. All but the urgent ones wait until the preceding local writes are durable. */
@@ -374,14 +322,6 @@ export class WithdrawalDriver {
         options.send(
           effect.to,
           encodeMessage(answersToTuple(options.partition.name, this.self, effect.answers)),
-        )
-        return
-      case 'withdrawn':
-        this.waiters.settle(effect.id, ({ resolve }) => resolve(this.made(effect.id, 'backed')))
-        return
-      case 'refused':
-        this.waiters.settle(effect.id, ({ amount, place, reject }) =>
-          reject(notBacked(options.partition, place.item, amount, effect.shortage)),
         )
         return
       case 'claimed':
@@ -465,39 +405,4 @@ export interface WithdrawalDriverOptions {
   readonly acknowledgementNote?: (withdrawal: ProvisionalWithdrawal) => JournalNote | undefined
   readonly onParked: (withdrawal: ProvisionalWithdrawal) => void
   readonly onSettled: (withdrawal: ProvisionalWithdrawal) => void
-}
-
-export interface BackedOptions {
-  readonly timeoutMs: number
-  readonly signal: AbortSignal | undefined
-  readonly alsoWrite: AlsoWrite | undefined
-}
-
-interface Waiter {
-  readonly resolve: (made: MadeWithdrawal) => void
-  readonly reject: (error: Error) => void
-  readonly place: ItemPlace
-  readonly amount: Quantity
-}
-
-/** The callers of backed withdrawals that wait for rights, by the id of the withdrawal. */
-export class BackedWaiters {
-  private readonly waiters = new Map<string, Waiter>()
-
-  add(id: string, waiter: Waiter): void {
-    this.waiters.set(id, waiter)
-  }
-
-  /** Ends the wait, if there is one. */
-  settle(id: string, settle: (waiter: Waiter) => void): void {
-    const waiter = this.waiters.get(id)
-    if (!waiter) return
-    this.waiters.delete(id)
-    settle(waiter)
-  }
-
-  rejectAll(error: Error): void {
-    for (const { reject } of this.waiters.values()) reject(error)
-    this.waiters.clear()
-  }
 }

@@ -217,6 +217,11 @@ export class GossipDriver {
     return this.router.linkTo(server)
   }
 
+  /** Whether a world's deltas may have a path to `server`, given the servers that host it. */
+  hasPathOfHosts(server: string, isHost: (server: string) => boolean): boolean {
+    return this.router.hasPathOfHosts(server, isHost)
+  }
+
   /** Takes the place that the overlay has chosen, and tells the peers for which something changes. */
   setPlace(place: Place): void {
     const before = this.place

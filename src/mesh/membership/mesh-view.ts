@@ -67,7 +67,8 @@ export class MeshView {
     return this.holders(partition).filter((server) => server === this.self || !this.isObserver(server))
   }
 
-  private isKnown(server: string, partition: string): boolean {
+  /** Whether `knownServers` lists the server for this partition. */
+  isKnown(server: string, partition: string): boolean {
     return (
       this.directory.isMember(server) && !this.isKnownNotToHost(server, partition) && !this.isObserver(server)
     )

@@ -1,3 +1,5 @@
+import { serverOfReplica } from '../../base/model/identity.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeParts } from './node-parts.js'
@@ -24,6 +26,13 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
         const { name, ownReplica } = partition
         const holds = (server: string) => acknowledgements.get(server, name, ownReplica.replica) >= number
         return view.knownServers(name).every((server) => server === config.serverId || holds(server))
+      },
+      exchangesDeltasWith: (replica) => {
+        if (partition.name === SHARED_PARTITION) return true
+        const server = serverOfReplica(replica)
+        const isHost = (other: string) => view.isKnown(other, partition.name)
+        // A former host that still holds rights must be asked, because that makes it fetch the world again.
+        return !isHost(server) || parts.gossip.hasPathOfHosts(server, isHost)
       },
     }),
     names: parts.names,

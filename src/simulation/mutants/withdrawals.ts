@@ -1,10 +1,10 @@
 import { Committer } from '../../durable/commit/committer.js'
 import { IdempotencyStore } from '../../items/storage/idempotency-store.js'
 import { IdempotentCalls } from '../../items/storage/idempotent-calls.js'
+import { Acquisitions } from '../../items/withdrawals/acquisitions.js'
 import { Borrowing } from '../../items/withdrawals/core/borrowing.js'
 import { Debts } from '../../items/withdrawals/core/debts.js'
 import type { ItemPlace } from '../../items/withdrawals/core/effects.js'
-import { ItemState } from '../../items/withdrawals/core/item-state.js'
 import { ProvisionalIndex } from '../../items/withdrawals/core/provisional-index.js'
 import { lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
 import { Settlement } from '../../items/withdrawals/core/settlement.js'
@@ -127,17 +127,17 @@ const rightsMutants: readonly Mutant[] = [
     })
   }),
   mutant(
-    'a-waiting-withdrawal-is-forgotten-with-its-item',
-    'N1',
+    'a-waiting-call-never-times-out',
+    'O1',
     60,
     (run) => {
-      run.override(ItemState.prototype, 'isIdle', (original) => {
-        return function (this: ItemState, nowMs) {
-          return this.waiting.length > 0 || original.call(this, nowMs)
+      run.override(Acquisitions.prototype, 'acquire', (original) => {
+        return function (this: Acquisitions, wanted, limit, write) {
+          return original.call(this, wanted, { ...limit, timeoutMs: 2 ** 30 }, write) as never
         }
       })
     },
-    ['O1'],
+    ['N1'],
   ),
 ]
 

@@ -25,7 +25,7 @@ interface OpenAsk {
   readonly untilMs: number
 }
 
-/** Tracks the outstanding requests for rights to one item for one purpose (debt or reserve). */
+/** Tracks the outstanding requests for rights to one item for one purpose. */
 export class Borrowing {
   private readonly asked = new Map<ReplicaId, OpenAsk>()
   private readonly pausedUntilMs = new Map<ReplicaId, number>()
@@ -42,7 +42,7 @@ export class Borrowing {
   }
 
   /** Asks the richest reachable holders for `need`, minus what outstanding requests may still deliver. */
-  ask(need: Quantity, reachable: Reachable, nowMs: number, effects: EffectQueue): void {
+  ask(need: Quantity, reachable: Reachable, nowMs: number, effects: EffectQueue, isAwaited = false): void {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
     for (const [donor, held] of this.donors(reachable, nowMs)) {
@@ -51,7 +51,13 @@ export class Borrowing {
       const before = this.grantedBy(donor, known)
       const target = addQuantities(before, amount)
       this.asked.set(donor, { target, before, known, untilMs: nowMs + BORROW_TIMEOUT_MS })
-      effects.ask(donor, { ...this.place, target, purpose: this.purpose, known })
+      effects.ask(donor, {
+        ...this.place,
+        target,
+        purpose: this.purpose,
+        known,
+        ...(isAwaited && { isAwaited }),
+      })
       missing = subtractQuantities(missing, amount)
       // A reserve is only an optimisation, so one donor at a time is enough.
       if (missing <= 0 || this.purpose === 'reserve') return

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { addQuantities } from '../../../state/model/quantity.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Reachable } from './settlement-conditions.js'
@@ -8,98 +8,139 @@ import type { Reachable } from './settlement-conditions.js'
 export const POLL_CLAIM_MS = 1_000
 /** A refused poll also asks for a reserve of this many polls, a second of game ticks, so that the next ones succeed. */
 export const POLLS_AHEAD = 20
-/** Claims per partition. Beyond it, refused polls attract no rights and asynchronous calls are refused. */
-export const MAX_CLAIMS = 10_000
-/** The owner of the claim that stands for all of an item's pollers. Other owners are positive numbers. */
-export const POLLERS = 0
+/** Claims of waiting calls per partition, one for each item of a call. Beyond it, calls that would wait are refused. */
+export const MAX_CLAIMS = 20_000
+/** Items per partition that pollers may claim. Beyond it, refused polls attract rights only as a reserve. */
+export const MAX_POLL_CLAIMS = 10_000
 
 /** A caller's wish to hold the rights to some items. */
 export interface Claim {
   readonly amount: Quantity
   /** The caller can use fewer than `amount`. Otherwise the claim attracts rights only while all of them are in reach. */
   readonly acceptsFewer: boolean
+}
+
+/** The claim of a synchronous call that was refused, and whose caller is expected to ask again. */
+export interface Poll extends Claim {
   /**
-   * Once met, the claim is kept against every other server's claim. A caller that needs several items must not set
+   * Once met, the claim is kept against every other server's pollers. A caller that needs several items must not set
    * this, because two such callers could each hold what the other one lacks.
    */
   readonly keepsWhenMet?: boolean
-  /** When the claim lapses by itself. Absent: its owner releases it. */
-  readonly untilMs?: number
+  /** The caller only asked how much it could take, so it may leave the rights unused, as a full hopper does. */
+  readonly isTentative?: boolean
+}
+
+/** The one claim that stands for all pollers of an item. */
+export interface PollClaim extends Poll {
+  readonly untilMs: number
+  /** The rights have been here, so the pollers have had their chance to spend them. */
+  wasMet: boolean
 }
 
 /**
- * The rights that callers on this server want but have not spent yet. Unlike a waiting withdrawal, a claim writes
- * nothing when it is met: its owner polls again, or is woken and writes. That is what lets one caller collect the
- * rights to several items before it commits to any of them.
+ * The rights that callers on this server want but have not spent yet. A claim writes nothing when it is met: its owner
+ * polls again, or is woken and writes. That is what lets one caller collect the rights to several items before it
+ * commits to any of them.
+ *
+ * Methods that take several entries take those of one item, which has more than one while it is being renamed.
  */
 export class Claims {
-  private readonly byItem = new Map<EntryRow, Map<number, Claim>>()
-  private count = 0
+  /** The claims of waiting calls by item and owner, oldest first. Their owners release them. */
+  private readonly calls = new Map<EntryRow, Map<number, Claim>>()
+  private callCount = 0
+  /** The pollers' claims, which are spent or expire. */
+  private readonly polls = new Map<EntryRow, PollClaim>()
 
-  /** Whether `more` further claims stay within `MAX_CLAIMS`. */
+  /** Whether `more` further claims of waiting calls stay within `MAX_CLAIMS`. */
   hasRoom(more: number): boolean {
-    return this.count + more <= MAX_CLAIMS
+    return this.callCount + more <= MAX_CLAIMS
   }
 
   get isEmpty(): boolean {
-    return this.count === 0
+    return this.callCount === 0 && this.polls.size === 0
   }
 
   has(entry: EntryRow): boolean {
-    return this.byItem.has(entry)
+    return this.calls.has(entry) || this.polls.has(entry)
   }
 
-  get(entry: EntryRow, owner: number): Claim | undefined {
-    return this.byItem.get(entry)?.get(owner)
+  /** The entries that have a claim. */
+  entries(): EntryRow[] {
+    return [...this.calls.keys(), ...this.polls.keys()]
   }
 
-  /** The owners and claims of one item, which has several entries while it is being renamed. */
-  *of(entries: readonly EntryRow[]): Iterable<readonly [owner: number, claim: Claim]> {
-    for (const entry of entries) yield* this.byItem.get(entry) ?? []
+  owners(entries: readonly EntryRow[]): number[] {
+    return entries.flatMap((entry) => [...(this.calls.get(entry)?.keys() ?? [])])
   }
 
-  set(entry: EntryRow, owner: number, claim: Claim): void {
-    const claims = this.byItem.get(entry) ?? new Map<number, Claim>()
-    if (!claims.has(owner)) this.count += 1
-    this.byItem.set(entry, claims.set(owner, claim))
+  add(entry: EntryRow, owner: number, claim: Claim): void {
+    const claims = this.calls.get(entry) ?? new Map<number, Claim>()
+    if (!claims.has(owner)) this.callCount += 1
+    this.calls.set(entry, claims.set(owner, claim))
   }
 
   release(entry: EntryRow, owner: number): void {
-    const claims = this.byItem.get(entry)
+    const claims = this.calls.get(entry)
     if (!claims?.delete(owner)) return
-    this.count -= 1
-    if (claims.size === 0) this.byItem.delete(entry)
+    this.callCount -= 1
+    if (claims.size === 0) this.calls.delete(entry)
   }
 
-  /** The rights that would meet the item's claims, oldest first, as far as `withinReach` allows. */
-  target(entries: readonly EntryRow[], withinReach: Quantity): Quantity {
-    let target: Quantity = 0
-    for (const [, { acceptsFewer, amount }] of this.of(entries)) {
-      const sum = addQuantities(target, amount)
-      if (acceptsFewer || sum <= withinReach) target = lesser(sum, withinReach)
-    }
-    return target
+  polled(entry: EntryRow): PollClaim | undefined {
+    return this.polls.get(entry)
   }
 
-  /** Drops the claims that have lapsed, and returns the items that still have some. */
-  expire(nowMs: number): Iterable<EntryRow> {
-    for (const [entry, claims] of this.byItem) {
-      for (const [owner, { untilMs }] of claims)
-        if (untilMs !== undefined && untilMs <= nowMs) this.release(entry, owner)
+  /** Places or renews the pollers' claim, unless they already claim more. */
+  poll(entry: EntryRow, poll: Poll, nowMs: number): void {
+    const before = this.polls.get(entry)
+    if (before ? poll.amount >= before.amount : this.polls.size < MAX_POLL_CLAIMS)
+      this.polls.set(entry, { ...poll, untilMs: nowMs + POLL_CLAIM_MS, wasMet: false })
+  }
+
+  /** Ends the pollers' claim if a withdrawal of `amount` has used it. */
+  spent(entry: EntryRow, amount: Quantity): void {
+    const polled = this.polls.get(entry)
+    if (polled && (amount >= polled.amount || (polled.wasMet && polled.isTentative))) this.polls.delete(entry)
+  }
+
+  /** Drops the pollers' claims that have lapsed, and returns the items whose tentative pollers left the rights unused. */
+  expire(nowMs: number): EntryRow[] {
+    const unused: EntryRow[] = []
+    for (const [entry, { isTentative, untilMs, wasMet }] of this.polls) {
+      if (untilMs > nowMs) continue
+      this.polls.delete(entry)
+      if (isTentative && wasMet) unused.push(entry)
     }
-    return this.byItem.keys()
+    return unused
+  }
+
+  /** The rights that would meet the item's waiting calls, and its pollers as well, as far as `withinReach` allows. */
+  targets(entries: readonly EntryRow[], withinReach: Quantity): { calls: Quantity; all: Quantity } {
+    const raise = (target: Quantity, claim: Claim | undefined) => {
+      const sum = addQuantities(target, claim?.amount ?? 0)
+      return claim?.acceptsFewer || sum <= withinReach ? lesser(sum, withinReach) : target
+    }
+    const waiting = entries.flatMap((entry) => [...(this.calls.get(entry)?.values() ?? [])])
+    const calls = waiting.reduce(raise, 0)
+    return { calls, all: entries.map((entry) => this.polls.get(entry)).reduce(raise, calls) }
   }
 }
 
-/** The rights that `self` could hold after borrowing from every reachable replica. A debt of its own counts against it. */
+/**
+ * The rights that `self` could hold after borrowing from every reachable replica. A debt of its own counts against it.
+ * `total` is the item's quantity, which limits the result.
+ */
 export function rightsWithinReach(
+  total: Quantity,
   rights: ReadonlyMap<ReplicaId, Quantity>,
   self: ReplicaId,
   reachable: Reachable,
 ): Quantity {
-  let sum: Quantity = 0
+  // Counting down from the total keeps a grant that this server is still journalling, which no replica holds yet.
+  let sum = total
   for (const [replica, held] of rights) {
-    if (replica === self || (held > 0 && reachable.has(replica))) sum = addQuantities(sum, held)
+    if (replica !== self && (held < 0 || !reachable.has(replica))) sum = subtractQuantities(sum, held)
   }
-  return notNegative(sum)
+  return notNegative(lesser(sum, total))
 }

@@ -11,6 +11,11 @@ const RESERVE_MS = 10_000
 export const FORGOTTEN_AFTER_MS = 30_000
 /** The time constant of the exponential decay. */
 const MEMORY_MS = 10_000
+/**
+ * How long tentative polls attract no rights after they have left some unused. It cannot be for ever, because a machine
+ * whose rights have since gone elsewhere has no way to show that it can spend again.
+ */
+const DOUBTED_MS = 5_000
 
 /**
  * Estimates the local withdrawal rate of one item as an exponentially weighted moving average. The estimate only
@@ -26,6 +31,7 @@ export class Demand {
   private othersPeak = 0
   /** The time of the most recent demand. */
   private lastMs = Number.NEGATIVE_INFINITY
+  private doubtedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(nowMs: number) {
     this.atMs = nowMs
@@ -37,6 +43,18 @@ export class Demand {
     this.perMs += Number(amount) / MEMORY_MS
     this.peak = Math.max(this.peak, this.othersPeak, Number(amount))
     this.lastMs = this.atMs
+    this.doubtedUntilMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** The pollers got the rights that they asked for and spent none, so the reserve that they raised is given up. */
+  leftUnused(nowMs: number): void {
+    this.perMs = 0
+    this.doubtedUntilMs = nowMs + DOUBTED_MS
+  }
+
+  /** Whether rights were left unused recently, and nothing has been withdrawn since. */
+  isInDoubt(nowMs: number): boolean {
+    return nowMs < this.doubtedUntilMs
   }
 
   /** Raises the reserve to at least `amount`. Unlike `add`, repeated calls do not accumulate. */
@@ -69,7 +87,7 @@ export class Demand {
   /** Whether the demand has dropped to zero. */
   isIdle(nowMs: number): boolean {
     this.decay(nowMs)
-    return this.perMs === 0 && this.others === undefined
+    return this.perMs === 0 && this.others === undefined && !this.isInDoubt(nowMs)
   }
 
   private decay(nowMs: number): void {

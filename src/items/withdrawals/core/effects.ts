@@ -19,6 +19,8 @@ export interface BorrowAsk extends ItemPlace {
    * it gives half of what it does not expect to need.
    */
   readonly purpose: 'debt' | 'claim' | 'reserve'
+  /** The claim is that of a waiting call, which outranks the donor's pollers. */
+  readonly isAwaited?: boolean
   /**
    * The sequence number up to which the target includes the donor's writes. Versions that never zero cells omit it,
    * which means all writes.
@@ -45,18 +47,8 @@ export type Effect =
   /** The cell already has the new state. `compensated` is reported again after each restart until acknowledged. */
   | { readonly type: 'settled'; readonly withdrawal: ProvisionalWithdrawal }
   | { readonly type: 'parked'; readonly withdrawal: ProvisionalWithdrawal }
-  /** A `backed` withdrawal that was waiting for rights has succeeded or been refused. */
-  | { readonly type: 'withdrawn'; readonly id: string }
-  | { readonly type: 'refused'; readonly id: string; readonly shortage: Shortage }
   /** The rights to an item that this owner claims may have changed. */
   | { readonly type: 'claimed'; readonly owner: number }
-
-/** Why a backed withdrawal was refused: what is visible and who holds the rights. */
-export interface Shortage {
-  readonly quantity: Quantity
-  readonly ownRights: Quantity
-  readonly rights: ReadonlyMap<ReplicaId, Quantity>
-}
 
 /** Asks or answers in one effect, so that one message carries them. */
 export const MAX_ASKS_PER_EFFECT = 256
@@ -125,9 +117,4 @@ function parts<Element>(all: readonly Element[]): Element[][] {
  * The effects that need not wait for the journal. No other server relies on them, and callers learn of durability
  * from their receipt.
  */
-export const URGENT_EFFECTS: ReadonlySet<Effect['type']> = new Set([
-  'borrow',
-  'claimed',
-  'refused',
-  'withdrawn',
-])
+export const URGENT_EFFECTS: ReadonlySet<Effect['type']> = new Set(['borrow', 'claimed'])

@@ -1,22 +1,12 @@
-import type { Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { Borrowing } from './borrowing.js'
 import { Demand } from './demand.js'
 import type { BorrowAsk, ItemPlace } from './effects.js'
-import type { AlsoWrite } from './withdraw-request.js'
-
-export interface WaitingWithdrawal {
-  readonly id: string
-  readonly amount: Quantity
-  readonly untilMs: number
-  readonly alsoWrite: AlsoWrite | undefined
-}
 
 /** The volatile settlement state of one item. None of it needs to survive a crash. */
 export class ItemState {
   readonly demand: Demand
-  readonly waiting: WaitingWithdrawal[] = []
   /** Since when an explained overdraw has been visible. */
   overdrawnSinceMs: number | undefined
   /** Since when a covered withdrawal has been waiting for rivals that this server may not have heard of. */
@@ -57,7 +47,7 @@ export class ItemState {
   /** Whether the state can be dropped, because nothing is in progress and the demand has decayed. */
   isIdle(nowMs: number): boolean {
     const isBorrowing = [this.debt, this.claim, this.reserve].some((each) => each?.isIdle === false)
-    if (isBorrowing || this.waiting.length > 0 || this.overdrawnSinceMs !== undefined) return false
+    if (isBorrowing || this.overdrawnSinceMs !== undefined) return false
     return this.demand.isIdle(nowMs)
   }
 }

@@ -6,17 +6,15 @@ import type { ItemState } from './item-state.js'
 import type { Reachable } from './settlement-conditions.js'
 
 /**
- * Returns how much this server can grant. A debt may take all of its rights. A claim gets what local waiters and the
- * local claims that outrank it do not need. A reserve gets half of what is left beyond the local reserve.
+ * Returns how much this server can grant. `claimed` is what its own claims keep from this request. A debt or a claim
+ * may take all the rest, and a reserve gets half of what is left beyond the local reserve.
  */
 export function spareRights(
   purpose: BorrowAsk['purpose'],
-  held: Readonly<Record<'rights' | 'available' | 'claimed' | 'reserve', Quantity>>,
+  { rights, claimed, reserve }: Readonly<Record<'rights' | 'claimed' | 'reserve', Quantity>>,
 ): Quantity {
-  const { rights, available, claimed, reserve } = held
-  if (purpose === 'debt' || rights <= 0) return rights
-  const unclaimed = subtractQuantities(available, claimed)
-  if (purpose === 'claim') return notNegative(unclaimed)
+  const unclaimed = subtractQuantities(rights, claimed)
+  if (purpose !== 'reserve') return notNegative(unclaimed)
   const spare = subtractQuantities(unclaimed, reserve)
   // Round up, so that the last item can also move to where it is wanted.
   return spare <= 0 ? 0 : half(spare)

@@ -32,6 +32,11 @@ export interface SettlementConditions {
    * received the withdrawals that they made before.
    */
   isHeldByAll(number: number): boolean
+  /**
+   * Whether this partition's deltas can travel between this server and the replica's. A grant is such a delta, and may
+   * have no path even though the request for it has one.
+   */
+  exchangesDeltasWith(replica: ReplicaId): boolean
 }
 
 /** The replicas that can be asked for rights now. It may be a live view. */
@@ -45,4 +50,5 @@ export const ALL_CERTAIN: SettlementConditions = {
   knowsNames: () => true,
   knowsGrants: () => true,
   isHeldByAll: () => true,
+  exchangesDeltasWith: () => true,
 }

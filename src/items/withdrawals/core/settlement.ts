@@ -15,7 +15,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
-import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
@@ -26,7 +26,7 @@ import {
   type ProvisionalWithdrawal,
 } from '../../../state/partition/provisional.js'
 import { ActiveItems } from './active-items.js'
-import { type Claim, Claims, POLL_CLAIM_MS, POLLERS, rightsWithinReach } from './claims.js'
+import { type Claim, Claims, type Poll, rightsWithinReach } from './claims.js'
 import { Debts } from './debts.js'
 import {
   type BorrowAnswer,
@@ -34,7 +34,6 @@ import {
   type Effect,
   EffectQueue,
   type SettlementReports,
-  type Shortage,
 } from './effects.js'
 import { grantedInAll } from './granted-in-all.js'
 import { ItemEntries } from './item-entries.js'
@@ -43,7 +42,6 @@ import { chooseLosers } from './overdraw.js'
 import { ProvisionalIndex } from './provisional-index.js'
 import { cushionOf, fillReserve, spareRights } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
-import { RightsWaitQueue } from './rights-wait-queue.js'
 import type { Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
@@ -91,7 +89,6 @@ export class Settlement {
   private readonly shortages: [EntryRow, ProvisionalWithdrawal][] = []
   private readonly effects: EffectQueue
   reachable: Reachable = new Set()
-  readonly waiting: RightsWaitQueue
   readonly claims = new Claims()
 
   constructor(
@@ -105,7 +102,6 @@ export class Settlement {
     this.index = new ProvisionalIndex(partition)
     this.items = new ActiveItems(partition)
     this.debts = new Debts(partition, entries, this.index, conditions)
-    this.waiting = new RightsWaitQueue(partition, this.items, this.effects)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.swept.isInUse = (entry) =>
       this.items.has(entry) || this.claims.has(entry) || this.index.hasUndecided(entry)
@@ -114,7 +110,8 @@ export class Settlement {
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
   tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
     if (!this.conditions.isCertain() || !this.hasRights(entry, amount)) return false
-    this.takeOut(entry, amount, alsoWrite)
+    if (alsoWrite) this.partition.own.batch([{ entry, withdrawn: amount }, alsoWrite()])
+    else this.partition.own.withdraw(entry, amount)
     this.took(entry, amount)
     return true
   }
@@ -126,20 +123,14 @@ export class Settlement {
     return own.rights(entry) >= amount
   }
 
+  /** Takes the items at once: backed if the rights are here, and provisionally otherwise. */
   withdraw(request: WithdrawRequest, nowMs: number): WithdrawOutcome {
-    const { amount, id, mode, untilMs, storage, item, alsoWrite } = request
+    const { amount, id, storage, item, alsoWrite } = request
     const entry = this.index.itemEntry(request)
     if (this.tryWithdraw(entry, amount, alsoWrite)) return { type: 'backed' }
     const attainable = this.debts.attainable(entry)
     if (attainable < amount) return { type: 'insufficient-quantity', attainable }
-    const state = this.items.of(entry, nowMs)
-    state.demand.add(amount, nowMs)
-    if (mode === 'backed') {
-      if (this.waiting.isFull) return { type: 'overloaded' }
-      this.waiting.add(entry, state, { id, amount, untilMs, alsoWrite })
-      this.evaluate(entry, nowMs)
-      return { type: 'waiting' }
-    }
+    this.items.of(entry, nowMs).demand.add(amount, nowMs)
     const replica = this.partition.ownReplica.replica
     const { caller, madeAtMs = nowMs } = request
     const withdrawal = {
@@ -204,12 +195,12 @@ export class Settlement {
     return false
   }
 
-  /** Handles timeouts, retries requests and refills reserves. */
+  /** Expires claims, retries requests and refills reserves. */
   tick(nowMs: number): void {
     if (this.conditions.isCertain()) this.renew(nowMs)
     for (const entry of this.index.items()) this.dirty.add(entry)
-    for (const entry of this.waiting.refuseLate(nowMs, (item) => this.shortage(item))) this.dirty.add(entry)
-    for (const entry of this.claims.expire(nowMs)) this.dirty.add(entry)
+    for (const entry of this.claims.expire(nowMs)) this.items.of(entry, nowMs).demand.leftUnused(nowMs)
+    for (const entry of this.claims.entries()) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
     this.learnFromShortages(nowMs)
     this.items.tick(nowMs)
@@ -224,15 +215,12 @@ export class Settlement {
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const held = {
-      rights: this.spendable(entry),
-      available: this.available(entry),
-      claimed: this.claimedAgainst(from, entry),
-      reserve,
-    }
+    const held = { rights: this.spendable(entry), claimed: this.claimedAgainst(from, ask, entry), reserve }
     const amount = lesser(wanted, spareRights(ask.purpose, held))
     // For a request from before the stable point, the record of what was passed since then may be gone.
-    const mayGrant = amount > 0 && own.canGrant(from) && known >= ownReplica.stableUpTo
+    const isCurrent = known >= ownReplica.stableUpTo
+    const mayGrant =
+      amount > 0 && isCurrent && own.canGrant(from) && this.conditions.exchangesDeltasWith(from)
     if (mayGrant) own.grant(entry, from, amount)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask
@@ -240,16 +228,20 @@ export class Settlement {
   }
 
   /**
-   * The rights that local claims keep from another server. When claims compete, the lower replica id collects first;
-   * without that order two servers could exchange the same rights for ever. A poller whose rights have arrived keeps
-   * them against everybody until it polls again, so the lower id cannot starve the others.
+   * The rights that local claims keep from a request, by the order that docs/internals/withdrawals.md states: debts,
+   * waiting calls, pollers, reserves.
+   *
+   * When claims of one rank compete, the lower replica id collects first; without that order two servers could
+   * exchange the same rights for ever. A poller whose rights have arrived keeps them against all other pollers until it
+   * polls again, so the lower id cannot starve the others.
    */
-  private claimedAgainst(asker: ReplicaId, entry: EntryRow): Quantity {
-    if (this.claims.isEmpty) return 0
-    if (this.partition.ownReplica.replica < asker)
-      return this.claims.target(this.entriesOf(entry), this.withinReach(entry))
-    const polled = this.claims.get(entry, POLLERS)
-    return polled?.keepsWhenMet && this.available(entry) >= polled.amount ? polled.amount : 0
+  private claimedAgainst(asker: ReplicaId, { isAwaited, purpose }: BorrowAsk, entry: EntryRow): Quantity {
+    if (purpose === 'debt' || this.claims.isEmpty) return 0
+    const { all, calls } = this.claims.targets(this.entriesOf(entry), this.withinReach(entry))
+    const collectsFirst = this.partition.ownReplica.replica < asker
+    if (isAwaited) return collectsFirst ? calls : 0
+    if (purpose === 'reserve' || collectsFirst) return all
+    return this.claims.polled(entry)?.keepsWhenMet && this.spendable(entry) >= all ? all : calls
   }
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
@@ -259,9 +251,11 @@ export class Settlement {
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }
 
-  /** Sets the replicas that can currently be asked for rights. */
+  /** Sets the replicas to which a request can be sent. Those whose grant could not arrive are never asked. */
   setReachable(replicas: Reachable): void {
-    this.reachable = replicas
+    this.reachable = {
+      has: (replica) => replicas.has(replica) && this.conditions.exchangesDeltasWith(replica),
+    }
     for (const entry of this.index.items()) this.dirty.add(entry)
   }
 
@@ -270,9 +264,14 @@ export class Settlement {
     return this.index.lookup(storage, id)
   }
 
-  /** Rights that no withdrawal under way waits for. */
+  /** Rights that no waiting call has claimed. */
   available(entry: EntryRow): Quantity {
-    return subtractQuantities(this.spendable(entry), this.waiting.sum(entry))
+    const rights = this.spendable(entry)
+    if (!this.claims.has(entry)) return rights
+    return subtractQuantities(
+      rights,
+      this.claims.targets(this.entriesOf(entry), this.withinReach(entry)).calls,
+    )
   }
 
   /**
@@ -285,36 +284,51 @@ export class Settlement {
   /** Counts a backed withdrawal that was written outside this class, such as a transfer's move, as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.items.took(entry, amount)
-    if (this.claims.isEmpty) return
-    const polled = this.claims.get(entry, POLLERS)
-    if (polled && amount >= polled.amount) this.claims.release(entry, POLLERS)
+    if (!this.claims.isEmpty) this.claims.spent(entry, amount)
   }
 
   /** How many items this server could take after borrowing from every server that it can reach. */
   withinReach(entry: EntryRow): Quantity {
     const { entries, partition, reachable } = this
-    const rights = rightsWithinReach(entries.rightsOf(entry), partition.ownReplica.replica, reachable)
-    return lesser(rights, notNegative(entries.total(entry)))
+    return rightsWithinReach(
+      entries.total(entry),
+      entries.rightsOf(entry),
+      partition.ownReplica.replica,
+      reachable,
+    )
   }
 
   /**
    * A synchronous caller wants rights that are not here, and is expected to ask again. This claims them for a moment,
    * and counts `reserveFactor` times as many as demand. Returns whether there is anything to borrow.
    */
-  poll(entry: EntryRow, wanted: Omit<Claim, 'untilMs'>, reserveFactor: number, nowMs: number): boolean {
+  poll(entry: EntryRow, wanted: Poll, reserveFactor: number, nowMs: number): boolean {
     // Most refused polls meet an empty storage, and must stay cheap.
     if (this.entries.total(entry) <= 0) return false
     const amount = lesser(wanted.amount, this.withinReach(entry))
     if (amount <= 0 || (amount < wanted.amount && !wanted.acceptsFewer)) return false
+    if (wanted.isTentative && this.hasHadItsChance(entry, amount, nowMs)) return false
     this.items.of(entry, nowMs).demand.keep(amount, nowMs, reserveFactor)
-    const before = this.claims.get(entry, POLLERS)
-    if (before ? amount >= before.amount : this.claims.hasRoom(1))
-      this.claim(entry, POLLERS, { ...wanted, amount, untilMs: nowMs + POLL_CLAIM_MS })
+    this.claims.poll(entry, { ...wanted, amount }, nowMs)
+    this.dirty.add(entry)
     return true
   }
 
+  /**
+   * Whether the rights that a tentative poller asks for are here, or were here a moment ago and went unused. Such a
+   * poll must renew neither its claim nor the reserve, or a blocked machine would hold the rights for ever.
+   */
+  private hasHadItsChance(entry: EntryRow, amount: Quantity, nowMs: number): boolean {
+    const demand = this.items.get(entry)?.demand
+    const isHere = this.spendable(entry) >= amount
+    if (!demand?.isInDoubt(nowMs)) return isHere || this.claims.polled(entry)?.wasMet === true
+    if (isHere) demand.leftUnused(nowMs)
+    return true
+  }
+
+  /** Claims rights for a waiting call, until `release`. */
   claim(entry: EntryRow, owner: number, claim: Claim): void {
-    this.claims.set(entry, owner, claim)
+    this.claims.add(entry, owner, claim)
     this.dirty.add(entry)
   }
 
@@ -373,15 +387,6 @@ export class Settlement {
     return 'decided'
   }
 
-  shortage(entry: EntryRow): Shortage {
-    const { entries, partition } = this
-    return {
-      quantity: notNegative(entries.total(entry)),
-      ownRights: partition.own.rights(entry),
-      rights: entries.rightsOf(entry),
-    }
-  }
-
   takeEffects(): Effect[] {
     return this.effects.take()
   }
@@ -392,11 +397,9 @@ export class Settlement {
   private evaluate(changed: EntryRow, nowMs: number): void {
     if (!this.conditions.isCertain()) return
     const entry = this.entries.current(changed)
-    if (entry !== changed) this.waiting.rename(changed, entry, nowMs)
     this.debts.gather(entry)
     // A known conflict goes to the resolver first. Otherwise the faster borrower would win it.
     this.confirmCovered(entry, this.compensateLosers(entry, nowMs), nowMs)
-    this.waiting.make(entry, (amount, alsoWrite) => this.takeOut(entry, amount, alsoWrite))
     this.borrow(entry, nowMs)
     if (!this.claims.isEmpty) this.borrowForClaims(entry, nowMs)
   }
@@ -483,13 +486,8 @@ export class Settlement {
     this.effects.add({ type: state === 'parked' ? 'parked' : 'settled', withdrawal: closed })
   }
 
-  private takeOut(entry: EntryRow, amount: Quantity, alsoWrite: AlsoWrite | undefined): void {
-    if (alsoWrite) this.partition.own.batch([{ entry, withdrawn: amount }, alsoWrite()])
-    else this.partition.own.withdraw(entry, amount)
-  }
-
   private borrow(entry: EntryRow, nowMs: number): void {
-    const need = addQuantities(this.debts.missingInAll(entry), this.waiting.sum(entry))
+    const need = this.debts.missingInAll(entry)
     if (need <= 0) return
     this.items.of(entry, nowMs).borrowing('debt').ask(need, this.reachable, nowMs, this.effects)
   }
@@ -498,12 +496,16 @@ export class Settlement {
     const entries = this.entriesOf(entry)
     if (!entries.some((each) => this.claims.has(each))) return
     const state = this.items.of(entry, nowMs)
-    const target = this.claims.target(entries, this.withinReach(entry))
-    const lacking = subtractQuantities(target, notNegative(this.available(entry)))
-    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects)
+    const { all, calls } = this.claims.targets(entries, this.withinReach(entry))
+    const held = notNegative(this.spendable(entry))
+    // The waiting calls borrow first and alone, so that the pollers' share does not travel at their rank.
+    const isAwaited = held < calls
+    const lacking = subtractQuantities(isAwaited ? calls : all, held)
+    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, isAwaited)
+    const polled = this.claims.polled(entry)
+    if (polled && held >= all && all > calls) polled.wasMet = true
     this.refill(entry, state, nowMs)
-    for (const [owner] of this.claims.of(entries))
-      if (owner !== POLLERS) this.effects.add({ type: 'claimed', owner })
+    for (const owner of this.claims.owners(entries)) this.effects.add({ type: 'claimed', owner })
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {

@@ -8,14 +8,11 @@ export type AlsoWrite = () => OwnWrite
 
 export interface WithdrawRequest extends ItemPlace {
   readonly amount: Quantity
-  /** UUIDv7. Names the provisional withdrawal or the waiting one. */
+  /** UUIDv7. Names the withdrawal if it becomes provisional. */
   readonly id: string
-  readonly mode: 'optimistic' | 'backed'
   /** Wall time, for resolvers and people. Default: the time of the call. */
   readonly madeAtMs?: number
-  /** The deadline until which a `backed` withdrawal waits for rights. */
-  readonly untilMs: number
-  readonly alsoWrite?: AlsoWrite
+  readonly alsoWrite?: AlsoWrite | undefined
   /** Stored with the withdrawal if it becomes provisional. */
   readonly caller?: WithdrawalCaller | undefined
 }
@@ -23,7 +20,4 @@ export interface WithdrawRequest extends ItemPlace {
 export type WithdrawOutcome =
   | { readonly type: 'backed' }
   | { readonly type: 'provisional'; readonly withdrawal: ProvisionalWithdrawal }
-  /** Effect 'withdrawn' or 'refused' follows. */
-  | { readonly type: 'waiting' }
   | { readonly type: 'insufficient-quantity'; readonly attainable: Quantity }
-  | { readonly type: 'overloaded' }

@@ -76,6 +76,22 @@ export class Router {
     return this.ports.takesRouted(server) ? this.routedLink(server) : this.ports.peers.get(server)?.link
   }
 
+  /**
+   * Whether a world's deltas may have a path to another of its hosts. Unlike messages they pass only through hosts, so
+   * they need a link to that server, or to a host that leads further. With tiers the links of a peer are not known,
+   * and any linked host is assumed to lead further.
+   */
+  hasPathOfHosts(server: string, isHost: (server: string) => boolean): boolean {
+    const { isSilent, peers, serverId } = this.ports
+    const isLinked = (other: string) => other === serverId || (peers.has(other) && !isSilent(other))
+    const leadsFurther = ({ linked, stance }: Peer) =>
+      stance.tier !== 'flat' || [...linked].some((other) => !isLinked(other) && isHost(other))
+    if (isLinked(server)) return true
+    return [...peers.values()].some(
+      (peer) => isLinked(peer.server) && isHost(peer.server) && leadsFurther(peer),
+    )
+  }
+
   /** Delivers an envelope, or passes it on. @throws FrameError if the envelope itself is malformed */
   receive(peer: Peer, tuple: WireTuple): void {
     const fields = expectTuple(tuple, 6, 'routed')

@@ -16,7 +16,6 @@ import {
   manualResolver,
   serverPriorityResolver,
 } from '../../../../src/items/withdrawals/core/resolver.js'
-import { MAX_WAITING } from '../../../../src/items/withdrawals/core/rights-wait-queue.js'
 import { RESOLVER_PATIENCE_MS, Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
 import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
@@ -98,13 +97,8 @@ class Server {
     return this
   }
 
-  withdraw(
-    amount: number | bigint,
-    id: string,
-    mode: 'optimistic' | 'backed' = 'optimistic',
-    untilMs = NOW + 500,
-  ) {
-    return this.settlement.withdraw({ ...PLACE, amount, id, mode, untilMs }, NOW)
+  withdraw(amount: number | bigint, id: string) {
+    return this.settlement.withdraw({ ...PLACE, amount, id }, NOW)
   }
 
   run(nowMs = NOW): Effect[] {
@@ -255,38 +249,28 @@ t.test('a repeated, reordered or late request grants once, also across a crash',
   t.match(answers, [{ type: 'answer', to: 'a@1', answers: [{ total: 10, purpose: 'debt' }] }])
 })
 
-t.test(
-  'waiting backed withdrawals: made in turn when rights come, refused with who has them when late',
-  async (t) => {
-    const [a, b] = [new Server('a').deposit(1), new Server('b').deposit(9)]
-    a.hear(b).reach(b)
-    t.same(a.withdraw(4, 'id-1', 'backed'), { type: 'waiting' })
-    t.same(a.withdraw(5, 'id-2', 'backed'), { type: 'waiting' })
-    t.same(
-      asks(a.run()),
-      [
-        ['b@1', 3, 'debt'],
-        ['b@1', 9, 'debt'],
-      ].slice(0, 1),
-    )
-    b.settlement.borrowAsked(a.replica, { ...PLACE, target: 3, purpose: 'debt' }, NOW)
-    a.hear(b.flush())
-    t.match(
-      a.run().filter(({ type }) => type !== 'borrow'),
-      [{ type: 'withdrawn', id: 'id-1' }],
-    )
-    a.settlement.tick(NOW + 500)
-    const refused = a.run(NOW + 500).filter(({ type }) => type === 'refused')
-    t.equal(refused.length, 1)
-    const [{ id, shortage }] = refused as [Extract<Effect, { type: 'refused' }>]
-    t.equal(id, 'id-2')
-    t.equal(shortage.quantity, 6)
-    t.equal(shortage.ownRights, 0)
-    t.equal(shortage.rights.get('b@1'), 6)
-    for (let count = 0; count < MAX_WAITING; count++) a.withdraw(5, `w-${count}`, 'backed')
-    t.same(a.withdraw(5, 'one-too-many', 'backed'), { type: 'overloaded' })
-  },
-)
+t.test('a donor serves debts, then waiting calls, then pollers, then reserves', async (t) => {
+  const asks = {
+    debt: { purpose: 'debt' },
+    call: { purpose: 'claim', isAwaited: true },
+    poll: { purpose: 'claim' },
+    reserve: { purpose: 'reserve' },
+  } as const
+  // The donor holds 10 of 20 items and wants all 20, so its claim is not met yet.
+  const granted = (holder: 'call' | 'poll', asker: string) =>
+    Object.values(asks).map((ask) => {
+      const [donor, third] = [new Server('m').deposit(10), new Server('n').deposit(10)]
+      const { entry, settlement } = donor.hear(third).reach(third)
+      if (holder === 'call') settlement.claim(entry, 1, { amount: 20, acceptsFewer: true })
+      else settlement.poll(entry, { amount: 20, acceptsFewer: true }, 0, NOW)
+      settlement.borrowAsked(asker, { ...PLACE, target: 10, ...ask }, NOW)
+      return 10 - Number(donor.rights)
+    })
+  t.same(granted('call', 'a@1'), [10, 10, 0, 0], 'within a rank the lower replica id collects first')
+  t.same(granted('call', 'z@1'), [10, 0, 0, 0])
+  t.same(granted('poll', 'a@1'), [10, 10, 10, 0])
+  t.same(granted('poll', 'z@1'), [10, 10, 0, 0])
+})
 
 t.test('a visible overdraw: the higher id gives back, on its own server only, exactly once', async (t) => {
   const [a, b, c] = [new Server('a'), new Server('b'), new Server('c').deposit(5)]
@@ -371,7 +355,6 @@ t.test('a partial view compensates nobody', async (t) => {
   const own = b.flush().partition.deltaSince(b.replica, 0, 1e6)!
   a.partition.merge(own)
   t.equal(a.partition.table.total(a.entry), -5, 'the spending is seen before what backs it')
-  t.same(a.settlement.shortage(a.entry).quantity, 0, 'and 0 is shown')
   t.same(
     a.run().filter(({ type }) => type === 'settled'),
     [],
@@ -505,10 +488,8 @@ t.test(
     for (let round = 0; round < 200; round++) {
       const nowMs = NOW + round * 100
       if (
-        a.settlement.withdraw(
-          { ...PLACE, amount: 1, id: `id-${String(round).padStart(4, '0')}`, mode: 'optimistic', untilMs: 0 },
-          nowMs,
-        ).type === 'backed'
+        a.settlement.withdraw({ ...PLACE, amount: 1, id: `id-${String(round).padStart(4, '0')}` }, nowMs)
+          .type === 'backed'
       )
         backed += 1
       traffic += exchange(a, b, nowMs)
@@ -539,7 +520,7 @@ t.test('what is wanted every few seconds has its rights at hand, too', async (t)
   for (let round = 0; round < 600; round++) {
     const nowMs = NOW + round * 100
     if (round % 20 === 0) {
-      const request = { ...PLACE, amount: 1, mode: 'optimistic', untilMs: 0 } as const
+      const request = { ...PLACE, amount: 1 } as const
       const id = `id-${String(round).padStart(4, '0')}`
       backed.push(a.settlement.withdraw({ ...request, id }, nowMs).type === 'backed')
     }
@@ -577,11 +558,11 @@ t.test('effects for one peer go together, in bounded parts', async (t) => {
   const ask = { ...PLACE, target: 1, purpose: 'debt' } as const
   for (let count = 0; count <= MAX_ASKS_PER_EFFECT; count++) queue.ask('a@1', ask)
   queue.ask('b@1', ask)
-  queue.add({ type: 'withdrawn', id: 'x' })
+  queue.add({ type: 'claimed', owner: 1 })
   const sizes = queue
     .take()
     .map((effect) => ('asks' in effect ? [effect.to, effect.asks.length] : effect.type))
-  t.same(sizes, ['withdrawn', ['a@1', MAX_ASKS_PER_EFFECT], ['a@1', 1], ['b@1', 1]])
+  t.same(sizes, ['claimed', ['a@1', MAX_ASKS_PER_EFFECT], ['a@1', 1], ['b@1', 1]])
   t.same(queue.take(), [])
 })
 
@@ -590,7 +571,7 @@ t.test('provisional withdrawals that pile up are not listed again until rights a
   for (const delta of a.journal) b.partition.merge(delta)
   const listings = t.capture(ProvisionalIndex.prototype, 'undecided', ProvisionalIndex.prototype.undecided)
   for (let number = 100; number < 400; number++) {
-    b.settlement.withdraw({ ...PLACE, amount: 2, id: `w${number}`, mode: 'optimistic', untilMs: 0 }, NOW)
+    b.settlement.withdraw({ ...PLACE, amount: 2, id: `w${number}` }, NOW)
     b.settlement.tick(NOW)
     b.settlement.run(NOW, 64)
   }

@@ -25,6 +25,7 @@ class Incarnation {
       isSuperseded: (other) => conditions.superseded.has(other),
       knowsNames: () => true,
       isHeldByAll: () => true,
+      exchangesDeltasWith: () => true,
       knowsGrants: () => conditions.knowsGrants,
     }
     this.settlement = new Settlement(partition, undefined, asked)
@@ -49,7 +50,7 @@ class Incarnation {
   }
 
   take(amount: number, id: string): string {
-    return this.settlement.withdraw({ ...PLACE, amount, id, mode: 'optimistic', untilMs: 0 }, NOW).type
+    return this.settlement.withdraw({ ...PLACE, amount, id }, NOW).type
   }
 
   flush(): this {
@@ -237,11 +238,8 @@ t.test('rights that a former incarnation left unspent cannot be had', async (t) 
   taker.conditions.superseded.add('a@1')
   t.same(taker.settled(), ['id-1 compensated'])
   t.equal(taker.total, 10)
-  t.same(
-    taker.settlement.withdraw({ ...PLACE, amount: 1, id: 'id-2', mode: 'optimistic', untilMs: 0 }, NOW),
-    {
-      type: 'insufficient-quantity',
-      attainable: 0,
-    },
-  )
+  t.same(taker.settlement.withdraw({ ...PLACE, amount: 1, id: 'id-2' }, NOW), {
+    type: 'insufficient-quantity',
+    attainable: 0,
+  })
 })

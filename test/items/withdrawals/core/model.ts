@@ -204,8 +204,6 @@ export class Model {
       item: server.item,
       amount,
       id,
-      mode: 'optimistic',
-      untilMs: 0,
     } as const
     const outcome = server.settlement.withdraw(request, this.nowMs)
     if (outcome.type === 'backed') server.promises.push(() => this.backed(amount))

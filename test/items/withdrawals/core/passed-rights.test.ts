@@ -58,7 +58,7 @@ class Server {
 
   /** Takes items out, whether it has the rights or not. Returns what it asks others for. */
   take(amount: number, id: string): BorrowAsk[] {
-    this.settlement.withdraw({ ...PLACE, amount, id, mode: 'optimistic', untilMs: 0 }, NOW)
+    this.settlement.withdraw({ ...PLACE, amount, id }, NOW)
     return this.asks()
   }
 

@@ -1,0 +1,20 @@
+import { OutcomeUnknownError } from '../../base/model/errors.js'
+import type { Receipt } from './receipt.js'
+import type { PartitionParts } from './storage-parts.js'
+
+/**
+ * The exit of every awaited withdrawal. With durability 'sync' it holds the receipt back until the journal has the write.
+ * @throws OutcomeUnknownError
+ */
+export async function whenDurable<Made extends Receipt>(
+  { awaitsDisk }: Pick<PartitionParts, 'awaitsDisk'>,
+  receipt: Made,
+): Promise<Made> {
+  try {
+    if (awaitsDisk) await receipt.durable
+    return receipt
+  } catch (error) {
+    const detail = `taken, but not on disk yet (${(error as Error).message}); repeat it only with its operationId`
+    throw new OutcomeUnknownError(detail, { cause: error })
+  }
+}

@@ -1,0 +1,155 @@
+import t from 'tap'
+import type { Storage } from '../../src/index.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+
+const COAL = 'minecraft:coal'
+const TICK_MS = 50
+
+/** Linked servers, the first of which has deposited the coal and so holds all rights. */
+async function vaults(mesh: TestMesh, coal: number, names = ['a', 'b']) {
+  const all = []
+  for (const name of names) all.push((await mesh.start(name)).storage('vault'))
+  all[0]!.deposit(COAL, coal)
+  await mesh.pass(3_000)
+  return all as [Storage, Storage, ...Storage[]]
+}
+
+async function everyTick(mesh: TestMesh, ticks: number, poll: () => unknown): Promise<void> {
+  for (let tick = 0; tick < ticks; tick++) {
+    poll()
+    await mesh.pass(TICK_MS)
+  }
+}
+
+/** A hopper whose container is full asks how much it could take, and takes nothing. */
+const blockedHopper = (vault: Storage) => vault.transaction().extract(COAL, 64)
+
+const BLOCKED: Record<string, (vault: Storage) => unknown> = {
+  'a full hopper': blockedHopper,
+  'a recipe that lacks an ingredient'(vault) {
+    try {
+      vault.batch([COAL, 'sand'].map((item) => ({ item, withdraw: 20 })))
+    } catch {}
+  },
+}
+
+for (const [name, poll] of Object.entries(BLOCKED)) {
+  for (const names of [
+    ['a', 'b'],
+    ['b', 'a'],
+  ]) {
+    t.test(`${name} on ${names[1]} keeps nothing from waiting calls or from spending pollers`, async (t) => {
+      await using mesh = new TestMesh()
+      const [vault, blocked] = await vaults(mesh, 20, names)
+      vault.deposit('sand', 1)
+      await everyTick(mesh, 10, () => poll(blocked))
+      const taking = vault.take(COAL, 5, { timeoutMs: 400 })
+      await everyTick(mesh, 10, () => poll(blocked))
+      t.equal((await taking).amount, 5n)
+      await everyTick(mesh, 60, () => [poll(blocked), vault.tryWithdraw(COAL, 1)])
+      t.equal(vault.quantity(COAL), 0n)
+    })
+  }
+}
+
+t.test('a hopper that left its rights unused gets them again once it can spend', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = await vaults(mesh, 20)
+  await everyTick(mesh, 30, () => blockedHopper(b))
+  await mesh.passUntil(a.take(COAL, 20))
+  a.deposit(COAL, 20)
+  await everyTick(mesh, 120, () => {
+    using transaction = b.transaction()
+    transaction.extract(COAL, 64)
+    transaction.commit()
+  })
+  t.equal(a.quantity(COAL), 0n)
+})
+
+t.test('a full hopper keeps no reserve from a server that only withdraws', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = await vaults(mesh, 40)
+  await everyTick(mesh, 600, () => blockedHopper(b))
+  a.withdrawNow(COAL, 4)
+  await everyTick(mesh, 10, () => blockedHopper(b))
+  t.equal(a.withdrawNow(COAL, 2).kind, 'backed')
+})
+
+t.test('a duplicate deposit is taken back although a full hopper holds the rights', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b, c] = await vaults(mesh, 1, ['a', 'b', 'c'])
+  for (const vault of [b, c!]) vault.deposit(COAL, 10, { operationId: 'order-1' })
+  await everyTick(mesh, 1_200, () => blockedHopper(a))
+  t.equal(a.quantity(COAL), 11n)
+})
+
+t.test('a take is not left short by the reserves of idle servers', async (t) => {
+  await using mesh = new TestMesh()
+  const all = await vaults(mesh, 1, [...'abcdefgh'])
+  for (let round = 0; round < 8; round++) {
+    const item = `ore_${round}`
+    all[round]!.deposit(item, 100)
+    await mesh.pass(200)
+    await everyTick(mesh, 3, () => all.map((vault) => vault.tryWithdraw(item, 2)))
+    await mesh.pass(2_000)
+    const visible = all[7]!.quantity(item)
+    t.equal((await mesh.passUntil(all[7]!.take(item, visible))).amount, visible)
+  }
+})
+
+t.test('a backed withdrawal outwaits a split, unless its signal fires', async (t) => {
+  await using mesh = new TestMesh()
+  const [, b] = await vaults(mesh, 64)
+  mesh.cut('a', 'b')
+  await mesh.pass(60_000)
+  const abort = new AbortController()
+  const patient = { mode: 'backed', timeoutMs: 60_000 } as const
+  const aborted = t.rejects(b.withdraw(COAL, 10, { ...patient, signal: abort.signal }), { code: 'ABORTED' })
+  const waiting = b.withdraw(COAL, 4, patient)
+  await mesh.pass(500)
+  abort.abort()
+  mesh.heal()
+  await mesh.passUntil(Promise.all([aborted, waiting]))
+  await mesh.pass(1_000)
+  t.equal(b.quantity(COAL), 60n)
+})
+
+t.test('a backed withdrawal that ran out of time fetches the rights for its retry', async (t) => {
+  await using mesh = new TestMesh()
+  const [, b] = await vaults(mesh, 64)
+  const attempt = () => b.withdraw(COAL, 10, { mode: 'backed', timeoutMs: 0 })
+  await t.rejects(mesh.passUntil(attempt()), { code: 'INSUFFICIENT_RIGHTS' })
+  await mesh.pass(500)
+  t.equal((await attempt()).amount, 10n)
+})
+
+t.test("with durability 'sync', what a drain has removed stays removed after a crash", async (t) => {
+  await using mesh = new TestMesh()
+  const vault = (await mesh.start('a', { durability: 'sync' })).storage('vault')
+  vault.deposit(COAL, 64)
+  await mesh.pass(1_000)
+  t.match((await mesh.passUntil(vault.drain())).removed, [{ amount: 64n }])
+  mesh.crash('a')
+  t.equal((await mesh.start('a')).storage('vault').quantity(COAL), 0n)
+})
+
+for (const [relayHosts, taken] of [
+  [[], [0n, 64n]],
+  [['nether'], [64n, 0n]],
+] as const) {
+  t.test(`a world's rights move only through its hosts: the relay hosts [${relayHosts}]`, async (t) => {
+    await using mesh = new TestMesh()
+    const chests = []
+    for (const name of 'ab')
+      chests.push((await mesh.start(name, { worlds: ['nether'] })).storage('chest', { world: 'nether' }))
+    await mesh.start('c', { worlds: [...relayHosts] })
+    const [a, b] = chests as [Storage, Storage]
+    a.deposit(COAL, 64)
+    await mesh.pass(5_000)
+    mesh.cut('a', 'b')
+    await mesh.pass(20_000)
+    const amounts = []
+    for (const chest of [b, a]) amounts.push((await mesh.passUntil(chest.take(COAL, 64))).amount)
+    t.same(amounts, taken)
+  })
+}
