@@ -50,6 +50,7 @@ export class Batches implements TransactionPorts {
   /** Borrows the rights to all withdrawn items, and writes the batch the moment they are here. */
   async borrowAndWrite(writes: readonly BatchWrite[], options: BorrowOptions): Promise<Receipt> {
     const { limit, operation } = checkBorrowOptions('borrowingBatch', options)
+    if (operation.scope !== undefined) this.parts.awaitedWithScope('borrowingBatch', operation.scope)
     const { host, withdrawals } = this.parts
     if (!host.isWritable) return this.write(writes, operation)
     const items = rightsNeeded(this.place, writes)

@@ -54,6 +54,7 @@ export async function drain(
   const { host, id, partition, withdrawals } = parts
   requireKnownOptions('drain', options, { by: true, scope: true, timeoutMs: true, signal: true })
   const { limit, operation } = checkBorrowOptions('drain', options)
+  if (operation.scope !== undefined) parts.awaitedWithScope('drain', operation.scope)
   host.requireWritable()
   const { clock, scheduler } = host.environment
   const untilMs = clock.monotonicMs() + limit.timeoutMs

@@ -191,6 +191,7 @@ export class Storage {
    */
   async take(item: string | ItemKey, most: Amount, options: BorrowOptions = {}): Promise<Withdrawal> {
     const { limit, operation } = checkBorrowOptions('take', options)
+    if (operation.scope !== undefined) this.#shared.awaitedWithScope('take', operation.scope)
     const amount = countOf(this.#shared.settings, item, most)
     const key = this.#lookup.key(item)
     this.#requireWritable('withdraw', key, amount, operation)
@@ -345,6 +346,8 @@ export class Storage {
   async withdraw(item: string | ItemKey, amount: Amount, options: WithdrawOptions = {}): Promise<Withdrawal> {
     const { clock } = this.#host.environment
     const { level, timeoutMs, signal, ...checked } = checkWithdrawOptions(options)
+    if (checked.scope !== undefined && !checked.simulate)
+      this.#shared.awaitedWithScope('withdraw', checked.scope)
     const untilMs = clock.monotonicMs() + timeoutMs
     const quantity = countOf(this.#shared.settings, item, amount)
     const key = this.#lookup.key(item)
