@@ -24,13 +24,18 @@ async function everyTick(mesh: TestMesh, ticks: number, poll: () => unknown): Pr
 /** A hopper whose container is full asks how much it could take, and takes nothing. */
 const blockedHopper = (vault: Storage) => vault.transaction().extract(COAL, 64)
 
+const recipeWith = (ingredient: string) => (vault: Storage) => {
+  try {
+    vault.batch([COAL, ingredient].map((item) => ({ item, withdraw: 10 })))
+  } catch (error) {
+    if ((error as { code: string }).code !== 'INSUFFICIENT_RIGHTS') throw error
+  }
+}
+
 const BLOCKED: Record<string, (vault: Storage) => unknown> = {
   'a full hopper': blockedHopper,
-  'a recipe that lacks an ingredient'(vault) {
-    try {
-      vault.batch([COAL, 'sand'].map((item) => ({ item, withdraw: 20 })))
-    } catch {}
-  },
+  'a recipe with too little sand': recipeWith('sand'),
+  'a recipe with an unknown ingredient': recipeWith('never_seen'),
 }
 
 for (const [name, poll] of Object.entries(BLOCKED)) {

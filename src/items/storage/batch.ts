@@ -105,14 +105,26 @@ function requireRights(
   })
 }
 
-/** The rights that a batch spends, by item. Items that no server has ever held are left out. @throws InvalidArgumentError */
-export function rightsNeeded(at: BatchPlace, writes: readonly BatchWrite[]): RightsWanted['items'] {
-  return collect(at, writes).flatMap(({ storage, item, deposited, withdrawn }) => {
+/**
+ * The rights that a batch spends, by item. An item that no server has ever held is left out, and unless the caller
+ * `acceptsFewer`, so are all others: a batch that cannot succeed must attract no rights.
+ * @throws InvalidArgumentError
+ */
+export function rightsNeeded(
+  at: BatchPlace,
+  writes: readonly BatchWrite[],
+  acceptsFewer = false,
+): RightsWanted['items'] {
+  const needed = []
+  for (const { storage, item, deposited, withdrawn } of collect(at, writes)) {
     const amount = subtractQuantities(withdrawn, deposited)
+    if (amount <= 0) continue
     const namespace = at.partition.table.findNamespace(CellKind.counter, storage)
-    const entry = amount > 0 ? namespace && at.entries.find(namespace, item) : undefined
-    return entry === undefined ? [] : [{ entry, amount }]
-  })
+    const entry = namespace && at.entries.find(namespace, item)
+    if (entry !== undefined) needed.push({ entry, amount })
+    else if (!acceptsFewer) return []
+  }
+  return needed
 }
 
 /**

@@ -597,7 +597,7 @@ export class Storage {
     limit: Limit,
     write: () => Result,
   ): Promise<Result> {
-    const items = rightsNeeded(this.#batches.place, wanted.writes)
+    const items = rightsNeeded(this.#batches.place, wanted.writes, wanted.acceptsFewer)
     return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, limit, write)
   }
 
