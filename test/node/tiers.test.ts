@@ -161,3 +161,40 @@ t.test('servers for which the mesh has no link left are not ready, and say why',
   await mesh.pass(15_000)
   await t.resolves(mesh.passUntil(Promise.all(late.map(({ ready }) => ready))))
 })
+
+for (const frozen of ['s1', 's2', 's3'])
+  t.test(`the frozen hub ${frozen} delays calls that it would only relay by at most 8 s`, async (t) => {
+    const { mesh, nodes } = await meshOf(t)
+    const edges = inTier(nodes, 'edge')
+    const place = { storage: 'vault', world: 'w' }
+    const { id } = await mesh.passUntil(
+      nodes[0]!.anchors.create({ ...place, position: { x: 0, y: 0, z: 0 } }),
+    )
+    for (const [index, node] of edges.entries()) node.storage('vault').deposit(`ore_${index}`, 9)
+    await mesh.pass(1_000)
+    const thawed = mesh.freeze(frozen, 20_000)
+    const calls: Record<string, (node: MeshNode, index: number, attempt: number) => Promise<unknown>> = {
+      read: (node) => node.anchors.get(id, { linearizable: true }),
+      write: (node, x, z) => node.anchors.create({ ...place, position: { x, y: 1, z } }),
+      lock: (node, index) => node.locks.executeAtomic(`lot-${index}`, () => undefined),
+      quorum: (node) => node.storage('vault').read('ore_0', { level: 'QUORUM' }),
+      borrow: (node, index) =>
+        node.storage('vault').withdraw(`ore_${(index + 1) % edges.length}`, 1, { mode: 'backed' }),
+    }
+    const delays = Object.entries(calls).flatMap(([name, call]) =>
+      edges.map(async (node, index) => {
+        // The clock of a test mesh is virtual.
+        const fromMs = node.status().uptimeMs
+        const attempt = (count: number): Promise<unknown> =>
+          call(node, index, count).catch((error) => (count < 9 ? attempt(count + 1) : Promise.reject(error)))
+        await attempt(0)
+        return { name, index, ms: node.status().uptimeMs - fromMs }
+      }),
+    )
+    await thawed
+    const all = await mesh.passUntil(Promise.all(delays))
+    t.same(
+      all.filter(({ ms }) => ms > 8_000),
+      [],
+    )
+  })

@@ -345,7 +345,9 @@ export function raftLinks(gossip: GossipDriver, isQuiet: (server: string) => boo
       return peer !== undefined
     },
     relayTo: (server) => {
-      for (const peer of peers.values()) if (peer.linked.has(server) && !peer.isObserver) return peer.server
+      // A frozen neighbour's list of links stays as it was until its own link is closed, half a minute later.
+      for (const peer of peers.values())
+        if (peer.linked.has(server) && !peer.isObserver && !isQuiet(peer.server)) return peer.server
       return undefined
     },
     route: (server, message) => {

@@ -12,7 +12,7 @@ import type { RaftGroup } from './raft-records.js'
 export interface RaftLinks {
   /** Sends to a linked server; false when there is no link. */
   sendTo(server: string, message: Uint8Array): boolean
-  /** A linked server that says it is linked with `server`; undefined when none is. */
+  /** A linked server that is not quiet and says it is linked with `server`; undefined when none is. */
   relayTo(server: string): string | undefined
   /** Sends over any route; false when there is none. */
   route(server: string, message: Uint8Array): boolean
