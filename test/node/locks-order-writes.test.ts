@@ -109,16 +109,27 @@ t.test('retiring the server that has the writes frees the lock', async (t) => {
   t.match(await mesh.passUntil(look(a)), { isSold: false })
 })
 
-t.test('after a lease has expired, the next holder is told that writes may be missing', async (t) => {
-  const { mesh, nodes } = await meshOf(t, 'abc')
-  const [a, b, c] = nodes
-  void b.locks.executeAtomic('lot', () => new Promise(() => undefined))
-  await mesh.pass(500)
-  mesh.crash('b')
-  await mesh.pass(30_000)
-  t.match(await mesh.passUntil(look(a)), { mayLackWrites: true })
-  t.match(await mesh.passUntil(look(c)), { mayLackWrites: false })
-})
+for (const end of ['returns', 'is retired'])
+  t.test(`after a lease has expired, every holder is warned until its server ${end}`, async (t) => {
+    const { mesh, nodes } = await meshOf(t, 'abc')
+    const [a, b, c] = nodes
+    withholdDeltas(b)
+    void b.locks.executeAtomic('lot', () => {
+      b.state.set('sold', SOLD)
+      return new Promise(() => undefined)
+    })
+    await mesh.pass(500)
+    mesh.crash('b')
+    await mesh.pass(30_000)
+    for (const node of [a, c, a])
+      t.match(await mesh.passUntil(look(node)), { isSold: false, mayLackWrites: true })
+    if (end === 'returns') await mesh.start('b')
+    else await mesh.passUntil(a.members.retire(['b']))
+    await mesh.pass(30_000)
+    for (const node of [c, a])
+      t.match(await mesh.passUntil(look(node)), { isSold: end === 'returns', mayLackWrites: false })
+    t.same(coreOf(a).registry.parts.store.list('lock-doubt/'), [])
+  })
 
 t.test('the records of locks do not grow with their number', async (t) => {
   const { mesh, nodes } = await meshOf(t, 'ab')

@@ -9,7 +9,8 @@ export interface Lock {
   readonly fencingToken: bigint
   /**
    * Normally false: this server then has everything that earlier holders wrote while they held the lock. It is true
-   * if a lease expired or a disk was lost since the last release, so that such writes may be missing, or arrive later.
+   * if such writes may be missing, or arrive later: after a disk was lost, and after a lease expired until the server that
+   * lost it is back or retired.
    */
   readonly mayLackWrites: boolean
   /** Aborts with a LockLostError when the lock is lost or about to be. Stop the operation then. */

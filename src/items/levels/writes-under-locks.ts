@@ -23,19 +23,30 @@ export interface WritesUnderLocksOptions {
 export class WritesUnderLocks implements GuardedWrites {
   constructor(private readonly options: WritesUnderLocksOptions) {}
 
-  begin(): () => Promise<HolderPosition | undefined> {
+  get replica(): ReplicaId {
+    return this.options.durableState.incarnation.replica
+  }
+
+  async position(): Promise<HolderPosition> {
     const { durableState } = this.options
-    const partitions = durableState.partitions.byName
+    const partitions = [...durableState.partitions.byName.values()]
+    const positions = await Promise.all(partitions.map((each) => durableState.groupOf(each).numbered.wait()))
+    const { replica } = this
+    const own = positions.filter((position) => position.replica === replica && position.number > 0)
+    return { replica, numbers: own.map(({ number, partition }) => [partition, number]) }
+  }
+
+  begin(): () => Promise<HolderPosition | undefined> {
+    const partitions = this.options.durableState.partitions.byName
     const before = new Map([...partitions].map(([name, { ownReplica }]) => [name, ownReplica.known]))
-    const startedAs = durableState.incarnation.replica
+    const startedAs = this.replica
     return async () => {
-      const numbered = [...partitions.values()].map((each) => durableState.groupOf(each).numbered.wait())
-      const positions = await Promise.all(numbered)
-      const { replica } = durableState.incarnation
-      if (replica !== startedAs) throw new Error('the server took a new incarnation while it held the lock')
-      const own = positions.filter((position) => position.replica === replica && position.number > 0)
-      if (own.every(({ number, partition }) => number <= (before.get(partition) ?? 0))) return undefined
-      return { replica, numbers: own.map(({ number, partition }) => [partition, number]) }
+      const position = await this.position()
+      if (position.replica !== startedAs)
+        throw new Error('the server took a new incarnation while it held the lock')
+      return position.numbers.some(([name, number]) => number > (before.get(name) ?? 0))
+        ? position
+        : undefined
     }
   }
 

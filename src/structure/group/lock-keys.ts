@@ -19,6 +19,13 @@ export function intentKey(waiterKey: string): string {
   return INTENT_PREFIX + waiterKey.slice(WAITER_PREFIX.length)
 }
 
+export const DOUBT_PREFIX = 'lock-doubt/'
+
+/** The doubt about what a replica wrote under a lock; see lock-records.ts. */
+export function doubtKey(lock: string, replica: string): string {
+  return DOUBT_PREFIX + lockPrefix(lock).slice(WAITER_PREFIX.length) + replica
+}
+
 export function waiterOfIntent(key: string): string {
   return WAITER_PREFIX + key.slice(INTENT_PREFIX.length)
 }

@@ -22,13 +22,14 @@ import type { Operation } from '../kv/commands.js'
 import type { LeasePool, LeaseUse } from './lease-pool.js'
 import { LockCleanup, type Waiter } from './lock-cleanup.js'
 import { LockGates } from './lock-gates.js'
-import { gateKey, intentKey, lockPrefix } from './lock-keys.js'
+import { DOUBT_PREFIX, gateKey, intentKey, lockPrefix } from './lock-keys.js'
 import { type GuardedWrites, type HolderPosition, LockRecords, removalsOf } from './lock-records.js'
 import type { StrongStore } from './strong-store.js'
 
 export const DEFAULT_LOCK_TIMEOUT_MS = 10_000
 export const MAX_LOCK_TIMEOUT_MS = 24 * 60 * 60 * 1000
 const GRANT_RETRY_MS = 100
+const ANSWER_RETRY_MS = 1_000
 /** How long a release waits for the journal. After that, the next holder is told that writes may be missing. */
 const NUMBERING_TIMEOUT_MS = 10_000
 /** Locks that one server holds, waits for or still has to release. */
@@ -47,8 +48,8 @@ interface Grant {
   readonly waiter: Waiter
   readonly fencingToken: bigint
   readonly mayLackWrites: boolean
-  /** The keys of the records that this holder has dealt with, which its release removes. */
-  readonly stale: readonly string[]
+  /** What its release writes about the records that this holder has dealt with. */
+  readonly upkeep: readonly Operation[]
 }
 
 interface Holding {
@@ -78,12 +79,20 @@ export class Locks {
   private trimmedForLease = 0
   private active = 0
   private waiters = 0
-  private stopped = false
+  private isAnswering = false
+  private unwatch: (() => void) | undefined
+  private readonly stopped = new AbortController()
 
   constructor(private readonly options: LocksOptions) {
     this.gates = new LockGates(options.store)
-    this.records = new LockRecords(options.store)
+    this.records = new LockRecords(options.store, options.writes)
     this.cleanup = new LockCleanup({ ...options, gates: this.gates })
+  }
+
+  /** Must be called once the store can be read. */
+  start(): void {
+    this.unwatch ??= this.options.store.watch(DOUBT_PREFIX, () => void this.answerDoubts())
+    void this.answerDoubts()
   }
 
   /**
@@ -108,7 +117,7 @@ export class Locks {
         )
       }
     }
-    if (this.stopped) throw new NotRunningError('the node is stopping')
+    if (this.stopped.signal.aborted) throw new NotRunningError('the node is stopping')
     if (this.active + this.cleanup.size >= MAX_LOCAL_LOCKS) {
       throw new OverloadedError(`this server holds or waits for ${MAX_LOCAL_LOCKS} locks already`)
     }
@@ -123,7 +132,8 @@ export class Locks {
 
   /** Rejects all waiting calls. Held locks are released with the leases. */
   stop(): void {
-    this.stopped = true
+    this.stopped.abort()
+    this.unwatch?.()
     for (const deadline of this.deadlines) deadline.end(new NotRunningError('the node is stopping'))
     this.cleanup.stop()
   }
@@ -147,7 +157,8 @@ export class Locks {
     } finally {
       holding.active = false
       unlisten()
-      if (lease.isValid() && !this.stopped) waiter.release = await this.release(key, grant, end())
+      if (lease.isValid() && !this.stopped.signal.aborted)
+        waiter.release = await this.release(key, grant, end())
       await this.cleanup.remove(waiter)
     }
   }
@@ -155,7 +166,7 @@ export class Locks {
   /** Returns the writes of a release. Without a position, the intent stays behind and warns the next holder. */
   private async release(
     key: string,
-    { stale, waiter }: Grant,
+    { upkeep, waiter }: Grant,
     numbered: Promise<HolderPosition | undefined>,
   ): Promise<Operation[]> {
     const { environment, logger } = this.options
@@ -164,7 +175,7 @@ export class Locks {
     this.deadlines.add(deadline)
     try {
       const position = await deadline.wait(numbered)
-      const removals = removalsOf([intentKey(waiter.key), ...stale])
+      const removals = [...removalsOf([intentKey(waiter.key)]), ...upkeep]
       return position ? [...removals, ...this.records.record(key, position)] : removals
     } catch (error) {
       logger.warn({ key, error }, 'a lock is released before its writes can be replicated')
@@ -232,11 +243,12 @@ export class Locks {
     key: string,
     deadline: Deadline,
     lagging: Set<string>,
-  ): Promise<Pick<Grant, 'mayLackWrites' | 'stale'>> {
+  ): Promise<Pick<Grant, 'mayLackWrites' | 'upkeep'>> {
     const { writes } = this.options
-    const orphans = this.records.orphans(key)
-    let isAnyLost = false
+    // Both are read in one turn, because a doubt can become a position during the wait.
+    const interruptions = this.records.interruptions(key)
     const positions = this.records.positions(key)
+    let isAnyLost = false
     for (const position of positions) {
       if (writes.has(position)) continue
       if (this.records.isLost(position)) {
@@ -256,9 +268,28 @@ export class Locks {
     }
     const obsolete = positions.filter(({ replica }) => writes.isObsolete(replica))
     return {
-      mayLackWrites: isAnyLost || orphans.length > 0,
-      stale: [...orphans, ...obsolete.map(({ key }) => key)],
+      mayLackWrites: isAnyLost || interruptions.mayLackWrites,
+      upkeep: [...interruptions.operations, ...removalsOf(obsolete.map(({ key }) => key))],
     }
+  }
+
+  /** Tells later holders how far this server wrote under the locks that it lost. */
+  private async answerDoubts(): Promise<void> {
+    if (this.isAnswering) return
+    this.isAnswering = true
+    const { environment, logger } = this.options
+    const { signal } = this.stopped
+    while (!signal.aborted) {
+      const doubt = this.records.ownDoubt()
+      if (!doubt) break
+      try {
+        await this.records.answer(doubt)
+      } catch (error) {
+        logger.debug({ error }, 'the position of a lost lock is not recorded yet')
+        await pause(environment.scheduler, ANSWER_RETRY_MS, signal)
+      }
+    }
+    this.isAnswering = false
   }
 
   /** Only a lost lease leaves orphans behind, and its server then needs a new one. */
@@ -311,7 +342,12 @@ export class Locks {
               comparisons: [{ key: gateKey(id), target: 'mod-revision', operator: '=', operand }],
               success: [
                 { kind: 'put', key, value: new Uint8Array(0), lease: id },
-                { kind: 'put', key: intentKey(key), value: new Uint8Array(0), lease: 0 },
+                {
+                  kind: 'put',
+                  key: intentKey(key),
+                  value: new TextEncoder().encode(this.options.writes.replica),
+                  lease: 0,
+                },
               ],
             },
             { timeoutMs },

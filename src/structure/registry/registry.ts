@@ -120,6 +120,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     start() {
       feed.start()
       ownership.start()
+      locks.start()
     },
     groupEnded() {
       leases.groupEnded()

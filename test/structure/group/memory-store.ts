@@ -243,6 +243,8 @@ function refusal(result: Result): Error {
 
 /** For locks that guard no replicated data. */
 export const NO_WRITES: GuardedWrites = {
+  replica: '',
+  position: async () => ({ replica: '', numbers: [] }),
   begin: () => async () => undefined,
   has: () => true,
   arrival: async () => true,
