@@ -14,7 +14,7 @@ export function parseBackendUrl(text: string, schemes: readonly string[], what: 
   }
   const url = URL.canParse(text) ? new URL(text) : undefined
   // One of these characters in a password ends the host early, so that a part of the password would be dialled.
-  if (!url || text.includes('#') || (url.username === '' && /^[^=]*@/.test(url.pathname + url.search)))
+  if (!url || /#.*@/.test(text) || (url.username === '' && /^[^=]*@/.test(url.pathname + url.search)))
     throw new ConfigError(
       `${what}: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F, or give the password separately`,
     )
@@ -39,23 +39,49 @@ export function hostOf({ hostname }: URL): string {
   return hostname.replace(/^\[|\]$/g, '')
 }
 
+/** What a connection's settings amount to. With 'unverified', it accepts any certificate or one for another name. */
+export type Protection = 'none' | 'unverified' | 'verified'
+
+/** How other clients ask for TLS, and for a check of the certificate. */
+const ABOUT_TLS = /ssl|tls|secur|encrypt|cert|verif/i
+const ABOUT_VERIFICATION = /verif|check|cert|ca$|ca_?(file|path)/i
+const WAIVER = /insecure|skip|disable|trust|no_?verif/i
+
+/** Whether the value of a parameter declines what the parameter offers, or does not insist on it. */
+export function isOff(value: string): boolean {
+  return /^(0|false|no|off|(cert_)?none|disabled?|allow|prefer(red)?)$/i.test(value)
+}
+
 /**
- * Refuses the parameters that a backend would not act on.
- * @param needless parameters of other clients that ask for nothing which matters here
- * @returns a warning for each needless one
+ * Returns a warning for each parameter that a backend does not act on. URLs are often shared with other clients, so such
+ * a parameter is refused only if it asks for protection that the connection would lack.
  * @throws ConfigError
  */
 export function checkParameters(
   { searchParams }: URL,
   what: string,
   known: readonly string[],
-  needless: readonly string[] = [],
+  protection: Protection,
 ): string[] {
-  const others = [...new Set(searchParams.keys())].filter((name) => !known.includes(name))
-  const unknown = others.find((name) => !needless.includes(name))
-  if (unknown === undefined) return others.map((name) => `the URL parameter ${name} has no effect: remove it`)
-  const shown = /^[\w.-]{1,40}$/.test(unknown) ? ` ${unknown}` : ''
-  throw new ConfigError(
-    `${what}: the URL has a parameter${shown} that this backend does not support. Remove it, or use \`options\`; docs/guide/backends.md lists the parameters, and how to turn on TLS`,
-  )
+  const warnings = new Set<string>()
+  for (const [name, value] of searchParams) {
+    if (known.includes(name)) continue
+    // An odd name may be a part of a password.
+    const parameter = /^[\w.-]{1,40}$/.test(name) ? `the URL parameter ${name}` : 'a URL parameter'
+    const asks = ABOUT_TLS.test(name) && !WAIVER.test(name) && !isOff(value)
+    const asksToVerify = ABOUT_VERIFICATION.test(name) || /verify/i.test(value)
+    if (asks && (protection === 'none' || (protection === 'unverified' && asksToVerify)))
+      throw new ConfigError(
+        `${what}: ${parameter} asks for ${protection === 'none' ? 'TLS' : 'a check of the certificate'}, but this backend does not act on it. docs/guide/backends.md says how to turn that on`,
+      )
+    warnings.add(`${parameter} has no effect: remove it`)
+  }
+  return [...warnings]
+}
+
+/** The protection that options of Node's TLS give. */
+export function protectionOf(tls: unknown): Protection {
+  if (!tls) return 'none'
+  const { rejectUnauthorized, verifyIdentity } = tls as Record<string, unknown>
+  return rejectUnauthorized === false || verifyIdentity === false ? 'unverified' : 'verified'
 }

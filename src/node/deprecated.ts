@@ -219,7 +219,11 @@ type Given<Name extends keyof MeshNodeOptions> = { readonly [Key in Name]?: Mesh
 /** Accepts the combinations of options that are deprecated. Returns what they imply, and a warning for each. */
 export function acceptDeprecatedOptions(
   options: Given<'found' | 'dataDir' | 'ephemeral' | 'listen' | 'advertise'>,
-): { readonly ephemeral: boolean; readonly warnings: readonly string[] } {
+): {
+  readonly ephemeral: boolean
+  readonly advertise: string | undefined
+  readonly warnings: readonly string[]
+} {
   const { found, dataDir, ephemeral = false, listen, advertise } = options
   const warnings: string[] = []
   const isImplied = Boolean(found) && dataDir === undefined && !ephemeral
@@ -231,7 +235,11 @@ export function acceptDeprecatedOptions(
     warnings.push(
       `listening on ${listen.host} without advertise is deprecated, because no peer can learn where to dial this server: set advertise to the address that others dial`,
     )
-  return { ephemeral: ephemeral || isImplied, warnings }
+  if (advertise !== undefined && !listen)
+    warnings.push(
+      'advertise has no effect, because this server does not listen: set listen as well, or remove it',
+    )
+  return { ephemeral: ephemeral || isImplied, advertise: listen && advertise, warnings }
 }
 
 /** Matches 0.0.0.0 and ::, however many zeros are written. */

@@ -15,7 +15,7 @@ import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import type { Storage } from '../items/storage/storage.js'
-import { doubtAboutSecret } from '../mesh/trust/key-files.js'
+import { warningsAboutKeys } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition } from '../state/partition/partition.js'
@@ -165,13 +165,12 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
    */
   static async start(options: MeshNodeOptions): Promise<MeshNode> {
     const checked = checkOptions(options)
-    for (const warning of checked.warnings) checked.logger.warn({}, warning)
     const environment: Environment = options.environment ?? createRealEnvironment()
     const letProcessEnd = environment.keepProcessAlive()
     try {
-      const doubt = checked.secretFile && (await doubtAboutSecret(environment.disk, checked.secretFile))
-      if (doubt) checked.logger.warn({}, doubt)
-      const config = { ...checked, ...(await openBackends(checked, environment.disk)) }
+      const warnings = [...checked.warnings, ...(await warningsAboutKeys(environment.disk, checked))]
+      for (const warning of warnings) checked.logger.warn({}, warning)
+      const config = { ...checked, warnings, ...(await openBackends(checked, environment.disk)) }
       const core = await NodeCore.open(config, environment)
       const node = new MeshNode(config, core, letProcessEnd)
       try {

@@ -100,7 +100,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private readonly leave: InterruptedLeave | undefined
   readonly startedMs: number
   private readonly startStrong: () => void
-  private readonly backends: readonly BackendDriver[]
+  readonly backends: readonly BackendDriver[]
   readonly overlay: Overlay
   /** Wakes what waits for other servers, after the members or the ways to them have changed. */
   readonly reachable: Coalesced

@@ -34,6 +34,7 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
     loopDelayMs: 3,
     withdrawals: { open: 1, oldestMs: 500, conflicts: 0, compensations: 0 },
     duplicates: 0,
+    warnings: [],
     ...rest,
   } as unknown as HealthFacts
 }
@@ -70,6 +71,7 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ b: { outOfReach: 5n } }, 'warning rights'],
   [{ status: { writtenElsewhere: ['a@1'] } }, 'warning rights'],
   [{ withdrawals: { open: 1, oldestMs: 90_000, conflicts: 0, compensations: 0 } }, 'warning withdrawals'],
+  [{ warnings: ['the URL parameter pool_size has no effect'] }, 'warning settings'],
   [{ duplicates: 1 }, 'warning duplicates'],
   [{ b: { clockOffsetMs: -5_000 } }, 'warning clocks'],
   [{ b: { version: '0.1.0' } }, 'warning versions'],

@@ -24,30 +24,54 @@ t.test('a password with characters of the syntax is understood, or named as the 
     t.throws(() => parseBackendUrl(`redis://u:${password}@db`, ['redis:'], 'url'), /^(?!.*cret).*%23 %2F %3F/)
 })
 
+t.test(
+  'a setting is refused only if the connection would lack the protection that it asks for',
+  async (t) => {
+    const refused = { code: 'CONFIG_INVALID' }
+    for (const url of ['redis://db?ssl=true', 'redis://db?tls', 'redis://db?ssl_cert_reqs=required'])
+      t.throws(() => redis(url), refused, url)
+    t.throws(
+      () => redis('rediss://db?ssl_cert_reqs=required', { tls: { rejectUnauthorized: false } }),
+      refused,
+    )
+    t.throws(() => redisPlace(['rediss://a', 'redis://b'], {}), refused)
+    t.throws(() => connectOptions(['nats://db?tls=true'], undefined), refused)
+    for (const query of ['?useSSL=true', '?sslmode=no-verify&sslVerify=true', '?sslrootcert=/no/such/file'])
+      t.throws(() => postgres(query), refused, query)
+    for (const query of ['?tls=true', '?useSSL=maybe', '?sslMode=some'])
+      t.throws(() => maria(query), refused, query)
+    t.throws(() => redis('redis://a,b'), refused)
+    t.throws(() => sqliteAt({ url: 'sqlite://folder/absent.sqlite' }), refused)
+  },
+)
+
 t.test('no parameter is ignored without a word', async (t) => {
-  const refused = { code: 'CONFIG_INVALID' }
-  for (const url of [
-    'redis://db?ssl=true',
-    'redis://db/game',
-    'redis://db/1?db=2',
-    'redis://a,b',
-    'redis://db?family=5',
-  ])
-    t.throws(() => redis(url), refused, url)
-  t.throws(() => redisPlace(['rediss://a', 'redis://b'], {}), refused)
-  for (const urls of [['nats://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']])
-    t.throws(() => connectOptions(urls, undefined), refused, urls.join())
+  for (const [url, database] of [
+    ['redis://db/2?pool_size=5', 2],
+    ['redis://db?ssl=false#cache', 0],
+    ['rediss://db?ssl_cert_reqs=required', 0],
+    ['redis://db/game', 0],
+    ['redis://db/1?db=2', 1],
+    ['redis://db?family=5', 0],
+  ] as const)
+    t.has(redis(url), { database, warnings: { length: 1 } }, url)
+  for (const urls of [['tls://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']]) {
+    const warnings: string[] = []
+    connectOptions(urls, undefined, {}, warnings)
+    t.equal(warnings.length, 1, urls.join())
+  }
   for (const query of [
-    '?useSSL=true',
+    '?pool_timeout=3',
+    '?sslmode=require&useSSL=true',
     '?sslmode=required',
-    '?sslrootcert=/no/such/file',
     '?connect_timeout=x',
   ])
-    t.throws(() => postgres(query), refused, query)
-  for (const query of ['?currentSchema=game', '?useSSL=yes', '?sslMode=some'])
-    t.throws(() => maria(query), refused, query)
-  for (const url of ['sqlite:absent.sqlite?mode=ro', 'sqlite://folder/absent.sqlite'])
-    t.throws(() => sqliteAt({ url }), refused, url)
+    t.equal(postgres(query).warnings.length, 1, query)
+  t.same(postgres('?sslmode=required').config.ssl, { rejectUnauthorized: true })
+  t.match(maria('?currentSchema=game').warnings, [/currentSchema has no effect/])
+  t.equal(maria('?useSSL=no&sslMode=off').config.ssl, undefined)
+  t.match(maria('?useSSL=yes').config.ssl, { rejectUnauthorized: true })
+  t.ok(sqliteAt({ url: 'sqlite:absent.sqlite?mode=rwc' }))
   t.match(maria('?autoReconnect=true').warnings, [/autoReconnect has no effect/])
   t.equal(maria('?connectionLimit=2').config.connectionLimit, 2)
   t.equal(postgres('?connect_timeout=3').config.connectionTimeoutMillis, 3_000)

@@ -57,7 +57,7 @@ t.test('a port that was picked is kept, and a token for this machine alone says 
   t.equal(await again.interrupt(), 0)
 })
 
-t.test('a key file that every user may read is refused', async (t) => {
+t.test('a key file that every user may read works, and doctor names it', async (t) => {
   const home = `${await temporaryDirectory(t)}/one`
   const where = await init(home, 'one')
   await chmod(`${home}/mesh.key`, 0o640)
@@ -70,7 +70,10 @@ t.test('a key file that every user may read is refused', async (t) => {
     ['server.key', 0o604],
   ] as const) {
     await chmod(`${home}/${name}`, mode)
-    t.match(await silo(['up', ...where]), { exitCode: 78, stderr: `chmod 600 ${home}/${name}` })
+    const exposed = new RunningHere(t, ['up', '--json', ...where])
+    await exposed.next()
+    t.match(await silo(['doctor', ...where]), { exitCode: 1, stdout: `chmod 600 ${home}/${name}` })
+    t.equal(await exposed.interrupt(), 0)
     await chmod(`${home}/${name}`, 0o600)
   }
 })

@@ -36,8 +36,9 @@ t.test('an address that nobody can dial is refused by name', async (t) => {
 })
 
 t.test('a server that does not listen has no address for others', async (t) => {
-  const message = /^advertise: this server does not listen/
-  t.throws(() => checkOptions({ ...good, advertise: 'ws://h:1' }), { code: 'CONFIG_INVALID', message })
+  const { advertise, warnings } = checkOptions({ ...good, advertise: 'ws://h:1' })
+  t.equal(advertise, undefined)
+  t.match(warnings, [/^advertise has no effect/])
 })
 
 t.test('a server that listens on every interface says what others dial', async (t) => {

@@ -111,6 +111,10 @@ export const CHECKS = {
       )
   },
 
+  *settings({ warnings }) {
+    for (const text of warnings) yield warning(text, 'Correct the setting, and restart this server.')
+  },
+
   *members({ servers }) {
     for (const { forMs, reason, serverId, silentMs = forMs } of servers.filter(isAway))
       yield warning(`${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`, bringBack(serverId))

@@ -145,6 +145,11 @@ export class BackendDriver implements Relay, StoreHost {
     return this.store?.logName
   }
 
+  /** What the backend has said about its settings. */
+  get warnings(): readonly string[] {
+    return this.keeper.warned
+  }
+
   get status(): RelayStatus {
     const { keeper, store } = this
     const { identity, losesOnCrash } = keeper.store

@@ -45,7 +45,7 @@ export class SessionKeeper {
    */
   private readonly calls = new Set<(error: Error) => void>()
   /** The backend's latest warnings, which every new session repeats. */
-  private warned: readonly string[] = []
+  warned: readonly string[] = []
   private readonly stopping = new AbortController()
 
   constructor(private readonly options: SessionKeeperOptions) {

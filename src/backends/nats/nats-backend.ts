@@ -34,6 +34,7 @@ export class NatsBackend implements Backend {
   /** The backend's name in logs and status. */
   readonly name = 'nats'
   readonly #connectOptions: NodeConnectionOptions
+  readonly #warnings: string[] = []
   readonly #prefix: string
   readonly #replicas: number | undefined
 
@@ -52,7 +53,7 @@ export class NatsBackend implements Backend {
         'NatsBackend: a prefix of 1 to 32 letters, digits, hyphens and underscores expected',
       )
     if (![1, 3, 5].includes(replicas ?? 1)) throw new ConfigError('NatsBackend: 1, 3 or 5 replicas expected')
-    this.#connectOptions = connectOptions([url].flat(), password, options)
+    this.#connectOptions = connectOptions([url].flat(), password, options, this.#warnings)
     this.#prefix = prefix
     this.#replicas = replicas
   }
@@ -77,6 +78,7 @@ export class NatsBackend implements Backend {
         replicas: this.#replicas,
         uniqueName,
       })
+      session.warnings.push(...this.#warnings)
       await session.open()
       return session
     } catch (error) {

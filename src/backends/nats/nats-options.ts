@@ -1,29 +1,29 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import type { NodeConnectionOptions } from '@nats-io/transport-node'
-import { ConfigError } from '../../base/model/errors.js'
-import { checkParameters, decoded, hostOf, parseBackendUrl } from '../backend-url.js'
+import { checkParameters, decoded, hostOf, parseBackendUrl, protectionOf } from '../backend-url.js'
 
 const WHAT = 'NatsBackend'
 
-/** The client's options for some URLs of one cluster. @throws ConfigError */
+/** The client's options for some URLs of one cluster. The parts that have no effect go to `warnings`. @throws ConfigError */
 export function connectOptions(
   texts: readonly string[],
   password: string | undefined,
   options: NodeConnectionOptions = {},
+  warnings: string[] = [],
 ): NodeConnectionOptions {
   const urls = (texts.length > 0 ? texts : ['']).map((text) => parseBackendUrl(text, ['nats:', 'tls:'], WHAT))
   const first = urls[0]!
+  const usesTls = Boolean(options.tls) || urls.some(({ protocol }) => protocol === 'tls:')
   for (const url of urls) {
-    checkParameters(url, WHAT, [])
+    warnings.push(...checkParameters(url, WHAT, [], protectionOf(options.tls || usesTls)))
     if (url.pathname.length > 1)
-      throw new ConfigError(`${WHAT}: a URL of NATS has no path. Use \`prefix\` to keep meshes apart`)
+      warnings.push('the path in the URL has no effect: use `prefix` to keep meshes apart')
     if (url.username !== '' && url.username !== first.username)
-      throw new ConfigError(`${WHAT}: the URLs name different users: name the user in the first one`)
+      warnings.push('the URLs name different users, and only that of the first one counts')
   }
   const user = decoded(first.username)
   const pass = password ?? decoded(first.password)
-  const usesTls = Boolean(options.tls) || urls.some(({ protocol }) => protocol === 'tls:')
   return {
     ...(user !== '' && { user }),
     ...(pass !== '' && { pass }),

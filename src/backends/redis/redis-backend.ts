@@ -55,7 +55,7 @@ export class RedisBackend implements Backend {
     this.#place = { ...this.#place, servers: link.servers }
     try {
       const database = this.#inDatabaseZero.has(clusterId) ? 0 : await selectDatabase(link, this.#place, keys)
-      const warnings: string[] = []
+      const warnings = [...this.#place.warnings]
       if (database !== this.#place.database) {
         this.#inDatabaseZero.add(clusterId)
         warnings.push(

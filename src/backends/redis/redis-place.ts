@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import type { ClusterOptions, RedisOptions } from 'ioredis'
 import { ConfigError } from '../../base/model/errors.js'
-import { checkParameters, decoded, hostOf, parseBackendUrl } from '../backend-url.js'
+import { checkParameters, decoded, hostOf, parseBackendUrl, protectionOf } from '../backend-url.js'
 
 /** Options of ioredis: those of `Redis`, and some that only a cluster needs. */
 export type RedisClientOptions = Omit<RedisOptions, 'replyMapping'> &
@@ -19,6 +19,8 @@ export interface RedisPlace {
   readonly database: number
   /** Version 0.1 did not understand how the URL names the database, and used database 0. */
   readonly wasDatabaseIgnored: boolean
+  /** The parts of the URLs that have no effect. */
+  readonly warnings: readonly string[]
 }
 
 const WHAT = 'RedisBackend'
@@ -29,37 +31,47 @@ export function redisPlace(texts: readonly string[], given: RedisClientOptions):
   const urls = (texts.length > 0 ? texts : ['']).map((text) =>
     parseBackendUrl(text, ['redis:', 'rediss:'], WHAT),
   )
-  for (const url of urls) checkParameters(url, WHAT, ['db', 'family'])
   if (new Set(urls.map(({ protocol }) => protocol)).size > 1)
     throw new ConfigError(`${WHAT}: some URLs ask for TLS and others do not: begin all with rediss://`)
-  const databases = new Set(urls.flatMap(databasesIn))
-  if (databases.size > 1) throw new ConfigError(`${WHAT}: the URLs name different databases`)
   const { db, ...options } = given
+  const servers = urls.map((url) => withTls(url, Object.assign(optionsIn(url), options)))
+  const warnings = urls.flatMap((url) => {
+    const known = familyIn(url) === undefined ? ['db'] : ['db', 'family']
+    return checkParameters(url, WHAT, known, protectionOf(servers[0]!.tls))
+  })
+  const named = urls.flatMap(databasesIn)
+  const database = Number(db ?? named.find((each) => /^\d{1,9}$/.test(each)) ?? 0)
+  if (db === undefined && named.some((each) => Number(each) !== database))
+    warnings.push(
+      `the URL must name one database by its number, as in redis://host:6379/3; it is taken to mean ${database}`,
+    )
   return {
-    servers: urls.map((url) => withTls(url, Object.assign(optionsIn(url), options))),
-    database: Number(db ?? [...databases][0] ?? 0),
+    servers,
+    database,
+    warnings,
     wasDatabaseIgnored: db === undefined && !/^\/\d+$/.test(urls[0]!.pathname),
   }
 }
 
-function databasesIn({ pathname, searchParams }: URL): number[] {
+function databasesIn({ pathname, searchParams }: URL): string[] {
   const inPath = pathname.replace(/^\/|\/$/g, '')
-  const named = [...(inPath === '' ? [] : [inPath]), ...searchParams.getAll('db')]
-  if (!named.every((each) => /^\d{1,9}$/.test(each)))
-    throw new ConfigError(`${WHAT}: a database is a number, as in redis://host:6379/3`)
-  return named.map(Number)
+  return [...(inPath === '' ? [] : [inPath]), ...searchParams.getAll('db')]
+}
+
+function familyIn({ searchParams }: URL): number | undefined {
+  const family = searchParams.get('family') ?? ''
+  return /^[046]$/.test(family) ? Number(family) : undefined
 }
 
 function optionsIn(url: URL): RedisClientOptions & RedisAddress {
-  const { password, port, searchParams, username } = url
-  const family = searchParams.get('family')
-  if (family !== null && !/^[046]$/.test(family)) throw new ConfigError(`${WHAT}: family: 0, 4 or 6 expected`)
+  const { password, port, username } = url
+  const family = familyIn(url)
   return {
     host: hostOf(url),
     port: port === '' ? DEFAULT_PORT : Number(port),
     ...(username !== '' && { username: decoded(username) }),
     ...(password !== '' && { password: decoded(password) }),
-    ...(family !== null && { family: Number(family) }),
+    ...(family !== undefined && { family }),
   }
 }
 

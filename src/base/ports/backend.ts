@@ -52,7 +52,7 @@ export interface BackendSession {
    * Which acknowledged writes the store would lose in a crash, as it is configured. Undefined if that is unknown.
    */
   readonly losesOnCrash?: CrashLoss
-  /** What an operator should know about this store or its settings. The node logs each text once. */
+  /** What an operator should know about this store or its settings. The node logs each text once, and `doctor` shows it. */
   readonly warnings?: readonly string[]
   /** Closes the session. It is idempotent, and calls in progress may reject. */
   close(): Promise<void>

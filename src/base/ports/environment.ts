@@ -228,7 +228,7 @@ export interface Disk {
   lock(path: string): Promise<DiskLock>
   /** Identifies a directory. The result survives restarts and reboots, and differs for a copy of the directory. */
   placeOf(path: string): Promise<DirectoryPlace>
-  /** Whether every user of the machine may open a file. A key in such a file is refused. Absent: there are no other users. */
+  /** Whether every user of the machine may open a file. A key in such a file causes a warning. Absent: there are no other users. */
   isOpenToOthers?(path: string): boolean
 }
 

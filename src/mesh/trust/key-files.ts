@@ -79,6 +79,27 @@ export async function doubtAboutSecret(disk: Disk, path: string): Promise<string
   return `secret file ${path} ${form}, so it is read as base64url and is not the secret that those digits spell. Correct it, unless the mesh already runs on this very text`
 }
 
+/**
+ * Returns a warning for each doubtful key file. One that every user may read still works, because Kubernetes mounts
+ * secrets that way by default. @throws ConfigError, DiskError
+ */
+export async function warningsAboutKeys(
+  disk: Disk,
+  {
+    dataDir,
+    keyFile,
+    secretFile,
+  }: Readonly<Record<'dataDir' | 'keyFile' | 'secretFile', string | undefined>>,
+): Promise<string[]> {
+  const doubt = secretFile && (await doubtAboutSecret(disk, secretFile))
+  const warnings = doubt ? [doubt] : []
+  const inDataDir = (name: string) => dataDir && `${dataDir}/${name}`
+  for (const path of [secretFile, keyFile ?? inDataDir(SERVER_KEY_NAME), inDataDir(ROTATED_NAME)])
+    if (path && disk.isOpenToOthers?.(path))
+      warnings.push(`other users of this machine may read the key in ${path}. Change that: chmod 600 ${path}`)
+  return warnings
+}
+
 /** Atomic and durable. @throws DiskError */
 export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshSecrets): Promise<void> {
   const lines = rotated.map(({ bytes, generation }) => `${generation} ${hexOf(bytes)}`)
@@ -89,10 +110,6 @@ async function readPrivate(disk: Disk, path: string): Promise<string | undefined
   const tooLarge = (size: number) => new ConfigError(`${path} has ${size} bytes, which is too many for a key`)
   const bytes = await readFileBytes(disk, path, MAX_KEY_FILE_BYTES, tooLarge)
   const text = bytes && decodeText(bytes).text
-  if (text !== undefined && disk.isOpenToOthers?.(path))
-    throw new ConfigError(
-      `other users of this machine may read the key in ${path}. Change that: chmod 600 ${path}`,
-    )
   return text?.trim().replace(/^(["'])(.*)\1$/, '$2')
 }
 

@@ -25,7 +25,7 @@ export interface MeshNodeOptions {
   readonly serverId: string
   /** The mesh secret: at least 16 bytes, the same on every server. Give either this or `secretFile`. */
   readonly secret?: Uint8Array
-  /** A file that holds the mesh secret as hex, base64 or base64url. A world-readable file is refused. */
+  /** A file that holds the mesh secret as hex, base64 or base64url. A world-readable file causes a warning. */
   readonly secretFile?: string
   /**
    * The file with the key to which this server's name is bound; the first start creates it. Default: `server.key` in
@@ -222,7 +222,7 @@ export type CheckedOptions = Omit<
 > & {
   readonly durability: Durability
   readonly strongKeys: 'backend' | 'mesh'
-  /** What to tell the operator about deprecated combinations of options. */
+  /** What to tell the operator about options that are deprecated, doubtful or without effect. */
   readonly warnings: readonly string[]
 }
 
@@ -266,7 +266,7 @@ function placeOfKeys({
 
 /** Checks options that depend on each other. @throws ConfigError */
 function checkTogether(config: CheckedOptions): void {
-  const { secret, secretFile, durability, dataDir, listen, advertise, raft } = config
+  const { secret, secretFile, durability, dataDir, raft } = config
   const { found, ephemeral, recoverRaft } = config
   if ((secret === undefined) === (secretFile === undefined)) {
     throw new ConfigError('exactly one of secret and secretFile is needed')
@@ -280,11 +280,6 @@ function checkTogether(config: CheckedOptions): void {
   if (raft.electionMs < 4 * raft.heartbeatMs)
     throw new ConfigError('raft.electionMs: at least four times raft.heartbeatMs')
   if (raft.maxVoters % 2 === 0) throw new ConfigError('raft.maxVoters: an odd number')
-  if (advertise !== undefined && !listen) {
-    throw new ConfigError(
-      'advertise: this server does not listen, so nobody could reach it there: set listen as well',
-    )
-  }
   if (config.swarm && !config.keepProcessAlive) {
     throw new ConfigError(
       'keepProcessAlive: the UDP sockets of the swarm keep the process alive: leave it true',

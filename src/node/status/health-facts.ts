@@ -31,6 +31,8 @@ export interface HealthFacts {
     readonly conflicts: number
     readonly compensations: number
   }
+  /** What the node and its backends have said about their settings. */
+  readonly warnings: readonly string[]
   /** The number of unresolved duplicates. */
   readonly duplicates: number
   /** Undefined until the first census has ended. */

@@ -67,6 +67,7 @@ export class Monitor {
         conflicts: core.settlements.conflicts().length,
         compensations: core.settlements.compensations().length,
       },
+      warnings: [...core.config.warnings, ...core.backends.flatMap(({ warnings }) => warnings)],
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,

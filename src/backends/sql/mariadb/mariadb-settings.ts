@@ -1,7 +1,7 @@
 import { connect, isIP } from 'node:net'
 import type { PoolOptions, SslOptions } from 'mysql2'
 import { ConfigError } from '../../../base/model/errors.js'
-import { checkParameters, decoded, hostOf, parseBackendUrl } from '../../backend-url.js'
+import { checkParameters, decoded, hostOf, isOff, parseBackendUrl, protectionOf } from '../../backend-url.js'
 import type { SqlPlace } from '../settings.js'
 
 const WHAT = 'MariaBackend'
@@ -24,22 +24,6 @@ const VALUES = [
 const TLS_SWITCHES = ['ssl', 'useSSL', 'useSsl', 'requireSSL']
 const TLS_MODES = ['sslMode', 'sslmode', 'ssl-mode', 'ssl_mode']
 const TLS_CHECKS = ['verifyServerCertificate', 'trustServerCertificate', 'disableSslHostnameVerification']
-/** A session chooses its own character set and time zone, and the node reconnects by itself. */
-const NEEDLESS = [
-  'autoReconnect',
-  'bigNumberStrings',
-  'dateStrings',
-  'decimalNumbers',
-  'queueLimit',
-  'supportBigNumbers',
-  'waitForConnections',
-  'characterEncoding',
-  'charset',
-  'multipleStatements',
-  'serverTimezone',
-  'timezone',
-  'useUnicode',
-]
 /** What each mode changes in the default, which is to verify the certificate and its name. False: no TLS. */
 const MODES = new Map<string, SslOptions | false>([
   ['disable', false],
@@ -62,7 +46,7 @@ export interface MariaSettings {
 export function mariaSettings({ driver, password, url: text }: SqlPlace): MariaSettings {
   const url = parseBackendUrl(text, ['mariadb:', 'mysql:'], WHAT)
   const known = [...TEXTS, ...VALUES, ...TLS_SWITCHES, ...TLS_MODES, ...TLS_CHECKS]
-  const warnings = checkParameters(url, WHAT, known, NEEDLESS)
+  const warnings: string[] = []
   const given = url.searchParams
   const config: PoolOptions = {
     host: decoded(hostOf(url)) || 'localhost',
@@ -78,6 +62,7 @@ export function mariaSettings({ driver, password, url: text }: SqlPlace): MariaS
     ...Object.fromEntries(Object.entries(driver).filter(([, value]) => value !== undefined)),
   }
   const ssl = tlsOf(given, driver.ssl, warnings)
+  warnings.push(...checkParameters(url, WHAT, known, protectionOf(ssl)))
   if (ssl === undefined) return { config, warnings }
   return { config: { ...(typeof ssl === 'object' && dialling(config)), ...config, ssl }, warnings }
 }
@@ -93,7 +78,7 @@ function tlsOf(
       return name === 'requireSSL' && value === 'false' ? [] : [switchOf(name, value)]
     if (!TLS_MODES.includes(name)) return []
     const mode = MODES.get(value.toLowerCase().replace('_', '-'))
-    if (mode !== undefined) return [mode]
+    if (mode !== undefined || isOff(value)) return [mode ?? false]
     throw new ConfigError(`${WHAT}: ${name}: disable, trust, verify-ca or verify-full expected`)
   })
   const wanted = [...wishes, ofOptions].filter(Boolean)
@@ -121,6 +106,8 @@ function tlsOf(
 function switchOf(name: string, text: string): unknown {
   const value = parsed(text)
   if (typeof value === 'boolean' || value === 0 || value === 1) return Boolean(value)
+  if (isOff(text)) return false
+  if (/^(true|yes|on)$/i.test(text)) return true
   if (name === 'ssl' && (typeof value === 'object' || value === 'Amazon RDS')) return value
   throw new ConfigError(`${WHAT}: ${name}: true or false expected`)
 }

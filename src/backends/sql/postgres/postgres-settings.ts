@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { ConnectionOptions } from 'node:tls'
 import type { PoolConfig } from 'pg'
 import { ConfigError } from '../../../base/model/errors.js'
-import { checkParameters, parseBackendUrl } from '../../backend-url.js'
+import { checkParameters, parseBackendUrl, protectionOf } from '../../backend-url.js'
 import type { SqlPlace } from '../settings.js'
 
 const WHAT = 'PostgresBackend'
@@ -34,7 +34,6 @@ const OWN = [
   'currentSchema',
   'schema',
 ]
-const NEEDLESS = ['ApplicationName', 'pgbouncer', 'target_session_attrs', 'tcpKeepAlive']
 const TLS_OFF = ['disable', 'false', '0']
 const TLS_ON = ['true', '1', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full', 'no-verify']
 
@@ -49,12 +48,13 @@ export interface PostgresSettings {
 export function postgresSettings({ driver, password, url: text }: SqlPlace): PostgresSettings {
   const url = parseBackendUrl(text, ['postgres:', 'postgresql:', 'pg:', 'socket:'], WHAT)
   const known = [...OF_DRIVER, ...OWN, ...(url.protocol === 'socket:' ? ['db', 'encoding'] : [])]
-  const warnings = checkParameters(url, WHAT, known, NEEDLESS)
   const given = new URLSearchParams(url.searchParams)
-  for (const name of [...OWN, ...NEEDLESS]) url.searchParams.delete(name)
+  const warnings: string[] = []
+  const ssl = tlsOf(given, driver.ssl, warnings)
+  warnings.push(...checkParameters(url, WHAT, known, protectionOf(ssl ?? driver.ssl)))
+  for (const name of OWN) url.searchParams.delete(name)
   // A URL without a host has no other place for it.
   if (password !== undefined) url.searchParams.set('password', password)
-  const ssl = tlsOf(given, driver.ssl)
   // With this parameter in the URL, `pg` would discard the TLS options again.
   const negotiation = given.get('sslnegotiation')
   url.searchParams.delete('sslnegotiation')
@@ -64,7 +64,7 @@ export function postgresSettings({ driver, password, url: text }: SqlPlace): Pos
       'channel_binding=require: the driver uses channel binding if the server offers it, but cannot insist',
     )
   const seconds = Number(given.get('connect_timeout') ?? 0)
-  if (!(seconds >= 0)) throw new ConfigError(`${WHAT}: connect_timeout: a number of seconds expected`)
+  if (!(seconds >= 0)) warnings.push('connect_timeout has no effect: give a number of seconds')
   const config = {
     ...driver,
     ...(ssl !== undefined && { ssl }),
@@ -80,7 +80,11 @@ export function postgresSettings({ driver, password, url: text }: SqlPlace): Pos
  * The TLS options if the URL says anything about TLS. As in `pg`, every mode verifies the certificate and its name,
  * unless it is 'no-verify' or `uselibpqcompat` asks for the weaker meanings of libpq.
  */
-function tlsOf(given: URLSearchParams, ofOptions: unknown): ConnectionOptions | false | undefined {
+function tlsOf(
+  given: URLSearchParams,
+  ofOptions: unknown,
+  warnings: string[],
+): ConnectionOptions | false | undefined {
   const files = Object.entries(TLS_FILES).filter(([name]) => given.has(name))
   const isImplied = files.length > 0 || given.get('sslnegotiation') === 'direct'
   const mode = given.get('sslmode') ?? given.get('ssl') ?? (isImplied ? 'true' : undefined)
@@ -90,7 +94,9 @@ function tlsOf(given: URLSearchParams, ofOptions: unknown): ConnectionOptions | 
     throw new ConfigError(`${WHAT}: the URL turns TLS off, and options.ssl turns it on: remove one of them`)
   }
   if (!TLS_ON.includes(mode))
-    throw new ConfigError(`${WHAT}: sslmode: disable, require, verify-ca, verify-full or no-verify expected`)
+    warnings.push(
+      'the TLS mode in the URL is unknown, so TLS is used: give disable, require, verify-ca, verify-full or no-verify',
+    )
   const tls: ConnectionOptions = { ...(typeof ofOptions === 'object' && ofOptions) }
   // `pg` hides the key of options that it has used, by making it non-enumerable.
   const key = (ofOptions as ConnectionOptions | undefined)?.key
@@ -100,7 +106,7 @@ function tlsOf(given: URLSearchParams, ofOptions: unknown): ConnectionOptions | 
     if (name !== 'sslrootcert' || path !== 'system') tls[option] = readFile(name, path)
   }
   if (mode === 'no-verify') return { ...tls, rejectUnauthorized: false }
-  if (mode === 'verify-full') return { ...tls, rejectUnauthorized: true }
+  if (mode === 'verify-full' || !TLS_ON.includes(mode)) return { ...tls, rejectUnauthorized: true }
   if (given.get('uselibpqcompat') !== 'true' || !given.has('sslmode')) return tls
   if (tls.ca) return { ...tls, checkServerIdentity: () => undefined }
   return mode === 'verify-ca' ? tls : { rejectUnauthorized: false, ...tls }

@@ -67,9 +67,9 @@ export function sqliteAt(place: {
   if (!/^\/\/|\?/.test(path)) return backend
   const problem =
     'a URL of SQLite is sqlite:relative/path or sqlite:/absolute/path, without a host or parameters'
-  // Version 0.1 took all of the URL for the name of the file.
-  if (!existsSync(file)) throw new ConfigError(`backend.url: ${problem}`)
-  const warning = `${problem}; this mesh stays with its file ${file}`
+  // Version 0.1 took all of the URL for the name of the file. With a host, that is rarely a path that can be created.
+  if (path.startsWith('//') && !existsSync(file)) throw new ConfigError(`backend.url: ${problem}`)
+  const warning = `${problem}; all of it is taken for the name of the file, ${file}`
   return {
     name: backend.name,
     async connect(given) {
