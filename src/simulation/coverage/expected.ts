@@ -273,6 +273,7 @@ export const EXPECTED = {
     W17: 'must occur',
     W18: 'must occur',
     W19: 'must occur',
+    W20: 'must occur',
     'RAFT-10': 'must occur',
     'RAFT-11': 'must occur',
     'RAFT-12': 'must occur',

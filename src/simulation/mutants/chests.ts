@@ -1,8 +1,10 @@
 import { Room } from '../../items/storage/room.js'
 import { Storage } from '../../items/storage/storage.js'
+import { Settlement } from '../../items/withdrawals/core/settlement.js'
 import { Withdrawal } from '../../items/withdrawals/withdrawal.js'
 import { WithdrawalDriver } from '../../items/withdrawals/withdrawal-driver.js'
 import { CellTable } from '../../state/table/cell-table.js'
+import type { Run } from '../run/run.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 20, workload: 'chests' }
@@ -63,4 +65,31 @@ export const chestMutants: readonly Mutant[] = [
       run.override(WithdrawalDriver.prototype, 'polled', () => () => undefined)
     },
   },
+  {
+    ...common,
+    name: 'an-unused-claim-never-lapses',
+    invariant: 'W18',
+    apply: renewsUnusedClaims,
+  },
+  {
+    ...common,
+    name: 'a-blocked-machine-keeps-its-rights-from-a-waiting-call',
+    invariant: 'W20',
+    apply(run) {
+      renewsUnusedClaims(run)
+      run.override(Settlement.prototype, 'borrowAsked', (original) => {
+        return function (from, ask, nowMs) {
+          original.call(this, from, { ...ask, isAwaited: false }, nowMs)
+        }
+      })
+    },
+  },
 ]
+
+function renewsUnusedClaims(run: Run): void {
+  run.override(Settlement.prototype, 'poll', (original) => {
+    return function (entry, wanted, ...rest) {
+      return original.call(this, entry, { ...wanted, isTentative: false }, ...rest)
+    }
+  })
+}

@@ -1,3 +1,4 @@
+import { InsufficientRightsError } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import type { Storage } from '../../items/storage/storage.js'
@@ -12,9 +13,16 @@ import type { Workload } from './workload.js'
 const CHEST = { storage: 'vault', world: undefined }
 /** The item that every server polls for once the mesh has healed. */
 const FUEL = 'sim:fuel'
+/** An item that is deposited again and again once the mesh has healed, for `take` and `drain` to get. */
+const ORE = 'sim:ore'
 const TICK_MS = 50
 const POLLS = 10
 const FED_WITHIN_MS = 20_000
+/** How often the healed mesh is restocked and emptied, and the time that one such round may take. */
+const EMPTYINGS = 4
+const EMPTIED_WITHIN_MS = 15_000
+/** The time after which a deposit has reached every server of a healed mesh. */
+const QUIET_AFTER_MS = 2_000
 const MOST_PER_CALL = 16
 
 /** The call certainly changed nothing. */
@@ -33,7 +41,7 @@ interface Call {
  */
 export const chests: Workload = {
   name: 'chests',
-  finishMs: FED_WITHIN_MS + 5_000,
+  finishMs: EMPTYINGS * EMPTIED_WITHIN_MS + FED_WITHIN_MS + 5_000,
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-chests')
     const { operationsPerSecond, safetyMs } = run.options
@@ -54,7 +62,15 @@ export const chests: Workload = {
     }
     run.plannedEvents += count + 1
   },
-  finish: feedAllServers,
+  finish(run) {
+    const random = run.cluster.kernel.random.fork('healed-chests')
+    const stopMachines = startStuckMachines(run, random)
+    const next = (round: number) =>
+      round < EMPTYINGS
+        ? restockAndEmpty(run, random, round % 2 === 0 ? 'take' : 'drain', () => next(round + 1))
+        : feedAllServers(run, stopMachines)
+    next(0)
+  },
 }
 
 function operate(run: Run, draw: SeededRandom): void {
@@ -128,18 +144,102 @@ function tryOnce(run: Run, call: Call, onTaken: () => void = () => undefined): v
   })
 }
 
-/** One server has all the fuel, and every server polls for it. In a healed mesh each of them gets its share (W18). */
-function feedAllServers(run: Run): void {
+/**
+ * Starts machines that poll in every tick and never move an item: a hopper whose container is full, one that waits for
+ * more than there is, and a recipe that lacks an ingredient. Returns the function that stops them.
+ */
+function startStuckMachines(run: Run, random: SeededRandom): () => void {
+  const machines: readonly ((chest: Storage, item: string) => unknown)[] = [
+    (chest, item) => chest.transaction().extract(item, 64),
+    (chest, item) => chest.tryWithdraw(item, 1_000_000),
+    (chest, item) => {
+      try {
+        chest.batch([item, 'sim:missing'].map((each) => ({ item: each, withdraw: 1 })))
+      } catch (error) {
+        if (!(error instanceof InsufficientRightsError)) throw error
+      }
+    },
+  ]
+  let isStopped = false
+  for (const server of run.cluster.servers) {
+    const here = machines.filter(() => random.chance(0.6))
+    const poll = () => {
+      if (isStopped || run.over) return
+      atChest(run, server, (chest) => {
+        for (const machine of here) for (const item of [ORE, FUEL]) machine(chest, item)
+      })
+      run.cluster.after(TICK_MS, poll)
+    }
+    poll()
+  }
+  return () => {
+    isStopped = true
+  }
+}
+
+/**
+ * Spreads the rights to some ore over the servers and their reserves. Once nothing but the stuck machines is active,
+ * one server must get everything that it sees (W20).
+ */
+function restockAndEmpty(run: Run, random: SeededRandom, how: 'take' | 'drain', done: () => void): void {
+  const { servers } = run.cluster
+  for (const server of servers) {
+    const call = { server, item: ORE, most: BigInt(random.integer(2, MOST_PER_CALL)) }
+    deposit(run, call)
+    if (random.chance(0.5)) tryOnce(run, { ...call, most: 1n })
+  }
+  const server = random.pick(servers)
+  const emptied = new Promise<void>((resolve, reject) => {
+    run.cluster.after(QUIET_AFTER_MS + random.integer(0, QUIET_AFTER_MS), () =>
+      atChest(run, server, (chest) => empty(run, server, chest, how).then(resolve, reject)),
+    )
+  })
+  run.ask(server, `${how} everything`, emptied, (error) => {
+    if (error === undefined) done()
+    else run.fail('W20', `${how} failed in a healed mesh: ${textOf(error)}`, server.number)
+  })
+}
+
+async function empty(
+  run: Run,
+  server: Server<MeshNode>,
+  chest: Storage,
+  how: 'take' | 'drain',
+): Promise<void> {
+  const items = (how === 'take' ? [ORE] : [ORE, ...run.items]).filter((item) => chest.quantity(item) > 0n)
+  const calls = items.map((item) => ({ server, item, most: chest.quantity(item) }))
+  // Rights that a former incarnation has stranded are visible, but can be had only after a fold.
+  const attainable = items.map((item) => chest.attainable(item))
+  const unanswered = calls.map((call) => record(run, 'withdraw', call, call.most))
+  const receipt = how === 'take' ? await chest.take(ORE, calls[0]!.most) : (await chest.drain()).receipt
+  for (const [index, call] of calls.entries()) {
+    const taken = call.most - chest.quantity(call.item)
+    unanswered[index]!.void = true
+    acknowledged(run, record(run, 'withdraw', call, taken), receipt)
+    run.checked('W20')
+    if (taken < attainable[index]!)
+      run.fail('W20', `${how} got ${taken} of ${attainable[index]} ${call.item}`, server.number)
+  }
+}
+
+function deposit(run: Run, call: Call): void {
+  atChest(run, call.server, (chest) =>
+    acknowledged(run, record(run, 'deposit', call, call.most), chest.deposit(call.item, call.most)),
+  )
+}
+
+/** One server has all the fuel, and every server polls for it. Each gets its share despite the stuck machines (W18). */
+function feedAllServers(run: Run, done: () => void): void {
   const { servers } = run.cluster
   const [producer] = servers
-  const stock = { server: producer!, item: FUEL, most: BigInt(2 * servers.length) }
-  atChest(run, stock.server, (chest) =>
-    acknowledged(run, record(run, 'deposit', stock, stock.most), chest.deposit(FUEL, stock.most)),
-  )
+  deposit(run, { server: producer!, item: FUEL, most: BigInt(2 * servers.length) })
   const hungry = new Set(servers)
   const poll = (server: Server<MeshNode>) => {
     if (!hungry.has(server) || run.over) return
-    tryOnce(run, { server, item: FUEL, most: 2n }, () => hungry.delete(server))
+    tryOnce(run, { server, item: FUEL, most: 2n }, () => {
+      hungry.delete(server)
+      if (hungry.size === 0) done()
+    })
     run.cluster.after(TICK_MS, () => poll(server))
   }
   for (const server of servers) poll(server)
