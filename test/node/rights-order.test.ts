@@ -91,15 +91,20 @@ t.test('a duplicate deposit is taken back although a full hopper holds the right
 t.test('a take is not left short by the reserves of idle servers', async (t) => {
   await using mesh = new TestMesh()
   const all = await vaults(mesh, 1, [...'abcdefgh'])
-  for (let round = 0; round < 8; round++) {
-    const item = `ore_${round}`
-    all[round]!.deposit(item, 100)
+  await mesh.pass(9_000)
+  const short = []
+  for (const [round, holder] of all.entries()) {
+    const items = [...'wxyz'].map((letter) => `ore_${letter}${round}`)
+    for (const item of items) holder.deposit(item, 100)
     await mesh.pass(200)
-    await everyTick(mesh, 3, () => all.map((vault) => vault.tryWithdraw(item, 2)))
+    await everyTick(mesh, 3, () => all.map((vault) => items.map((item) => vault.tryWithdraw(item, 2))))
     await mesh.pass(2_000)
-    const visible = all[7]!.quantity(item)
-    t.equal((await mesh.passUntil(all[7]!.take(item, visible))).amount, visible)
+    for (const item of items) {
+      const visible = all[7]!.quantity(item)
+      if ((await mesh.passUntil(all[7]!.take(item, visible))).amount < visible) short.push(item)
+    }
   }
+  t.same(short, [])
 })
 
 t.test('a backed withdrawal outwaits a split, unless its signal fires', async (t) => {

@@ -20,8 +20,13 @@ export function spareRights(
   return spare <= 0 ? 0 : half(spare)
 }
 
-/** A cushion covers this many withdrawals of the largest recent size. */
-const CUSHION_WITHDRAWALS = 8
+/** A cushion covers at least this many withdrawals of the largest recent size, or else there is none. */
+const MIN_CUSHION_WITHDRAWALS = 8
+/**
+ * It covers up to this many where the item is plentiful enough. On a server that is short of CPU a grant takes seconds.
+ * A smaller one would be spent before it arrives, and the cost of the provisional withdrawals would delay the next.
+ */
+const MAX_CUSHION_WITHDRAWALS = 256
 /** All cushions together hold at most this share of an item, so that scarce items stay where they are. */
 const CUSHION_SHARE = 0.25
 
@@ -30,8 +35,9 @@ const CUSHION_SHARE = 0.25
  * to predict the next amount. Unlike the reserve, a cushion is not defended against other servers.
  */
 export function cushionOf({ peak }: Demand, quantity: Quantity, replicas: number): number {
-  const cushion = CUSHION_WITHDRAWALS * peak
-  return Number.isSafeInteger(cushion) && cushion * replicas <= CUSHION_SHARE * Number(quantity) ? cushion : 0
+  const share = Math.floor((CUSHION_SHARE * Number(quantity)) / replicas)
+  const cushion = Math.min(MAX_CUSHION_WITHDRAWALS * peak, share)
+  return Number.isSafeInteger(cushion) && cushion >= MIN_CUSHION_WITHDRAWALS * peak ? cushion : 0
 }
 
 /** Asks for rights ahead of the demand. */

@@ -489,7 +489,10 @@ export class Settlement {
   private borrow(entry: EntryRow, nowMs: number): void {
     const need = this.debts.missingInAll(entry)
     if (need <= 0) return
-    this.items.of(entry, nowMs).borrowing('debt').ask(need, this.reachable, nowMs, this.effects)
+    const state = this.items.of(entry, nowMs)
+    state.borrowing('debt').ask(need, this.reachable, nowMs, this.effects)
+    // The cushion travels with the debt, because a busy server may not reach its next tick for a while.
+    if (this.cushion(entry, state) > 0) this.refill(entry, state, nowMs)
   }
 
   private borrowForClaims(entry: EntryRow, nowMs: number): void {
@@ -509,9 +512,12 @@ export class Settlement {
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
-    const { entries, partition } = this
-    const cushion = cushionOf(state.demand, entries.total(entry), partition.replicas().length)
-    fillReserve({ rights: partition.own.rights(entry), cushion }, state, this.reachable, nowMs, this.effects)
+    const held = { rights: this.partition.own.rights(entry), cushion: this.cushion(entry, state) }
+    fillReserve(held, state, this.reachable, nowMs, this.effects)
+  }
+
+  private cushion(entry: EntryRow, { demand }: ItemState): number {
+    return cushionOf(demand, this.entries.total(entry), this.partition.replicas().length)
   }
 
   /** Lets the shortages of other servers count as demand here, which spares this server its own first one. */

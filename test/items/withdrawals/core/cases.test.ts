@@ -207,7 +207,7 @@ t.test('requests expire and are made again; a poor donor is left for the next', 
 })
 
 t.test('an answer that its grant has overtaken is no refusal of the next request', async (t) => {
-  const [a, b, c] = [new Server('a'), new Server('b').deposit(100), new Server('c').deposit(4)]
+  const [a, b, c] = [new Server('a'), new Server('b').deposit(10), new Server('c').deposit(4)]
   a.hear(b, c).reach(b, c)
   a.withdraw(1, 'id-1')
   t.same(asks(a.run()), [['b@1', 1, 'debt']])
@@ -248,6 +248,18 @@ t.test('a repeated, reordered or late request grants once, also across a crash',
   const answers = b.settlement.takeEffects()
   t.match(answers, [{ type: 'answer', to: 'a@1', answers: [{ total: 10, purpose: 'debt' }] }])
 })
+
+t.test(
+  'the first debt for a plentiful item also asks for a cushion that outlasts a slow grant',
+  async (t) => {
+    const [a, b] = [new Server('a'), new Server('b').deposit(1_000_000)]
+    a.hear(b).reach(b).withdraw(1, 'id-1')
+    t.same(asks(a.settlement.takeEffects()), [
+      ['b@1', 1, 'debt'],
+      ['b@1', 256, 'reserve'],
+    ])
+  },
+)
 
 t.test('a donor serves debts, then waiting calls, then pollers, then reserves', async (t) => {
   const asks = {
