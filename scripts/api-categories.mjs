@@ -2,6 +2,20 @@
 import { relative } from 'node:path'
 import { Comment, CommentTag, Converter, ReflectionKind } from 'typedoc'
 
+/** What a plugin needs, wherever it is declared. */
+const CORE = new Set([
+  'MeshNode',
+  'MeshNodeOptions',
+  'Saves',
+  'InventorySaveOptions',
+  'saveFile',
+  'SaveSession',
+  'SessionStorage',
+  'TradeStep',
+  'Container',
+  'Containers',
+])
+
 /** The first that fits decides. */
 const CATEGORIES = [
   [/^src\/testing\//, undefined],
@@ -19,7 +33,7 @@ export function load(app) {
     const file = context.getSymbolFromReflection(reflection)?.declarations?.[0]?.getSourceFile().fileName
     if (file === undefined) return
     const path = relative(process.cwd(), file).replaceAll('\\', '/')
-    const [, category] = CATEGORIES.find(([where]) => where.test(path)) ?? []
+    const category = CORE.has(reflection.name) ? 'Core' : CATEGORIES.find(([where]) => where.test(path))?.[1]
     if (category === undefined) return
     reflection.comment ??= new Comment()
     reflection.comment.blockTags.push(new CommentTag('@category', [{ kind: 'text', text: category }]))

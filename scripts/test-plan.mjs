@@ -15,6 +15,7 @@ export const SLOW = [
   'backends/sql/mariadb',
   'backends/sql/postgres',
   'backends/sql/postgres-order',
+  'backends/sql/save-store',
   // Private database servers, their restarts and clusters.
   'backends/moving',
   'backends/nats/cluster',

@@ -1,24 +1,28 @@
 /**
  * Shared item storage for a network of game servers. Each server embeds a node, and the nodes replicate every storage
- * among themselves. Start with `MeshNode.start()` and `Storage`.
+ * among themselves. Start with `MeshNode.start()`, `Saves.open()` and `SessionStorage`, which moves items between an
+ * inventory and a storage so that no crash doubles or loses one.
  *
  * ```ts
- * import { MeshNode } from 'silo-mesh'
+ * import { MeshNode, saveFile } from 'silo-mesh'
  *
  * await using node = await MeshNode.start({
  *   clusterId: 'skyblock',
  *   serverId: 'lobby-1',
  *   secretFile: './mesh.key',
  *   dataDir: './data',
- *   peers: ['ws://10.0.0.6:7001'],
+ *   found: true, // on exactly one server; the others name it in `peers`
+ *   ledger: {},
  * })
- * await node.ready
  *
- * const vault = node.storage('vault')
- * await vault.deposit('minecraft:diamond', 100).durable
- *
- * const withdrawal = await vault.withdraw('minecraft:diamond', 30, { mode: 'backed' })
- * console.log(withdrawal.amount, vault.quantity('minecraft:diamond'))
+ * // `inventory` is the player's Container, and `snapshot` and `apply` save and load the player's state.
+ * await using session = await node.saves.open(
+ *   { player: id },
+ *   { ...saveFile(`./players/${id}.json`), autosaveMs: 5_000, inventory, snapshot, apply },
+ * )
+ * const vault = session.storage('vault')
+ * vault.insert('diamond', 64)
+ * const { amount } = await vault.take('diamond', 30)
  * ```
  * @module silo-mesh
  */
@@ -172,16 +176,19 @@ export {
   type RefusalReason,
   RetirementRefusedError,
   RevisionCompactedError,
+  SaveCallbackError,
   SaveDamagedError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
+  SaveWriteStalledError,
   ScopeClosedError,
   ServerRetiredError,
   SiloMeshError,
   StorageFullError,
   StoreWentBackError,
   SwarmError,
+  TradeRefusedError,
   TrustChangeRefusedError,
   UnknownBackendError,
   WorldNotHostedError,
@@ -202,7 +209,7 @@ export { type Position, WorldPosition } from './base/model/world-position.js'
 // Worlds, anchors, transfers and locks
 export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
 export type { Container, ContainerStack } from './items/containers/container.js'
-export type { AttachOptions, Containers } from './items/containers/containers.js'
+export type { AttachOptions, Containers, SessionAttachOptions } from './items/containers/containers.js'
 export { SeenEvents } from './items/events/seen-events.js'
 export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
 export type { Publication } from './items/shared/publications.js'
@@ -271,15 +278,23 @@ export type {
   RemainingItems,
 } from './items/checkpoints/reconciliation.js'
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
+export type { SaveDebt, SaveEnvelope } from './items/saves/save-envelope.js'
 export type {
+  InventorySaveOptions,
   NewSave,
+  SaveApplyContext,
+  SaveCallContext,
   SaveCorrection,
   SaveOptions,
+  SaveStore,
   SaveWriteContext,
+  SessionSettings,
   StoredSave,
 } from './items/saves/save-options.js'
 export type { SaveSession } from './items/saves/save-session.js'
-export type { Saves } from './items/saves/saves.js'
+export type { Saves, UnreconciledSave } from './items/saves/saves.js'
+export type { SessionStorage, SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'
+export type { TradeStep } from './items/saves/trade.js'
 export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
 export {
   SyncAwareAnchorRegistry,
@@ -287,6 +302,7 @@ export {
   SyncAwareStorageRegistry,
   SyncAwareTransferRegistry,
 } from './persistence/registries/sync-aware-registry.js'
+export { saveFile } from './persistence/save-file.js'
 export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './persistence/saved-state.js'
 export { type StateFileOptions, stateFile } from './persistence/state-file.js'
 export {

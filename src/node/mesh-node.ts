@@ -54,6 +54,7 @@ import { statusOf } from './status/status.js'
 import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
 
+const DEFAULT_SAVE_TIMEOUT_MS = 10_000
 /** `URL.port` is empty for a scheme's default port. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'ws:': 80, 'wss:': 443 }
 
@@ -150,7 +151,9 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.provider = MeshSyncProvider.of(this)
     this.#settings = itemSettings(config.itemNamespace, config.itemScales)
     this.#storages = new StorageHandles(core, this.#settings, config.durability === 'sync')
-    const { checkpoints, saves } = createCheckpoints(core, this.#settings)
+    const { checkpoints, saves } = createCheckpoints(core, this.#settings, (id, world) =>
+      this.storage(id, world === undefined ? undefined : { world }),
+    )
     this.checkpoints = checkpoints
     this.saves = saves
     this.#capacityAlarm = createCapacityAlarm(core)
@@ -216,6 +219,9 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   /**
    * The storage with that id. The first deposit creates it. With `world` it belongs to that world's partition, which
    * only the servers that host the world have.
+   *
+   * This handle moves only the storage's side, so a crash can double or lose whatever the game gives to a player or
+   * takes from one. For those moves use `SaveSession.storage()`, which moves both sides.
    * @throws InvalidArgumentError for a malformed id; WorldNotHostedError
    */
   storage(id: string, options?: { readonly world?: string }): Storage {
@@ -294,16 +300,21 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   }
 
   /**
-   * Stops the node: it refuses new writes, makes earlier ones durable, informs its peers, and closes links and
-   * files. Pending promises settle, and the node no longer keeps the process alive. The call is idempotent.
+   * Stops the node. It first closes the open save sessions, for at most `saveTimeoutMs` (default 10,000); a session
+   * that has not saved by then ends as in a crash. It then refuses new writes, makes earlier ones durable, informs its
+   * peers, and closes links and files. Pending promises settle, and the node no longer keeps the process alive. The
+   * call is idempotent.
    *
    * With `depart` the server leaves the mesh for good. It settles its debts and hands over its rights, it stops
    * counting towards majorities, and the others take over its writes. If it is started again, it begins as a new
    * server.
    * @throws DepartureRefusedError with `depart`, in which case the node keeps running
    */
-  async stop(options: { readonly depart?: boolean } = {}): Promise<void> {
-    requireKnownOptions('stop', options, { depart: true })
+  async stop(options: { readonly depart?: boolean; readonly saveTimeoutMs?: number } = {}): Promise<void> {
+    requireKnownOptions('stop', options, { depart: true, saveTimeoutMs: true })
+    const { saveTimeoutMs = DEFAULT_SAVE_TIMEOUT_MS } = options
+    if (!(Number.isFinite(saveTimeoutMs) && saveTimeoutMs >= 0))
+      throw new InvalidArgumentError('stop: saveTimeoutMs must be a number of 0 or more')
     const letProcessEnd = this.#core.environment.keepProcessAlive()
     try {
       if (options.depart && !this.#core.stopping) await requireMayLeave(this.#core)
@@ -312,6 +323,10 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       throw error
     }
     try {
+      // Without sessions nothing is awaited here, so the node refuses writes from this turn on.
+      const closing = this.saves.closeForStop(saveTimeoutMs)
+      if (closing) await closing
+      if (options.depart && !this.#core.stopping) this.saves.warnOfUnreconciled()
       await this.#core.stop(options.depart ?? false)
     } finally {
       this.#storages.end()

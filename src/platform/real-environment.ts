@@ -23,6 +23,7 @@ export function createRealEnvironment(): Environment {
     compressor: createRealCompressor(),
     signer: realSigner,
     machineMemory: createRealMachineMemory(),
+    warn: (message) => process.emitWarning(message, 'SiloMeshWarning'),
     keepProcessAlive: () => {
       const handle = setInterval(() => undefined, MAX_TIMEOUT_MS)
       return () => clearInterval(handle)

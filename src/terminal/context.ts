@@ -18,7 +18,7 @@ export interface CommandContext {
   readonly stdout: TextSink
   /** Chatter: logs, progress, advice, errors. */
   readonly stderr: TextSink
-  readonly stdin: AsyncIterable<Uint8Array | string>
+  readonly stdin: AsyncIterable<Uint8Array | string> & { readonly isTTY?: boolean | undefined }
   readonly variables: Readonly<Record<string, string | undefined>>
   readonly environment: Environment
   /** Begins to listen for the operator's wish that the command ends. */

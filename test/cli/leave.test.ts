@@ -5,6 +5,7 @@ import { serveControl } from '../../src/admin/server.js'
 import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { Login, SaveFile } from '../items/saves/player.js'
 import { RAFT, TestMesh, until } from '../node/mesh.js'
 import { silo } from './harness.js'
 
@@ -35,7 +36,13 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   const retired = await silo(['members', 'retire', 'c', '-d', dirA])
   t.equal(retired.exitCode, 0, retired.stderr)
   await until(() => a.status().retiring.length === 0)
+  const steve = await new Login(b, new SaveFile()).open()
+  steve.isFailing = true
+  await t.rejects(steve.session.close())
+  const saves = await silo(['saves', '-d', dirB, '--json'])
+  t.same(JSON.parse(saves.stdout), [{ kind: 'player', id: 'steve', is_open: false }])
   const left = await silo(['leave', '-d', dirB, '--json'])
+  t.match(left.stderr, /only this server can reconcile 1 of the game's saves \(player steve\)/)
   t.same(JSON.parse(left.stdout), { server_id: 'b', left: true })
   await until(() => a.status().retiring.length === 0 && a.members.list().length === 1)
   t.equal(a.storage('vault').withdrawNow('dirt', 3).kind, 'backed')

@@ -29,6 +29,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/persistence.js'),
   typeof import('../../docs/examples/provider.js'),
   typeof import('../../docs/examples/quickstart.js'),
+  typeof import('../../docs/examples/recipes.js'),
   typeof import('../../docs/examples/registries.js'),
   typeof import('../../docs/examples/saves.js'),
   typeof import('../../docs/examples/scenario.js'),
@@ -88,16 +89,32 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 has \{ vault: 'The vault', ores: 'Ores' \} from the cluster$/m,
   ],
   'provider.ts': [/^sold: sword$/m, /^sold: shield$/m, /^sales: 3n$/m, /^diamonds: 100n$/m],
-  'quickstart.ts': [/^mine-1 sees 100n$/m, /^mine-1 takes 30n confirmed$/m],
+  'quickstart.ts': [
+    /^before the crash, on lobby: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,
+    /^after the crash, on mine: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
+    /^after taking them back: \{ 'minecraft:diamond': 64 \} and in the vault 0n$/m,
+  ],
+  'recipes.ts': [
+    /^stored 64n taken 4n$/m,
+    /^in 10n$/m,
+    /^draw minecraft:emerald 10n$/m,
+    /^out 10n$/m,
+    /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
+    /^refused: storage-lacks$/m,
+    /^the hopper has fed 8n$/m,
+    /^alex has \{ 'minecraft:emerald': 135, 'minecraft:diamond': 1 \}$/m,
+  ],
   'registries.ts': [
     /^lobby-1 draws a block at 1,64,1$/m,
     /^mine-1 draws a block at 1,64,1$/m,
     /^mine-1 removes a block$/m,
   ],
+  'saves.ts': [/^steve has 44 and the vault 20n$/m],
   // A scenario prints nothing when it is loaded. test/package plays it with the installed command.
-  'saves.ts': [/^please wait for mine$/m, /^steve has 44 and the vault 20n$/m],
   'scenario.ts': [],
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
+  // test/backends/sql/save-store.test.ts runs it on PostgreSQL.
+  'sql-store.ts': [],
   'storage-network.ts': [
     /^found: minecraft:iron_sword\{damage:5\} 2n$/m,
     /^page: cobblestone, stick, iron_ingot$/m,
@@ -139,10 +156,10 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
 }
 
 /** Runs an example as it was compiled with the tests. The package's own name leads to dist/bundle. */
-function runAlone(file: string): Promise<string> {
+function runAlone(file: string, cwd: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [file], {
-      cwd: ROOT,
+      cwd,
       env: { ...process.env, NO_COLOR: '1' },
       timeout: TIMEOUT_MS,
     })
@@ -180,9 +197,10 @@ const ALONE = ['quickstart.ts', 'testing.ts']
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()
   t.same(names, Object.keys(EXPECTED), 'every example has its expectations')
+  const directory = t.testdir()
   for (const name of names) {
     const file = join(ROOT, 'dist/docs/examples', name.replace(/ts$/, 'js'))
-    const output = await (ALONE.includes(name) ? runAlone(file) : runHere(file))
+    const output = await (ALONE.includes(name) ? runAlone(file, directory) : runHere(file))
     t.pass(`${name} ends well`)
     let from = 0
     for (const pattern of EXPECTED[name]!) {

@@ -23,7 +23,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   virtual: ['base'],
   backends: ['base', 'state', 'structure', 'mesh'],
   node: ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
-  persistence: ['base', 'structure', 'platform', 'node'],
+  persistence: ['base', 'structure', 'items', 'platform', 'node'],
   testing: ['base', 'platform', 'virtual', 'node'],
   admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
   'game-api': ['base', 'state', 'structure', 'durable', 'items', 'node'],
@@ -65,7 +65,11 @@ const BUILT_INS: Readonly<
     names: /^(isUtf8|Buffer)$/,
     why: 'functions of their arguments',
   },
-  'node:path': { where: /^(cli|chaos|game-api)\//, names: /./, why: 'functions of their arguments' },
+  'node:path': {
+    where: /^(cli|chaos|game-api|persistence)\//,
+    names: /./,
+    why: 'functions of their arguments',
+  },
   'node:url': {
     where: /^(cli|chaos)\//,
     names: /^(fileURLToPath|pathToFileURL)$/,

@@ -1,8 +1,9 @@
 /** One Minecraft server with the plugin and an embedded node. flying-squid takes over its process, so each gets its own. */
-import { readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { MeshNode, type SaveOptions, type SaveSession, type Saves } from 'silo-mesh'
+import { type InventorySaveOptions, MeshNode, type SaveEnvelope, type SaveSession } from 'silo-mesh'
 import { Vec3 } from 'vec3'
 import type { SavedInventory } from '../plugin/inventory.js'
 import { installSharedChest } from '../plugin/plugin.js'
@@ -72,17 +73,23 @@ for (const [block, { x, y, z }] of [
   )
 
 const stacks = new Stacks(node, server.registry)
-const asOwed = (all: readonly GameStack[]) =>
+const asLoose = (all: readonly GameStack[]) =>
   all.map((stack) => [stacks.itemOf(stack as never).text, stack.count] as const)
-const unmarked = new Set<SaveSession>()
+// The mine's world begins as a save of version 0.2 of the plugin, so that each play shows that those still load.
+const worldFile = join(saveDirectory, `world-${name}.json`)
+if (name === 'mine' && !existsSync(worldFile)) {
+  const { x, y, z } = machine.position
+  const state = { [`machine:${x},${y},${z}`]: { slots: [], owed: asLoose(machine.stock) } }
+  await writeFile(worldFile, JSON.stringify({ state, mark: null }))
+}
 await installSharedChest(server, {
   node,
   saves: checkpoints ? node.saves : { open: openWithoutCheckpoints },
   storage: STORAGE,
   world: name,
   saveDirectory,
-  starterKit: asOwed(STARTER_KIT),
-  machines: [{ position: machine.position, stock: asOwed(machine.stock) }],
+  starterKit: asLoose(STARTER_KIT),
+  machines: [{ position: machine.position, stock: asLoose(machine.stock) }],
 })
 
 const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
@@ -91,12 +98,12 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
     const anchor = await node.anchors.create({ storage: STORAGE, world: name, position: CHEST })
     for (const [world, { position, transfer }] of Object.entries(MACHINES))
       await node.containerTransfers.create({ anchor: anchor.id, world, position, ...transfer })
-    for (const [text, count] of asOwed(FIRST_CONTENT)) node.storage(STORAGE).deposit(text, count)
+    for (const [text, count] of asLoose(FIRST_CONTENT)) node.storage(STORAGE).deposit(text, count)
     await node.flush()
     return []
   },
   async 'close-saves'() {
-    await Promise.all([node.saves.closeAll(), ...[...unmarked].map((session) => session.close())])
+    await node.saves.closeAll()
     await node.flush('QUORUM', { timeoutMs: 60_000 })
     return []
   },
@@ -105,11 +112,13 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
     return entries.map(({ text, quantity }) => inGame(text, Number(quantity)))
   },
   async machines() {
-    const { state } = JSON.parse(await readFile(join(saveDirectory, `world-${name}.json`), 'utf8'))
-    return Object.values<SavedInventory>(state).flatMap(({ slots, owed }) => [
-      ...slots.map(([, text, count]) => inGame(text, count)),
-      ...owed.map(([text, count]) => inGame(text, count)),
-    ])
+    const { debts, state }: SaveEnvelope<Record<string, SavedInventory>> = JSON.parse(
+      await readFile(worldFile, 'utf8'),
+    ).state
+    return [
+      ...Object.values(state).flatMap(({ slots }) => slots.map(([, text, count]) => inGame(text, count))),
+      ...debts.map(({ amount, text }) => inGame(text, Number(amount))),
+    ]
   },
 }
 
@@ -126,23 +135,16 @@ function inGame(text: string, count: number): GameStack {
   return { name, nbt, count }
 }
 
-/** The obvious way to save, for `--no-checkpoints`: the same files at the same moments, but nothing is undone after a crash. */
-async function openWithoutCheckpoints<State>(
-  scope: Parameters<Saves['open']>[0],
-  { read, apply, snapshot, write }: SaveOptions<State>,
+/** For `--no-checkpoints`: the same files at the same moments, but their marks are ignored, so nothing is undone after a crash. */
+function openWithoutCheckpoints<State>(
+  scope: SaveSession['scope'],
+  options: InventorySaveOptions<State>,
 ): Promise<SaveSession> {
-  const closed = new AbortController()
-  let queue: Promise<unknown> = Promise.resolve()
-  const run = (task: () => unknown) => (queue = queue.then(task, task))
-  const save = () => run(() => write({ state: snapshot(), mark: '' }, { replaces: null }))
-  const close = () => {
-    if (!unmarked.delete(session)) return queue
-    closed.abort()
-    return save()
-  }
-  const session = { scope, signal: closed.signal, run, save, close } as unknown as SaveSession
-  apply((await read())?.state)
-  await save()
-  unmarked.add(session)
-  return session
+  return node.saves.open(scope, {
+    ...options,
+    async read(context) {
+      const stored = await options.read(context)
+      return stored && { state: stored.state, mark: null }
+    },
+  })
 }

@@ -1,4 +1,4 @@
-import type { ItemPage, ItemQuery, SaveSession, Storage } from 'silo-mesh'
+import type { ItemPage, ItemQuery, SessionStorage } from 'silo-mesh'
 import type { Inventory } from './inventory.js'
 import type { Click, Player } from './squid.js'
 import type { Stacks } from './stacks.js'
@@ -25,8 +25,7 @@ export class ChestWindow {
   constructor(
     private readonly player: Player,
     private readonly inventory: Inventory,
-    private readonly session: SaveSession,
-    private readonly storage: Storage,
+    private readonly storage: SessionStorage,
     private readonly stacks: Stacks,
   ) {}
 
@@ -65,32 +64,17 @@ export class ChestWindow {
   private put(slot: number, isStack: boolean): void {
     const stack = this.player.inventory.slots[slot]
     if (!stack) return
-    const item = this.stacks.itemOf(stack)
-    const { amount } = this.storage.insert(item, isStack ? stack.count : 1, this.attribution)
-    this.inventory.set(slot, item, stack.count - Number(amount))
+    this.inventory.clickedSlot = slot
+    const { amount } = this.storage.insert(this.stacks.itemOf(stack), isStack ? stack.count : 1)
     if (amount === 0n) this.player.chat('The chest is full.')
   }
 
   private async take(text: string, isStack: boolean): Promise<void> {
     const item = this.stacks.node.item(text)
-    const most = Math.min(
-      this.inventory.space(item),
-      isStack ? (this.stacks.stackOf(item, 1)?.stackSize ?? 0) : 1,
-    )
-    if (most === 0) return this.player.chat('Your inventory has no space for that.')
-    // `run` keeps saves out until the items are in the inventory, even if the player disconnects in the meantime.
-    await this.session.run(async () => {
-      const { amount } = await this.storage.take(item, most, {
-        ...this.attribution,
-        timeoutMs: TAKE_TIMEOUT_MS,
-      })
-      this.inventory.adjust(item, Number(amount))
-      if (amount === 0n) this.player.chat('That item is gone, or on a server that cannot be reached.')
-    })
-  }
-
-  private get attribution() {
-    return { scope: this.session.scope, by: `player:${this.player.username}` }
+    if (this.inventory.spaceFor(item) === 0) return this.player.chat('Your inventory has no space for that.')
+    const most = isStack ? (this.stacks.stackOf(item, 1)?.stackSize ?? 0) : 1
+    const { amount } = await this.storage.take(item, most, { timeoutMs: TAKE_TIMEOUT_MS })
+    if (amount === 0n) this.player.chat('That item is gone, or on a server that cannot be reached.')
   }
 
   private show(cursor: Pick<ItemQuery, 'after' | 'before'>): void {

@@ -3,15 +3,20 @@ import type { Container, PreparedItem } from 'silo-mesh'
 import type { Slots } from './squid.js'
 import type { Stacks } from './stacks.js'
 
+export type LooseItems = readonly (readonly [text: string, amount: number])[]
+
 export interface SavedInventory {
   readonly slots: readonly (readonly [slot: number, text: string, count: number])[]
-  /** Items that are still to be given (positive) or taken away (negative), by their text. */
-  readonly owed: readonly (readonly [text: string, amount: number])[]
+  /** Items without a slot, such as the stack on the cursor or a starter kit. */
+  readonly loose?: LooseItems
+  /** The name of `loose` in the saves of version 0.2 of this plugin, where an amount may be negative. */
+  readonly owed?: LooseItems
 }
 
 /** A player's or a block's slots, as a `Container` and as part of a save. Insertions use the slots `first` to `last`. */
 export class Inventory implements Container {
-  private readonly owed = new Map<string, number>()
+  /** An extraction begins here, so that a click empties the slot that was clicked. */
+  clickedSlot: number | undefined
 
   constructor(
     private readonly stacks: Stacks,
@@ -25,8 +30,7 @@ export class Inventory implements Container {
     )
   }
 
-  /** How many of an item fit. */
-  space(item: PreparedItem): number {
+  spaceFor(item: PreparedItem): number {
     return this.openings(item).reduce((sum, { free }) => sum + free, 0)
   }
 
@@ -42,7 +46,10 @@ export class Inventory implements Container {
 
   extract(wanted: PreparedItem, most: number): number {
     let left = most
-    for (const { slot, item, amount } of this.contents()) {
+    const isClicked = ({ slot }: { slot: number }) => Number(slot === this.clickedSlot)
+    for (const { slot, item, amount } of this.contents().sort(
+      (one, other) => isClicked(other) - isClicked(one),
+    )) {
       const removed = item.key === wanted.key ? Math.min(left, amount) : 0
       if (removed > 0) this.set(slot, item, amount - removed)
       left -= removed
@@ -50,28 +57,21 @@ export class Inventory implements Container {
     return most - left
   }
 
-  set(slot: number, item: PreparedItem, count: number): void {
-    this.game.updateSlot(slot, count > 0 ? (this.stacks.stackOf(item, count) ?? null) : null)
-  }
-
-  /** Gives or takes items. What does not fit, or is not there, is remembered in the save and tried again at each load. */
-  adjust(item: PreparedItem, amount: number): void {
-    const due = amount + (this.owed.get(item.text) ?? 0)
-    const rest = due > 0 ? due - this.insert(item, due) : due + this.extract(item, -due)
-    if (rest === 0) this.owed.delete(item.text)
-    else this.owed.set(item.text, rest)
-  }
-
   snapshot(): SavedInventory {
-    return {
-      slots: this.contents().map(({ slot, item, amount }) => [slot, item.text, amount]),
-      owed: [...this.owed],
-    }
+    return { slots: this.contents().map(({ slot, item, amount }) => [slot, item.text, amount]) }
   }
 
-  restore({ slots, owed }: SavedInventory): void {
+  /** `give` finds slots for the loose items, and keeps those that do not fit as debts. */
+  restore(
+    { slots, owed = [], loose = owed }: SavedInventory,
+    give: (text: string, amount: number) => void,
+  ): void {
     for (const [slot, text, count] of slots) this.set(slot, this.stacks.node.item(text), count)
-    for (const [text, amount] of owed) this.adjust(this.stacks.node.item(text), amount)
+    for (const [text, amount] of loose) give(text, amount)
+  }
+
+  private set(slot: number, item: PreparedItem, count: number): void {
+    this.game.updateSlot(slot, count > 0 ? (this.stacks.stackOf(item, count) ?? null) : null)
   }
 
   /** The slots that can take the item, partial stacks first. */

@@ -1,8 +1,7 @@
 import { join } from 'node:path'
-import type { AttachedContainer, Position } from 'silo-mesh'
-import { blockSlots, Inventory, type SavedInventory } from './inventory.js'
+import { type AttachedContainer, type Position, saveFile } from 'silo-mesh'
+import { blockSlots, Inventory, type LooseItems, type SavedInventory } from './inventory.js'
 import type { Plugin } from './plugin.js'
-import { saveFile } from './save-file.js'
 
 const BLOCK_SLOTS = { first: 0, last: 26 }
 
@@ -10,7 +9,7 @@ const BLOCK_SLOTS = { first: 0, last: 26 }
 export interface Machine {
   readonly position: Position
   /** What it holds in a new world. */
-  readonly stock: SavedInventory['owed']
+  readonly stock: LooseItems
 }
 
 /** Loads the world's machines, and attaches each to the node while a player has its chunk loaded. */
@@ -26,30 +25,23 @@ export async function loadMachines(plugin: Plugin): Promise<void> {
     { world },
     {
       ...saveFile(join(plugin.saveDirectory, `world-${world}.json`)),
-      apply: (saved) => {
+      autosaveMs: plugin.autosaveMs,
+      inventory: new Map(machines.map(({ by, inventory }) => [by, inventory])),
+      apply: (saved, { give }) => {
         for (const { by, inventory, stock } of machines)
-          inventory.restore(saved?.[by] ?? { slots: [], owed: stock })
-      },
-      correct: (corrections) => {
-        for (const { by, text, amount } of corrections)
-          machines.find((machine) => machine.by === by)?.inventory.adjust(node.item(text), Number(amount))
+          inventory.restore(saved?.[by] ?? { slots: [], loose: stock }, (text, amount) =>
+            give(text, amount, by),
+          )
       },
       snapshot: () => Object.fromEntries(machines.map(({ by, inventory }) => [by, inventory.snapshot()])),
     },
   )
-  plugin.autosave(session)
   server.on('tick', () => {
     for (const machine of session.signal.aborted ? [] : machines) {
-      const { by, inventory, position } = machine
+      const { inventory, position } = machine
       const chunk = `${position.x >> 4},${position.z >> 4}`
       if (server.players.some(({ loadedChunks }) => chunk in loadedChunks))
-        machine.attached ??= node.containers.attach(inventory, {
-          world,
-          position,
-          by,
-          scope: session.scope,
-          signal: session.signal,
-        })
+        machine.attached ??= node.containers.attach(inventory, { world, position, session })
       else machine.attached = void machine.attached?.detach()
     }
   })

@@ -1,9 +1,8 @@
 import { join } from 'node:path'
-import { SaveOwnerUnavailableError } from 'silo-mesh'
+import { SaveOwnerUnavailableError, saveFile } from 'silo-mesh'
 import { ChestWindow, WINDOW_ID } from './chest-window.js'
 import { Inventory, type SavedInventory } from './inventory.js'
 import type { Plugin } from './plugin.js'
-import { saveFile } from './save-file.js'
 import type { Click, Player } from './squid.js'
 
 const MAIN_SLOTS = { first: 9, last: 44 }
@@ -15,28 +14,29 @@ export async function logIn(
   player: Player,
   disconnected: AbortSignal,
 ): Promise<ChestWindow | undefined> {
-  const { node, saves, stacks, storage } = plugin
+  const { saves, stacks, storage } = plugin
   const inventory = new Inventory(stacks, player.inventory, MAIN_SLOTS)
   try {
     const session = await saves.open<SavedInventory>(
       { player: player.uuid },
       {
         ...saveFile(join(plugin.saveDirectory, `player-${player.uuid}.json`)),
-        apply: (saved) => inventory.restore(saved ?? { slots: [], owed: plugin.starterKit }),
-        correct: (corrections) => {
-          for (const { text, amount } of corrections) inventory.adjust(node.item(text), Number(amount))
-        },
+        autosaveMs: plugin.autosaveMs,
+        inventory,
+        apply: (saved, { give }) => inventory.restore(saved ?? { slots: [], loose: plugin.starterKit }, give),
         snapshot() {
-          const { slots, owed } = inventory.snapshot()
           const cursor = player.inventory.selectedItem
-          return { slots, owed: cursor ? [...owed, [stacks.itemOf(cursor).text, cursor.count]] : owed }
+          return {
+            ...inventory.snapshot(),
+            loose: cursor ? [[stacks.itemOf(cursor).text, cursor.count]] : [],
+          }
         },
         timeoutMs: LOGIN_TIMEOUT_MS,
         signal: disconnected,
       },
     )
-    const window = new ChestWindow(player, inventory, session, node.storage(storage), stacks)
-    plugin.autosave(session)
+    const chest = session.storage(storage, { by: `player:${player.username}` })
+    const window = new ChestWindow(player, inventory, chest, stacks)
     session.signal.addEventListener('abort', () => {
       window.close()
       if (!disconnected.aborted)

@@ -3,9 +3,9 @@
  * it through container transfers, and inventories are saved so that no crash or change of server doubles an item.
  * docs/guide/minecraft.md walks through it.
  */
-import type { MeshNode, SaveSession, Saves } from 'silo-mesh'
+import type { InventorySaveOptions, MeshNode, SaveSession } from 'silo-mesh'
 import type { ChestWindow } from './chest-window.js'
-import type { SavedInventory } from './inventory.js'
+import type { LooseItems } from './inventory.js'
 import { loadMachines, type Machine } from './machines.js'
 import { logIn } from './players.js'
 import type { Player, Server } from './squid.js'
@@ -16,7 +16,9 @@ const AUTOSAVE_MS = 5_000
 export interface PluginOptions {
   readonly node: MeshNode
   /** Normally `node.saves`. */
-  readonly saves: Pick<Saves, 'open'>
+  readonly saves: {
+    open<State>(scope: SaveSession['scope'], options: InventorySaveOptions<State>): Promise<SaveSession>
+  }
   /** The id of the shared storage. */
   readonly storage: string
   /** The id of this server's world. */
@@ -24,25 +26,22 @@ export interface PluginOptions {
   /** A directory that all servers share, for the saves of players and worlds. */
   readonly saveDirectory: string
   /** What a player gets at the first login. */
-  readonly starterKit: SavedInventory['owed']
+  readonly starterKit: LooseItems
   readonly machines: readonly Machine[]
 }
 
 export interface Plugin extends PluginOptions {
   readonly server: Server
   readonly stacks: Stacks
-  readonly autosave: (session: SaveSession) => void
+  readonly autosaveMs: number
   readonly report: (error: unknown) => void
 }
 
-/** Installs the plugin. Before the server stops, call `node.saves.closeAll()` and then `node.stop()`. */
+/** Installs the plugin. Before the server stops, call `node.stop()`, which saves all players and machines. */
 export async function installSharedChest(server: Server, options: PluginOptions): Promise<void> {
   const report = (error: unknown) => server.err(`shared chest: ${String(error)}`)
-  const autosave = (session: SaveSession) => {
-    const timer = setInterval(() => session.save().catch(report), AUTOSAVE_MS)
-    session.signal.addEventListener('abort', () => clearInterval(timer))
-  }
-  const plugin = { ...options, server, stacks: new Stacks(options.node, server.registry), autosave, report }
+  const stacks = new Stacks(options.node, server.registry)
+  const plugin = { ...options, server, stacks, autosaveMs: AUTOSAVE_MS, report }
   const windows = new WeakMap<Player, ChestWindow | undefined>()
   await loadMachines(plugin)
 

@@ -34,6 +34,13 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
       await node.members.retire(servers, { timeoutMs })
       return toWire({ retiring: node.status().retiring })
     },
+    saves: async (_, send, signal) => {
+      for (const { isOpen, scope } of node.saves.unreconciled()) {
+        if (signal.aborted) return
+        if ('player' in scope) await send({ kind: 'player', id: scope.player, is_open: isOpen })
+        else await send({ kind: 'world', id: scope.world, is_open: isOpen })
+      }
+    },
     leave: async () => {
       const { serverId } = node.identity
       await node.stop({ depart: true })

@@ -242,6 +242,12 @@ export const reportRoutes = {
     { server_ids: v.array(v.string()), timeout_ms: timeoutMs },
     v.object({ retiring: v.array(retiring) }),
   ),
+  saves: stream(
+    'GET /v1/saves/unreconciled',
+    'List the saves that only this server can reconcile',
+    {},
+    v.object({ kind: v.picklist(['player', 'world']), id: v.string(), is_open: v.boolean() }),
+  ),
   leave: call(
     'POST /v1/leave',
     'Take this server out of the mesh for good',

@@ -666,13 +666,47 @@ export class ScopeClosedError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The stored save cannot be read, or its mark is missing, altered or of another scope. Nothing has changed. */
+/** The stored save cannot be parsed, or its mark is missing, altered or of another scope. Nothing has changed. */
 export class SaveDamagedError extends SiloMeshError {
   readonly code = 'SAVE_DAMAGED'
   readonly retryable = false
 
   constructor(scope: string, detail: string, options?: ErrorOptions) {
     super(`the save of ${scope} cannot be loaded: ${detail}; repair or replace it`, options)
+  }
+}
+
+/** The game's `read` failed, or `read`, `apply` or `correct` did not finish in time. The stored save is unchanged. */
+export class SaveCallbackError extends SiloMeshError {
+  readonly code = 'SAVE_CALLBACK_FAILED'
+  readonly retryable = true
+}
+
+/** The game's `write` has not answered in time and may still take effect. Its session holds the save meanwhile. */
+export class SaveWriteStalledError extends SiloMeshError {
+  readonly code = 'SAVE_WRITE_STALLED'
+  readonly retryable = true
+  override readonly indeterminate = true
+}
+
+/** A trade is not possible as a whole, so nothing has moved. */
+export class TradeRefusedError extends SiloMeshError {
+  readonly code = 'TRADE_REFUSED'
+  readonly retryable = true
+  /** 'rights-unreachable': the storage has the items, but the servers with their rights did not lend them in time. */
+  readonly reason:
+    | 'inventory-lacks'
+    | 'inventory-full'
+    | 'storage-lacks'
+    | 'storage-full'
+    | 'rights-unreachable'
+  /** The canonical key of the first item that could not move. */
+  readonly item: string
+
+  constructor(reason: TradeRefusedError['reason'], item: string, detail: string) {
+    super(`nothing was traded: ${detail}`)
+    this.reason = reason
+    this.item = item
   }
 }
 

@@ -33,6 +33,8 @@ export interface Environment {
    * do not keep it alive.
    */
   keepProcessAlive(): () => void
+  /** Shows the developer a warning that must not get lost although the node has no logger. */
+  warn?(message: string): void
 }
 
 /** Largest value in `MachineMemory`. */

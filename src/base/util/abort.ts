@@ -25,3 +25,18 @@ function endWaits(this: AbortSignal): void {
 export function whenAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => onAbort(signal, resolve))
 }
+
+/** A signal that fires with the first of two. `release` detaches it, so that a long-lived signal collects no listeners. */
+export function eitherSignal(
+  first: AbortSignal,
+  second: AbortSignal | undefined,
+): { readonly signal: AbortSignal; readonly release: () => void } {
+  const either = new AbortController()
+  const listeners = [first, second].map((each) => onAbort(each, () => either.abort(each?.reason)))
+  return {
+    signal: either.signal,
+    release: () => {
+      for (const unlisten of listeners) unlisten()
+    },
+  }
+}

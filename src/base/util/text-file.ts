@@ -19,14 +19,19 @@ export async function readTextFile(disk: Disk, path: string, maxBytes: number): 
 
 /**
  * Writes a small file atomically, also across a crash. The file is durable when the promise resolves. Only its owner
- * can read it, as with every file that the disk creates.
+ * can read it, as with every file that the disk creates. Processes that share the file each name themselves as `writer`, so
+ * that they do not share its temporary copy.
  */
 export async function writeTextFile(
   disk: Disk,
-  { directory, name }: { readonly directory: string; readonly name: string },
+  {
+    directory,
+    name,
+    writer,
+  }: { readonly directory: string; readonly name: string; readonly writer?: string },
   text: string | Uint8Array,
 ): Promise<void> {
-  const temporary = `${directory}/${name}.tmp`
+  const temporary = `${directory}/${name}${writer === undefined ? '' : `.${writer}`}.tmp`
   await removeIfThere(disk, temporary)
   const file = await disk.openAppend(temporary)
   try {

@@ -1,11 +1,25 @@
 import type { Command } from 'commander'
+import { ReportedError } from '../../admin/problem.js'
+import type { Given } from '../../admin/routes.js'
 import type { CommandContext } from '../../terminal/context.js'
-import { printJson } from '../../terminal/output.js'
-import { addClientOptions, ask, type CommonOptions } from './common.js'
+import { printJson, printTable } from '../../terminal/output.js'
+import { confirm } from '../confirm.js'
+import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
 
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
 the error says what is missing.`
+
+const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
+left or is retired, the game has to accept such a save as it is, and items may be doubled or lost. Let the game open and close
+each of them first. Sessions that are open now are closed when the server stops or leaves.`
+
+/** The most saves that the warning of `leave` names. */
+const MAX_NAMED = 10
+
+interface LeaveOptions extends CommonOptions {
+  readonly yes?: boolean
+}
 
 /** A server that leaves has much to hand over, and waits for the others. */
 const LEAVE_MS = 120_000
@@ -13,11 +27,47 @@ const LEAVE_MS = 120_000
 export function addLeave(program: Command, context: CommandContext): void {
   const command = program.command('leave').description('Take this server out of the mesh for good')
   addClientOptions(command)
+    .option('-y, --yes', 'in a terminal, do not ask about saves that need this server')
     .addHelpText('after', `\n${LEAVING}`)
-    .action((options: CommonOptions) => leave(context, options))
+    .action((options: LeaveOptions) => leave(context, options))
+  addClientOptions(program.command('saves').description('List the saves that only this server can reconcile'))
+    .addHelpText('after', `\n${SAVES}`)
+    .action((options: CommonOptions) => listSaves(context, options))
 }
 
-async function leave(context: CommandContext, options: CommonOptions): Promise<void> {
+async function listSaves(context: CommandContext, options: CommonOptions): Promise<void> {
+  const saves = await askAll(context, options, 'saves', {})
+  const rows = saves.map(({ id, is_open: isOpen, kind }) => [
+    kind,
+    id,
+    isOpen ? 'open' : 'not closed cleanly',
+  ])
+  if (options.json) printJson(context.stdout, saves)
+  else if (saves.length === 0) context.stdout.write('no save needs this server\n')
+  else printTable(context.stdout, ['kind', 'id', 'session'], rows)
+}
+
+/** A script is warned and goes on, whereas a person at a terminal is asked. */
+async function warnOfSaves(context: CommandContext, options: LeaveOptions): Promise<void> {
+  const saves = await askAll(context, { ...options, json: false }, 'saves', {}).catch(
+    (error: unknown): Given<'saves'>[] => {
+      // A server of an earlier version cannot list them.
+      if (error instanceof ReportedError && error.code === 'UNKNOWN_METHOD') return []
+      throw error
+    },
+  )
+  const stranded = saves.filter((save) => !save.is_open).map(({ id, kind }) => `${kind} ${id}`)
+  if (stranded.length === 0) return
+  const names = stranded.slice(0, MAX_NAMED).join(', ') + (stranded.length > MAX_NAMED ? ', …' : '')
+  context.stderr.write(
+    `warning: only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
+      'have to be accepted as they are, and items may be doubled or lost. See `silo-mesh saves --help`.\n',
+  )
+  if (context.stderr.isTTY && context.stdin.isTTY) await confirm(context, 'Leave all the same?', options.yes)
+}
+
+async function leave(context: CommandContext, options: LeaveOptions): Promise<void> {
+  await warnOfSaves(context, options)
   const done = await ask(context, options, 'leave', {}, LEAVE_MS)
   if (options.json) printJson(context.stdout, done)
   else context.stdout.write(`${done.server_id} has left the mesh\n`)

@@ -43,10 +43,10 @@ export const MAX_CHANGES_OF_SCOPE = 655_360
 /** The most item changes that are retained for all scopes of a server together. The scope with the most changes gives up its oldest mark. */
 export const MAX_SCOPED_CHANGES = 1_310_720
 /**
- * The most scopes that have marks, since a player may return after months. The least recently saved scope is evicted
- * first.
+ * The most scopes that have marks, since a player may return after months. Scopes whose saves need nothing more from this
+ * server are evicted first, and then the least recently saved ones that have no open session.
  */
-export const MAX_SCOPES = 65_536
+export const MAX_SCOPES = 131_072
 /**
  * The running time for which operations can be undone. It is shorter than the retention of the outcomes of
  * provisional withdrawals, which a reconciliation consults.
@@ -83,6 +83,8 @@ export class CheckpointLog {
   readonly fence = new ScopeFence()
   /** Ordered from the least to the most recently saved scope. */
   private readonly scopes = new Map<string, Followed>()
+  /** Those of `scopes` that retain no mark, in the same order. */
+  private readonly released = new Set<string>()
   private next = 1
   private changes = 0
   private interner = new OperationInterner()
@@ -199,9 +201,9 @@ export class CheckpointLog {
   beginning({ madeMs, scope, text }: MarkFacts, kind: MarkKind = 'manual'): ScopeMarks[] {
     const changed: ScopeMarks[] = []
     const room = MAX_SCOPES - (this.scopes.has(scope) ? 0 : 1)
-    for (const other of this.scopes.keys()) {
+    for (const other of this.evictionOrder()) {
       if (this.scopes.size - changed.length <= room) break
-      if (other !== scope) changed.push({ scope: other, marks: [] })
+      if (other !== scope && !this.fence.isOpen(other)) changed.push({ scope: other, marks: [] })
     }
     const before = this.scopes.get(scope)?.marks ?? []
     // The first mark may belong to the only complete save, so the second one is dropped instead.
@@ -209,6 +211,24 @@ export class CheckpointLog {
     const mark = { text, at: this.next, madeMs, isKept: true, kind, isOfThisRun: true }
     changed.push({ scope, marks: [...marks, mark] })
     return changed
+  }
+
+  private *evictionOrder(): IterableIterator<string> {
+    yield* this.released
+    for (const scope of this.scopes.keys()) if (!this.released.has(scope)) yield scope
+  }
+
+  /** The scopes of `node.saves` whose stored save may name this server as the one to reconcile it. */
+  unreconciled(): string[] {
+    return [...this.scopes].flatMap(([scope, { marks }]) =>
+      marks.some(({ isKept, kind }) => isKept && kind !== 'manual') ? [scope] : [],
+    )
+  }
+
+  /** Whether the scope has exactly this mark, and no operation has followed it. */
+  isUnchangedSince({ scope, text }: MarkFacts): boolean {
+    const { marks, operations } = this.scopes.get(scope) ?? {}
+    return marks?.length === 1 && marks[0]!.text === text && marks[0]!.isKept && operations?.size === 0
   }
 
   /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
@@ -228,7 +248,7 @@ export class CheckpointLog {
     return { scope: facts.scope, marks: [{ ...this.require(facts), kind: 'sealed' }] }
   }
 
-  /** The record that frees the operations after a sealed mark. The mark stays, because it keeps the scope fenced. */
+  /** The record that frees the operations after a sealed or clean mark. The mark stays, because it keeps the scope fenced. */
   releasing({ scope, text }: MarkFacts): ScopeMarks {
     const { marks } = this.scopes.get(scope)!
     return { scope, marks: marks.map((mark) => (mark.text === text ? { ...mark, isKept: false } : mark)) }
@@ -252,8 +272,10 @@ export class CheckpointLog {
       this.prune(followed, (operation) => operation.number >= from && !(isSealed && isUndone(operation)))
     followed.marks = marks
     this.scopes.delete(scope)
+    this.released.delete(scope)
     if (marks.length === 0) return
     this.scopes.set(scope, followed)
+    if (!marks.some(({ isKept }) => isKept)) this.released.add(scope)
     this.next = Math.max(this.next, ...marks.map(({ at }) => at))
   }
 

@@ -1,6 +1,5 @@
 import { CheckpointForeignError, ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { pause } from '../../base/util/deadline.js'
 import { type MarkFacts, readMark } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
@@ -9,10 +8,9 @@ import { inTurns } from './in-turns.js'
 import { beginMark, commitMark } from './marking.js'
 import { describeReconciliation, type Reconciliation } from './reconciliation.js'
 import { rollBack } from './roll-back.js'
+import { awaitStartupCheck } from './startup-wait.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
-/** The interval at which a reconciliation polls for the end of the startup check. */
-const LOOK_EVERY_MS = 20
 
 /** A point in the history of a world or player that is about to be saved. */
 export interface Checkpoint {
@@ -46,7 +44,7 @@ export interface ReconcileOptions {
 /**
  * `node.checkpoints`: the low-level steps for keeping saves and storages consistent on one server. After a crash the
  * game loads its last save while the storages are ahead of it, and the mark in the save tells by how much. Prefer
- * `node.saves`, which performs these steps and also follows a save from server to server. See docs/guide/saves.md.
+ * `node.saves`, which performs these steps and also follows a save from server to server. See docs/guide/checkpoints.md.
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts
@@ -130,13 +128,10 @@ export class Checkpoints {
   }
 
   async #reconcile(facts: MarkFacts, decisions: Decisions, untilMs: number): Promise<Reconciliation> {
-    const { host, isCertain, log, runningTime } = this.#parts
-    const { clock, scheduler } = host.environment
+    const { host, log, runningTime } = this.#parts
+    const { scheduler } = host.environment
     log.requireKept(facts, runningTime.nowMs())
-    while (!isCertain() && clock.monotonicMs() < untilMs) {
-      host.requireWritable()
-      await pause(scheduler, LOOK_EVERY_MS)
-    }
+    await awaitStartupCheck(this.#parts, untilMs)
     const { operations, outcomeOf } = await rollBack(this.#parts, facts, decisions, untilMs)
     return describeReconciliation(inTurns(scheduler, operations), outcomeOf)
   }

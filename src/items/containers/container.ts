@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 
 /** Items of one kind in a container, such as the content of one slot. */
@@ -9,7 +10,7 @@ export interface ContainerStack {
 }
 
 /**
- * A chest, hopper or machine of the game. The node calls these methods synchronously, between the game's ticks, and
+ * An inventory, chest or machine of the game. The node calls these methods synchronously, between the game's ticks, and
  * writes the storage's side of a move in the same turn, so a save never contains half a move.
  */
 export interface Container {
@@ -23,6 +24,23 @@ export interface Container {
   spaceFor?(item: PreparedItem): number
 }
 
+const METHODS = ['contents', 'extract', 'insert'] as const
+
+/** @throws InvalidArgumentError */
+export function checkContainer(call: string, container: Container): void {
+  if (!METHODS.every((name) => typeof container?.[name] === 'function'))
+    throw new InvalidArgumentError(`${call}: a container has the methods ${METHODS.join(', ')}`)
+}
+
+/** The content of a container: the sum of each kind, by its key. */
+export type Kinds = Map<string, { item: PreparedItem; amount: number }>
+
+/** The additional care that a save session takes with its inventory. */
+export interface ContainerAudit {
+  /** Items that a reversal could not give back (above 0) or take back (below 0). */
+  stranded(item: PreparedItem, amount: number): void
+}
+
 /** The outcome of a call into the game. */
 export interface Moved {
   readonly amount: number
@@ -32,14 +50,16 @@ export interface Moved {
 
 /** Calls a container and establishes how many items it really moved, even when the game's code is wrong. */
 export class GuardedContainer {
+  /** With an `audit`, the container is counted after every move, and not only after one that has failed. */
   constructor(
     private readonly container: Container,
     private readonly prepare: (item: string | ItemKey) => PreparedItem,
+    private readonly audit?: ContainerAudit,
   ) {}
 
   /** The sum of each kind by its key, and the first stack that could not be read, which stays in the container. */
-  kinds(): { kinds: Map<string, { item: PreparedItem; amount: number }>; error: unknown } {
-    const kinds = new Map<string, { item: PreparedItem; amount: number }>()
+  kinds(): { kinds: Kinds; error: unknown } {
+    const kinds: Kinds = new Map()
     let error: unknown
     for (const stack of this.container.contents()) {
       try {
@@ -77,11 +97,19 @@ export class GuardedContainer {
     try {
       if (amount > 0) write(amount)
     } catch (refusal) {
-      if (method === 'extract') this.move('insert', item, amount, held - amount)
-      else this.move('extract', item, amount, held + amount)
+      this.reverse(method, item, amount, held)
       throw refusal
     }
     return moved
+  }
+
+  /** Reverses a move of `amount`, before which the container had `held`. */
+  reverse(method: 'extract' | 'insert', item: PreparedItem, amount: number, held: number): void {
+    const stranded =
+      method === 'extract'
+        ? amount - this.move('insert', item, amount, held - amount).amount
+        : this.move('extract', item, amount, held + amount).amount - amount
+    if (stranded !== 0) this.audit?.stranded(item, stranded)
   }
 
   /**
@@ -91,14 +119,30 @@ export class GuardedContainer {
   move(method: 'extract' | 'insert', item: PreparedItem, most: number, held: number): Moved {
     try {
       const amount = this.container[method](item, most)
-      if (Number.isInteger(amount) && amount >= 0 && amount <= most) return { amount }
-      throw new TypeError(
-        `${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`,
-      )
+      if (!(Number.isInteger(amount) && amount >= 0 && amount <= most))
+        throw new TypeError(
+          `${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`,
+        )
+      if (this.audit) this.verify(method, item, amount, held)
+      return { amount }
     } catch (error) {
       const gain = this.count(item, held) - held
       return { amount: Math.max(0, method === 'insert' ? gain : -gain), error }
     }
+  }
+
+  /**
+   * An insertion may show fewer items than it reported, because a game may convert them or drop them at the player's
+   * feet. Any other difference would double or lose items.
+   */
+  private verify(method: 'extract' | 'insert', item: PreparedItem, amount: number, held: number): void {
+    const expected = method === 'insert' ? held + amount : held - amount
+    const counted = this.count(item, expected)
+    if (counted === expected || (method === 'insert' && counted < expected)) return
+    throw new TypeError(
+      `${method}() returned ${amount}, but contents() went from ${held} to ${counted} of ${item.key}. ` +
+        'Return how many items moved, and identify them by item.text, which includes the namespace',
+    )
   }
 
   private count({ key }: PreparedItem, otherwise: number): number {

@@ -9,15 +9,25 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, placeKey } from '../../base/model/world-position.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ContainerPlace } from '../../structure/registry/container-transfers.js'
+import type { SaveSession } from '../saves/save-session.js'
 import { checkOperationOptions } from '../withdrawals/withdraw-options.js'
 import { AttachedContainer, type AttachmentHost } from './attached-container.js'
-import type { Container } from './container.js'
+import { type Container, checkContainer } from './container.js'
 import { ContainerRounds } from './container-rounds.js'
 
 /** The most containers that can be attached to one node. */
 export const MAX_ATTACHED_CONTAINERS = 65_536
 
-/** Where a container stands, and which save contains it. */
+/** Where a container stands, and which session saves it. */
+export interface SessionAttachOptions extends ContainerPlace {
+  /**
+   * The session whose `inventory` is or includes the container. The moves carry its scope and the container's name, and
+   * the container is detached when the session ends.
+   */
+  readonly session: SaveSession
+}
+
+/** Where a container stands, and which save contains it, for a game that corrects its containers itself. */
 export interface AttachOptions extends ContainerPlace {
   /**
    * The save that contains the container, normally `session.scope` of its world. It lets the node undo moves that a
@@ -29,8 +39,6 @@ export interface AttachOptions extends ContainerPlace {
   /** Detaches the container. Pass `session.signal`, so that it stops with the session. */
   readonly signal?: AbortSignal
 }
-
-const METHODS = ['contents', 'extract', 'insert'] as const
 
 /** `node.containers`: the containers whose chunks are loaded on this server. Their container transfers run here. */
 export class Containers {
@@ -50,22 +58,15 @@ export class Containers {
    * including those that are created later. Detach it when the chunk is unloaded or the block is broken.
    * @throws InvalidArgumentError, NotRunningError, OverloadedError, or ConflictError if the position has a container
    */
-  attach(container: Container, options: AttachOptions): AttachedContainer {
-    requireKnownOptions('containers.attach', options, {
-      world: true,
-      position: true,
-      scope: true,
-      by: true,
-      signal: true,
-    })
-    if (!METHODS.every((name) => typeof container?.[name] === 'function'))
-      throw new InvalidArgumentError(`containers.attach: a container has the methods ${METHODS.join(', ')}`)
+  attach(container: Container, given: SessionAttachOptions | AttachOptions): AttachedContainer {
+    checkContainer('containers.attach', container)
+    const options = withScope(container, given)
     const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }
     const { x, y, z } = place.position
     const { by = `container:${x},${y},${z}`, scope, signal } = options
     if (scope === undefined)
       throw new InvalidArgumentError(
-        'containers.attach: scope must name the save that contains the container, or be null if it is never saved',
+        'containers.attach: scope must name the save that contains the container, or be null if it is never saved; or pass session instead',
       )
     const operation = { by, ...(scope !== null && { scope }) }
     checkOperationOptions('containers.attach', operation)
@@ -91,4 +92,21 @@ export class Containers {
     this.#isStopped = true
     for (const attached of [...this.#attached.values()]) attached.detach()
   }
+}
+
+/** Replaces a session by the scope, the name and the signal that it stands for. @throws InvalidArgumentError */
+function withScope(container: Container, given: SessionAttachOptions | AttachOptions): AttachOptions {
+  const place = { world: true, position: true } as const
+  if (typeof given !== 'object' || given === null || !('session' in given)) {
+    requireKnownOptions('containers.attach', given, { ...place, scope: true, by: true, signal: true })
+    return given
+  }
+  requireKnownOptions('containers.attach', given, { ...place, session: true })
+  const { position, session, world } = given
+  if (typeof session?.nameOf !== 'function')
+    throw new InvalidArgumentError(
+      'containers.attach: session must be what `await node.saves.open()` returns',
+    )
+  session.signal.throwIfAborted()
+  return { world, position, scope: session.scope, by: session.nameOf(container), signal: session.signal }
 }

@@ -17,6 +17,10 @@ export class OperationGate {
 
   constructor(private readonly scheduler: Scheduler) {}
 
+  get isIdle(): boolean {
+    return this.running === 0
+  }
+
   /** Runs an operation, starting synchronously unless a snapshot is waiting. */
   async run<Result>(operation: () => Result | Promise<Result>): Promise<Result> {
     while (this.pending) {

@@ -1,15 +1,16 @@
 import {
   AbortedError,
-  SaveDamagedError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
 } from '../../base/model/errors.js'
-import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
+import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
+import type { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { markOfStored, type SaveMark } from './save-mark.js'
 import type { CheckedSaveOptions, SaveCorrection, StoredSave } from './save-options.js'
+import { BORROW_TIMEOUT_MS } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
@@ -17,8 +18,8 @@ const FIRST_PAUSE_MS = 10
 const MAX_PAUSE_MS = 250
 
 /** A stored save that is consistent with the storages once its corrections are applied. */
-export interface ClaimedSave<State> {
-  readonly state: State | undefined
+export interface ClaimedSave {
+  readonly state: unknown
   readonly mark: SaveMark | undefined
   readonly corrections: readonly SaveCorrection[]
 }
@@ -39,20 +40,22 @@ interface Handover {
  * former session is fenced it may still replace the save, and undoing back to a replaced save would reverse operations
  * that the stored one contains. Reading again also ends the wait when an unreachable owner writes a clean save.
  */
-export class SaveLoader<State> {
+export class SaveLoader {
   private pauseMs = FIRST_PAUSE_MS
+  private hasAwaitedPeers = false
 
   constructor(
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly scope: string,
-    private readonly options: CheckedSaveOptions<State>,
+    private readonly game: GameCallbacks,
+    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'timeoutMs'>,
     /** The monotonic time after which the loader stops waiting for the owner. */
-    private readonly untilMs: number,
+    private untilMs: number,
   ) {}
 
   /** @throws as `Saves.open` */
-  async load(): Promise<ClaimedSave<State>> {
+  async load(): Promise<ClaimedSave> {
     let handover: Handover | undefined
     for (;;) {
       const stored = await this.read()
@@ -73,30 +76,17 @@ export class SaveLoader<State> {
     }
   }
 
-  private async read(): Promise<StoredSave<State> | undefined> {
+  private async read(): Promise<StoredSave<unknown> | undefined> {
     this.requireWanted()
-    let stored: StoredSave<State> | undefined
-    let unlisten: (() => void) | undefined
-    try {
-      // Reading has no side effects, so an abort need not wait for a store that hangs.
-      const aborted = new Promise<undefined>((resolve) => {
-        unlisten = onAbort(this.options.signal, () => resolve(undefined))
-      })
-      stored = await Promise.race([this.options.read(), aborted])
-    } catch (cause) {
-      this.requireWanted()
-      throw new SaveDamagedError(this.scope, `read() failed with ${String(cause)}`, { cause })
-    } finally {
-      unlisten?.()
-    }
-    this.requireWanted()
-    return stored
+    // Reading has no side effects, so an abort need not wait for a store that hangs.
+    return this.game.read(this.options.signal).finally(() => this.requireWanted())
   }
 
   /** Sends the next request, and waits a moment if it brought no progress. */
   private async advance(handover: Handover): Promise<void> {
     const { corrections, mark } = handover
     const step = handover.stage === 'fence' ? 'fence' : 'reconcile'
+    if (mark.owner === this.parts.serverId) await this.awaitPeers()
     const answer = await this.channel.ask({ step, mark, offset: corrections.length }, this.options.signal)
     const facts = { scope: this.scope, serverId: mark.owner, mark: mark.text }
     if (answer?.status === 'done') {
@@ -118,6 +108,16 @@ export class SaveLoader<State> {
         else await this.wait(() => error)
       }
     }
+  }
+
+  /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */
+  private async awaitPeers(): Promise<void> {
+    const { host, isCertain } = this.parts
+    if (this.hasAwaitedPeers || isCertain()) return
+    this.hasAwaitedPeers = true
+    await awaitStartupCheck(this.parts, this.untilMs, this.options.signal)
+    this.requireWanted()
+    this.untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS + this.options.timeoutMs
   }
 
   private get isLate(): boolean {

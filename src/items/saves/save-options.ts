@@ -1,7 +1,11 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
+import { type Container, checkContainer } from '../containers/container.js'
+import type { SaveEnvelope } from './save-envelope.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
+const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
 
 /** A save as the game stores it. The state and the mark must be written and read together, atomically. */
 export interface StoredSave<State> {
@@ -17,7 +21,22 @@ export interface NewSave<State> extends StoredSave<State> {
   readonly mark: string
 }
 
-/** What `SaveOptions.write` is told besides the save itself. */
+/** What every callback that may be asynchronous is told. */
+export interface SaveCallContext {
+  /** Fires when the session has stopped waiting for this call. Pass it to the database's driver. */
+  readonly signal: AbortSignal
+}
+
+/** What `apply` is told in a session with an inventory. */
+export interface SaveApplyContext extends SaveCallContext {
+  /**
+   * Gives items to the inventory once `apply` has returned, or takes them away if the amount is negative. Whatever is not
+   * possible yet becomes a debt. It suits a starter kit. With several containers, `by` names one of them.
+   */
+  readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
+}
+
+/** What `write` is told besides the save itself. */
 export interface SaveWriteContext {
   /**
    * The mark of the stored save that this write replaces, or null if there is none. A store that can compare and swap
@@ -42,24 +61,33 @@ export interface SaveCorrection {
   readonly world: string | undefined
 }
 
-/** The game's side of a save session, and the options of `Saves.open()`. */
-export interface SaveOptions<State> {
+/** Where a save is kept. `saveFile()` returns such a store, and docs/guide/saves.md has one for a SQL table. */
+export interface SaveStore<State> {
   /**
    * Reads the stored save, or returns undefined if there is none. It must see the latest completed write of any server
-   * and have no side effects, because it is called several times while opening and once before each write.
+   * and have no side effects, because it is called several times while opening and once before each write. A
+   * SyntaxError or SaveDamagedError means that the save is damaged, and any other error that the store is unavailable.
    */
-  readonly read: () => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
-  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
-  readonly apply: (state: State | undefined) => unknown
+  read(context: SaveCallContext): StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
   /**
-   * Applies corrections to the live state, additions first. It is called after `apply`, and only if there are any. They
-   * become part of the save that `open` writes, so they count once even if a crash makes the call happen again.
+   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. It must not reject
+   * while the write can still take effect, so only a store that compares and swaps may give up at the signal.
    */
-  readonly correct: (corrections: readonly SaveCorrection[]) => unknown
-  /** Returns a copy of the live state, synchronously. It has to work until `SaveSession.close()` has settled. */
-  readonly snapshot: () => State
-  /** Replaces the stored save atomically, and returns or resolves only when the new one is durable. */
-  readonly write: (save: NewSave<State>, context: SaveWriteContext) => unknown
+  write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
+  /**
+   * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
+   * past a write that never answers, by repeating it.
+   */
+  readonly comparesAndSwaps?: boolean | undefined
+}
+
+/** The timing of a save session, and how it is opened. */
+export interface SessionSettings {
+  /**
+   * Saves at this interval, in milliseconds, until the session ends. A session with an inventory skips the write while
+   * nothing has changed. By default only `save()` and `close()` save.
+   */
+  readonly autosaveMs?: number | undefined
   /**
    * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
    * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
@@ -70,37 +98,108 @@ export interface SaveOptions<State> {
    * milliseconds. The default is 10,000.
    */
   readonly timeoutMs?: number | undefined
+  /**
+   * How long one call of `read`, `write`, `apply` or `correct` may take, in milliseconds. The default is 30,000, or
+   * `timeoutMs` if that is longer.
+   */
+  readonly callbackTimeoutMs?: number | undefined
   /** Aborts `open`, for example when the player disconnects. It has no effect on a session that is already open. */
   readonly signal?: AbortSignal | undefined
 }
 
-export type CheckedSaveOptions<State> = SaveOptions<State> & { readonly timeoutMs: number }
+/** The options of `Saves.open()` for a session that moves the items of an inventory itself. */
+export interface InventorySaveOptions<State> extends SaveStore<SaveEnvelope<State>>, SessionSettings {
+  /**
+   * The items that the save contains. A save with several containers, such as a chunk, gives a map of them by name; the
+   * game may add and remove entries at any time.
+   */
+  readonly inventory: Container | ReadonlyMap<string, Container>
+  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
+  readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
+  /**
+   * Returns the live state synchronously, including the inventory, as data that JSON can hold. The session copies it at
+   * once. It has to work until `SaveSession.close()` has settled.
+   */
+  readonly snapshot: () => State
+  /** Leaves corrections and compensations to the game, as in a session without an inventory. */
+  readonly correct?:
+    | ((corrections: readonly SaveCorrection[], context: SaveCallContext) => unknown)
+    | undefined
+}
 
-const CALLBACKS = ['read', 'apply', 'correct', 'snapshot', 'write'] as const
-const NAMES: OptionNames<SaveOptions<unknown>> = {
+/** The options of `Saves.open()` for a game that passes the session's scope to each operation and moves items itself. */
+export interface SaveOptions<State> extends SessionSettings {
+  /** As `SaveStore.read`. */
+  readonly read: (
+    context?: SaveCallContext,
+  ) => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
+  /** As `SaveStore.write`. */
+  readonly write: (save: NewSave<State>, context: SaveWriteContext & Partial<SaveCallContext>) => unknown
+  /** As `SaveStore.comparesAndSwaps`. */
+  readonly comparesAndSwaps?: boolean | undefined
+  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
+  readonly apply: (state: State | undefined, context?: SaveCallContext) => unknown
+  /**
+   * Applies corrections to the live state, additions first. It is called after `apply`, and only if there are any. They
+   * become part of the save that `open` writes, so they count once even if a crash makes the call happen again.
+   */
+  readonly correct: (corrections: readonly SaveCorrection[], context?: SaveCallContext) => unknown
+  /** Returns a copy of the live state, synchronously. It has to work until `SaveSession.close()` has settled. */
+  readonly snapshot: () => State
+}
+
+/** The options of either kind of session, with their defaults. */
+export interface CheckedSaveOptions
+  extends SaveStore<unknown>,
+    SessionSettings,
+    Pick<InventorySaveOptions<unknown>, 'apply' | 'snapshot' | 'correct'> {
+  readonly inventory?: InventorySaveOptions<unknown>['inventory'] | undefined
+  readonly timeoutMs: number
+  readonly callbackTimeoutMs: number
+}
+
+const NAMES: OptionNames<CheckedSaveOptions> = {
   read: true,
+  write: true,
+  comparesAndSwaps: true,
+  inventory: true,
   apply: true,
   correct: true,
   snapshot: true,
-  write: true,
+  autosaveMs: true,
   accept: true,
   timeoutMs: true,
+  callbackTimeoutMs: true,
   signal: true,
 }
 
 /** @throws InvalidArgumentError */
-export function checkSaveOptions<State>(options: SaveOptions<State>): CheckedSaveOptions<State> {
+export function checkSaveOptions(given: object): CheckedSaveOptions {
+  const options = given as CheckedSaveOptions
   requireKnownOptions('saves.open', options, NAMES)
-  for (const name of CALLBACKS) {
+  const { accept, autosaveMs, comparesAndSwaps, correct, inventory, timeoutMs = DEFAULT_TIMEOUT_MS } = options
+  const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
+  for (const name of ['read', 'write'] as const)
     if (typeof options[name] !== 'function')
-      throw new InvalidArgumentError(
-        `saves.open: ${name} must be a function; all of ${CALLBACKS.join(', ')} are required`,
-      )
-  }
-  const { accept, timeoutMs = DEFAULT_TIMEOUT_MS } = options
-  if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0))
-    throw new InvalidArgumentError('saves.open: timeoutMs must be a number of 0 or more')
+      refuse(`${name} must be a function; ...saveFile(path) provides read and write`)
+  for (const name of ['apply', 'snapshot'] as const)
+    if (typeof options[name] !== 'function') refuse(`${name} must be a function`)
+  if (typeof correct !== 'function' && (correct !== undefined || inventory === undefined))
+    refuse('correct must be a function, unless an inventory lets the session make corrections itself')
+  if (inventory !== undefined)
+    for (const container of inventory instanceof Map ? inventory.values() : [inventory])
+      checkContainer('saves.open: inventory', container)
+  if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
+  for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs }))
+    if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
+      refuse(`${name} must be a number of milliseconds above 0`)
+  if (comparesAndSwaps !== undefined && typeof comparesAndSwaps !== 'boolean')
+    refuse('comparesAndSwaps must be true or false')
   if (accept !== undefined && typeof accept !== 'string')
-    throw new InvalidArgumentError('saves.open: accept must be the mark of the error that refused the save')
-  return { ...options, timeoutMs }
+    refuse('accept must be the mark of the error that refused the save')
+  return { ...options, timeoutMs, callbackTimeoutMs }
+}
+
+function refuse(problem: string): never {
+  throw new InvalidArgumentError(`saves.open: ${problem}`)
 }

@@ -13,7 +13,7 @@ import type { SaveCorrection } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 
 /** How long a reconciliation waits for rights before it turns the rest into corrections. A player is waiting. */
-const BORROW_TIMEOUT_MS = 3_000
+export const BORROW_TIMEOUT_MS = 3_000
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
 const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false }
@@ -21,6 +21,8 @@ const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false }
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
   readonly id: string
+  /** Why the session has not let go of its scope yet. */
+  readonly holdsBecause: string
   /** Closes the session, if it is open, because `server` is opening the same scope. */
   surrender(server: string): void
 }
@@ -65,7 +67,7 @@ export class SaveOwner {
     const session = this.sessionOf(checkpoint.scope)
     if (session?.id !== id) return DONE
     session.surrender(asker)
-    return busy('it is writing the last save of its session')
+    return busy(session.holdsBecause)
   }
 
   private reconcile({ mark: { checkpoint }, offset }: HandoverRequest, asker: string): HandoverAnswer {
@@ -73,8 +75,10 @@ export class SaveOwner {
     const { scope } = checkpoint
     if (asker !== serverId && this.sessionOf(scope)) return busy('it is opening the save itself')
     if (this.running.has(scope)) return busy('it is undoing the operations since the save')
-    // A restored directory knows the mark but not all that followed it, and only the peers can reveal that.
-    if (!isCertain()) return busy('it has just started and has yet to hear from its peers')
+    // A restored directory knows the mark but not all that followed it, and only the peers can reveal that. This
+    // server's own loader has already waited for them, as `checkpoints.reconcile` does.
+    if (asker !== serverId && !isCertain())
+      return busy('it has just started and has yet to hear from its peers')
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     if (mark.kind === 'sealed' && !this.unsynced.has(scope)) return this.page(scope, mark, offset)
     const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))

@@ -1,14 +1,27 @@
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
+import type { Storage } from '../storage/storage.js'
 
 /** The parts of a node that save sessions depend on. */
 export interface SaveParts extends CheckpointParts {
   readonly logger: Logger
+  /** Warns of a fault in the game's code or store. Unlike the log, it reaches a developer who has set no logger. */
+  readonly alert: (fields: object, message: string) => void
+  /** @throws InvalidArgumentError, WorldNotHostedError */
+  readonly storage: (id: string, world: string | undefined) => Storage
+  /** True with durability 'sync'. */
+  readonly awaitsDisk: boolean
+  /** @throws InvalidArgumentError, DefinitionMissingError */
+  readonly prepare: (item: string | ItemKey) => PreparedItem
+  /** The same item under its present name, if it has been renamed. */
+  readonly renamed: (item: PreparedItem) => PreparedItem
   /** This server's provisional withdrawals with that scope which are undecided, or compensated and unacknowledged. */
   readonly unfinishedWithdrawals: (scope: string) => readonly ProvisionalWithdrawal[]
-  readonly acknowledge: (withdrawalId: string) => void
+  /** Returns false if the compensation has been acknowledged already. */
+  readonly acknowledge: (withdrawalId: string) => boolean
   /** The present key and the full text of an item that may have been renamed. */
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
   readonly linkTo: (server: string) => PeerLink | undefined

@@ -1,28 +1,62 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { Container } from '../containers/container.js'
+import type { SaveDebt } from './save-envelope.js'
+import type { SaveParts } from './save-parts.js'
 import type { SessionDriver } from './session-driver.js'
+import type { SessionInventory } from './session-inventory.js'
+import { SessionStorage, type SessionStorageOptions } from './session-storage.js'
 
-/** A player or world that is loaded on this server. `node.saves.open()` creates it. */
+/** A player, chunk or world that is loaded on this server. `node.saves.open()` creates it. */
 export class SaveSession implements AsyncDisposable {
-  /** Pass this as `scope` to every operation that moves items between a storage and the saved state. */
+  /** The `scope` for calls of `node.storage()` whose other side the game moves itself. `storage()` passes it by itself. */
   readonly scope: CheckpointScope
   /**
    * Fires when the session begins to end: it was closed, the same save is being opened elsewhere, or the node stopped.
    * Its reason says which. The game must then stop changing the state, for example by disconnecting the player.
    */
   readonly signal: AbortSignal
-  readonly #driver: Pick<SessionDriver<unknown>, 'run' | 'save' | 'close'>
+  readonly #parts: SaveParts
+  readonly #driver: SessionDriver
 
   /** @internal */
-  constructor(driver: Pick<SessionDriver<unknown>, 'scope' | 'signal' | 'run' | 'save' | 'close'>) {
+  constructor(parts: SaveParts, driver: SessionDriver) {
     this.scope = driver.scope
     this.signal = driver.signal
+    this.#parts = parts
     this.#driver = driver
+  }
+
+  /**
+   * Returns a handle that moves items between the session's inventory and a storage, both sides at once.
+   * @throws InvalidArgumentError, also if the session has no `inventory`; WorldNotHostedError
+   */
+  storage(id: string, options: SessionStorageOptions = {}): SessionStorage {
+    return new SessionStorage(this.#parts, this, this.#inventory('session.storage'), id, options)
+  }
+
+  /**
+   * The corrections and compensations that the inventory could not take yet, because an item did not fit or was not
+   * there. They are part of the save, and the session tries to settle them every second and around each move.
+   */
+  get debts(): SaveDebt[] {
+    return this.#driver.inventory?.debts() ?? []
+  }
+
+  /** @internal The name under which the moves of one of this session's containers are booked. */
+  nameOf(container: Container): string {
+    return this.#inventory('containers.attach').nameOf(container)
+  }
+
+  #inventory(call: string): SessionInventory {
+    if (this.#driver.inventory) return this.#driver.inventory
+    throw new InvalidArgumentError(`${call}: this session has no inventory; pass one to node.saves.open()`)
   }
 
   /**
    * Runs an asynchronous operation together with its effect on the game, such as awaiting a withdrawal and then filling
    * the inventory. No snapshot is taken while it is in flight, so a save contains both halves or neither. The operation
-   * must not wait for `save`, `close` or another `run` of this session. Synchronous operations do not need this method.
+   * must not wait for `save`, `close` or another `run` of this session. Synchronous operations and `storage()` do not need it.
    * @throws what the operation throws; ScopeClosedError, NotRunningError or OverloadedError without having called it
    */
   run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
@@ -32,8 +66,8 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Saves the state, and resolves when a snapshot taken after this call is stored. Saves run one at a time, and calls
    * that arrive while one is waiting share it. After a failure the session stays open and the stored save stays valid.
-   * @throws what `snapshot` or `write` throws, ScopeClosedError, NotRunningError, DiskFullError, JournalFailedError,
-   * OverloadedError
+   * @throws what `snapshot` or `write` throws, SaveCallbackError, SaveWriteStalledError, ScopeClosedError,
+   * NotRunningError, DiskFullError, JournalFailedError, OverloadedError
    */
   save(): Promise<void> {
     return this.#driver.save()
@@ -42,7 +76,7 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Waits for operations in flight, fences the scope and writes a last save, which any server can open without asking
    * this one. The session ends even if that write fails; the next `open` then goes back to the stored save. Idempotent.
-   * @throws as `save`
+   * @throws as `save`. After a SaveWriteStalledError the session still writes the last save once the store answers.
    */
   close(): Promise<void> {
     return this.#driver.close()

@@ -1,22 +1,36 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { AbortedError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
-import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
+import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { HandoverChannel } from './handover-channel.js'
 import { requireNotAborted, SaveLoader } from './save-loader.js'
 import type { SaveMark } from './save-mark.js'
-import { type CheckedSaveOptions, checkSaveOptions, type SaveOptions } from './save-options.js'
-import { type HeldScope, SaveOwner } from './save-owner.js'
+import {
+  type CheckedSaveOptions,
+  checkSaveOptions,
+  type InventorySaveOptions,
+  type SaveOptions,
+} from './save-options.js'
+import { SaveOwner } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 import { SaveSession } from './save-session.js'
 import { SessionDriver } from './session-driver.js'
 
-/** The most sessions on one server. It is well below the number of scopes that the undo log retains. */
-export const MAX_SESSIONS = 16_384
-/** The interval at which `open` polls for the end of an earlier session of the same scope. */
+/** The most sessions on one server, which is half the number of scopes that the undo log retains. */
+export const MAX_SESSIONS = 65_536
+/** The interval at which `open` and `stop` poll for the end of sessions. */
 const POLL_MS = 10
+/** The most scopes that a warning names. */
+const MAX_NAMED = 10
 
-type Session = HeldScope & Pick<SessionDriver<unknown>, 'isOpen' | 'isOpening' | 'save' | 'close' | 'end'>
+/** A save that no other server can load without this one. */
+export interface UnreconciledSave {
+  /** Its player or world. */
+  readonly scope: CheckpointScope
+  /** Whether it has a session on this server now. Closing that session takes it off the list. */
+  readonly isOpen: boolean
+}
 
 /**
  * `node.saves`: keeps the saves of players and worlds consistent with the storages, across crashes and across servers.
@@ -24,9 +38,14 @@ type Session = HeldScope & Pick<SessionDriver<unknown>, 'isOpen' | 'isOpening' |
  */
 export class Saves {
   readonly #parts: SaveParts
-  readonly #sessions = new Map<string, Session>()
+  readonly #sessions = new Map<string, SessionDriver>()
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
+  /** Fires when the node begins to stop, and ends the logins that are under way. */
+  readonly #stopping = new AbortController()
+  readonly #stopped = new AbortController()
+  #closingForStop: Promise<void> | undefined
+  #hasWarnedOfRun = false
 
   /** @internal */
   constructor(parts: SaveParts) {
@@ -37,36 +56,36 @@ export class Saves {
 
   /**
    * Loads a player or world on this server. It reads the stored save and, unless that was closed cleanly, has the server
-   * that wrote it end its session and undo the operations since. It then calls `apply` and `correct`, and writes a first
-   * save that names this server. An earlier session of the scope, on this server or another, is closed.
+   * that wrote it end its session and undo the operations since. It then calls `apply`, corrects the inventory by what
+   * could not be undone, and writes a first save that names this server. An earlier session of the scope, on this server
+   * or another, is closed.
    *
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
-   * @throws SaveOwnerUnavailableError: try again later.
+   * @throws SaveOwnerUnavailableError, SaveCallbackError, SaveWriteStalledError: try again later.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
    * @throws SaveDamagedError, InvalidArgumentError: nothing has changed.
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
    */
-  async open<State>(scope: CheckpointScope, options: SaveOptions<State>): Promise<SaveSession> {
+  open<State>(scope: CheckpointScope, options: InventorySaveOptions<State>): Promise<SaveSession>
+  /** Opens a session without an inventory, in which the game moves its own side and applies corrections itself. */
+  open<State>(scope: CheckpointScope, options: SaveOptions<State>): Promise<SaveSession>
+  async open(scope: CheckpointScope, options: object): Promise<SaveSession> {
     const key = scopeKey(scope)
     const checked = checkSaveOptions(options)
-    const { host, serverId } = this.#parts
-    const { clock, scheduler } = host.environment
-    const untilMs = clock.monotonicMs() + checked.timeoutMs
-    for (;;) {
-      requireNotAborted(checked.signal, key)
-      host.requireWritable()
-      if (!this.#sessions.has(key) && !this.#owner.isReconciling(key))
-        return this.#open(key, checked, untilMs)
-      this.#sessions.get(key)?.surrender(serverId)
-      if (clock.monotonicMs() >= untilMs)
-        throw new OverloadedError(`an earlier session of ${key} on this server has not ended yet; try again`)
-      await pause(scheduler, POLL_MS, checked.signal)
+    const { signal, release } = eitherSignal(this.#stopping.signal, checked.signal)
+    try {
+      return await this.#openInTurn(key, { ...checked, signal })
+    } catch (error) {
+      const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
+      throw isStopped ? signal.reason : error
+    } finally {
+      release()
     }
   }
 
   /**
-   * Closes every open session. Call it before `node.stop()`, which ends sessions without saving, as a crash would.
+   * Closes every open session. `node.stop()` does so too, but only logs a save that fails.
    * @throws the first error of a `SaveSession.close()`, after all of them have settled
    */
   async closeAll(): Promise<void> {
@@ -75,6 +94,52 @@ export class Saves {
     )
     for (const result of await Promise.allSettled(closing))
       if (result.status === 'rejected') throw result.reason
+  }
+
+  /**
+   * Lists the saves that only this server can reconcile: those that are open, and those whose session ended without a
+   * clean save. Open and close each of them before this server leaves for good, or they will need `accept`. The list
+   * errs on the safe side, since the server cannot see the game's store.
+   */
+  unreconciled(): UnreconciledSave[] {
+    return this.#parts.log
+      .unreconciled()
+      .map((key) => ({ scope: scopeOfKey(key), isOpen: this.#sessions.get(key)?.isOpen === true }))
+  }
+
+  /** @internal The server is about to leave for good. */
+  warnOfUnreconciled(): void {
+    const keys = this.#parts.log.unreconciled()
+    if (keys.length === 0) return
+    this.#parts.alert(
+      { count: keys.length },
+      `this server leaves with saves that only it could reconcile, so they will need the option accept: ${named(keys)}`,
+    )
+  }
+
+  /** @internal Refuses new sessions and closes the open ones, for so long at most. Returns undefined if there are none. */
+  closeForStop(timeoutMs: number): Promise<void> | undefined {
+    this.#stopping.abort(new NotRunningError('the node is stopping'))
+    if (this.#sessions.size > 0) this.#closingForStop ??= this.#closeWithin(timeoutMs)
+    return this.#closingForStop
+  }
+
+  /** @internal An awaited call of `node.storage()` begins. */
+  awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
+    if (this.#hasWarnedOfRun || this.#sessions.size === 0) return
+    const session = this.#sessions.get(scopeKeys(scope)[0]!)
+    if (!session?.isOpen || session.isInsideRun) return
+    this.#hasWarnedOfRun = true
+    this.#parts.alert(
+      { scope: session.key },
+      `${call}() has the scope of ${session.key} but is outside session.run(), so a save can fall between its write and ` +
+        "the game's side, and a crash then doubles or loses the items. Use session.storage(), or call it inside session.run()",
+    )
+  }
+
+  /** @internal A provisional withdrawal with this scope was compensated. */
+  compensated(scope: CheckpointScope | readonly CheckpointScope[] | undefined): void {
+    if (scope !== undefined) this.#sessions.get(scopeKeys(scope)[0]!)?.collectCompensations()
   }
 
   /** @internal Handles a handover message from another server. @throws FrameError */
@@ -92,32 +157,70 @@ export class Saves {
 
   /** @internal */
   stopped(): void {
-    for (const session of [...this.#sessions.values()])
-      session.end(new NotRunningError('the node has stopped'))
+    const reason = new NotRunningError('the node has stopped')
+    this.#stopping.abort(reason)
+    this.#stopped.abort(reason)
+    for (const session of [...this.#sessions.values()]) session.end(reason)
   }
 
-  async #open<State>(key: string, options: CheckedSaveOptions<State>, untilMs: number): Promise<SaveSession> {
+  async #closeWithin(timeoutMs: number): Promise<void> {
+    const { clock, scheduler } = this.#parts.host.environment
+    const untilMs = clock.monotonicMs() + timeoutMs
+    for (const session of [...this.#sessions.values()])
+      if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)
+    while (this.#sessions.size > 0 && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
+    const keys = [...this.#sessions.keys()]
+    if (keys.length === 0) return
+    this.#parts.alert(
+      { count: keys.length },
+      `the node stops after ${timeoutMs} ms without the last save of ${named(keys)}, as if it had crashed`,
+    )
+  }
+
+  /** Waits for the end of an earlier session of the scope on this server. */
+  async #openInTurn(key: string, options: CheckedSaveOptions): Promise<SaveSession> {
+    const { host, serverId } = this.#parts
+    const { clock, scheduler } = host.environment
+    const untilMs = clock.monotonicMs() + options.timeoutMs
+    for (;;) {
+      requireNotAborted(options.signal, key)
+      host.requireWritable()
+      const earlier = this.#sessions.get(key)
+      if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
+      earlier?.surrender(serverId)
+      if (clock.monotonicMs() >= untilMs)
+        throw (
+          earlier?.stalledError ??
+          new OverloadedError(`an earlier session of ${key} on this server has not ended yet; try again`)
+        )
+      await pause(scheduler, POLL_MS, options.signal)
+    }
+  }
+
+  async #open(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
     if (this.#sessions.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
     const driver = new SessionDriver(this.#parts, key, options, {
+      stopped: this.#stopped.signal,
       ended: () => this.#sessions.delete(key),
       overwritten: (mark) => this.#abandon(mark),
     })
     this.#sessions.set(key, driver)
     try {
-      const { corrections, mark, state } = await new SaveLoader(
+      const claimed = await new SaveLoader(
         this.#parts,
         this.#channel,
         key,
+        driver.game,
         options,
         untilMs,
       ).load()
-      await options.apply(state)
-      if (corrections.length > 0) await options.correct(corrections)
+      await driver.apply(claimed)
       requireNotAborted(options.signal, key)
-      await driver.start(mark)
+      await driver.start()
+      const { mark } = claimed
       if (mark && !mark.isClean) await this.#channel.ask({ step: 'release', mark, offset: 0 })
     } catch (error) {
       driver.end(error)
@@ -126,7 +229,7 @@ export class Saves {
     // The stored save now names this server. A clean close spares the next server from asking it.
     if (options.signal?.aborted) await driver.close()
     requireNotAborted(options.signal, key)
-    return new SaveSession(driver)
+    return new SaveSession(this.#parts, driver)
   }
 
   /** Undoes the operations of a session whose save another server has overwritten, since nobody will ask for that. */
@@ -136,4 +239,9 @@ export class Saves {
     const fields = { scope: mark.checkpoint.scope, ...(answer.status !== 'done' && { here: answer.detail }) }
     logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
   }
+}
+
+function named(keys: readonly string[]): string {
+  const more = keys.length > MAX_NAMED ? ` and ${keys.length - MAX_NAMED} more` : ''
+  return keys.slice(0, MAX_NAMED).join(', ') + more
 }

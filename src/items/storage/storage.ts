@@ -43,7 +43,10 @@ import type { PartitionParts, StorageParts } from './storage-parts.js'
 import { readOnce } from './stored-key.js'
 import { whenDurable } from './when-durable.js'
 
-/** A named collection of items. All servers that host its partition share it. */
+/**
+ * A named collection of items. All servers that host its partition share it. Its calls move only the storage's side; to
+ * move items to or from an inventory that the game saves, use `SaveSession.storage()`.
+ */
 export class Storage {
   /** Name of the storage, unique in its partition. */
   readonly id: string

@@ -1,4 +1,6 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
+import { idOfKey } from '../../base/model/items/item-names.js'
+import { silentLogger } from '../../base/model/logger.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
@@ -12,10 +14,13 @@ import type { NodeCore } from '../node-core.js'
 export function createCheckpoints(
   core: NodeCore,
   settings: ItemSettings,
+  storage: SaveParts['storage'],
 ): { checkpoints: Checkpoints; saves: Saves } {
   const parts = checkpointParts(core, settings)
-  const saves = new Saves(saveParts(core, parts))
+  const saves = new Saves(saveParts(core, parts, storage))
   core.onSaveMessage = (server, type, tuple) => saves.receive(server, type, tuple)
+  core.awaitedWithScope = (call, scope) => saves.awaitedWithScope(call, scope)
+  core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
   core.on('stopped', () => saves.stopped())
   watchRenames(core, parts)
@@ -60,19 +65,29 @@ function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointPart
   }
 }
 
-function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
-  const { config, directory, durableState, gossip, registry, settlements, view } = core
+function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['storage']): SaveParts {
+  const { config, directory, durableState, environment, gossip, registry, settlements, view } = core
   const { definitions } = durableState.partitions
+  const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   return {
     ...parts,
     logger: config.logger,
+    alert: (fields, message) =>
+      config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
+    storage,
+    awaitsDisk: config.durability === 'sync',
+    prepare,
+    renamed: (item) => {
+      const key = registry.names.current(item.key)
+      return key === item.key ? item : prepare(idOfKey(key) + item.text.slice(item.id.length))
+    },
     unfinishedWithdrawals: (scope) =>
       settlements.unfinished().filter(({ caller }) => caller?.scopes.includes(scope)),
     acknowledge: (id) => settlements.acknowledge(id),
     describeItem: (key) => {
       const item = registry.names.current(key)
       const hasText = definitions.textOf(item) !== undefined
-      return { item, text: hasText ? prepareItem(item, config.itemNamespace, definitions.textOf).text : item }
+      return { item, text: hasText ? prepare(item).text : item }
     },
     linkTo: (server) => gossip.linkTo(server),
     standingOf: (server) => {

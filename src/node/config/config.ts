@@ -1,6 +1,6 @@
 import { checkClusterId, checkServerId } from '../../base/model/checks.js'
 import { ConfigError } from '../../base/model/errors.js'
-import type { Logger } from '../../base/model/logger.js'
+import { type Logger, silentLogger } from '../../base/model/logger.js'
 import { checkWorldId } from '../../base/model/names.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
@@ -237,7 +237,7 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const { environment: _, ...given } = readOptions(NODE_OPTIONS, options)
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
-  const logger = guardLogger(given.logger)
+  const logger = given.logger === silentLogger ? silentLogger : guardLogger(given.logger)
   const config = { ...given, ...acceptDeprecatedOptions(given), durability, strongKeys, logger }
   const worlds = checkNames(config)
   checkTogether(config)

@@ -1,6 +1,9 @@
+import { GuardedContainer } from '../../items/containers/container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
 import { SaveOwner } from '../../items/saves/save-owner.js'
+import { SaveWriter } from '../../items/saves/save-writer.js'
+import { SessionInventory } from '../../items/saves/session-inventory.js'
 import { Settlement } from '../../items/withdrawals/core/settlement.js'
 import type { Mutant } from './mutant.js'
 
@@ -38,6 +41,34 @@ export const saveMutants: readonly Mutant[] = [
     withinSeeds: 30,
     apply(run) {
       run.override(OperationGate.prototype, 'whenIdle', () => async (capture) => capture())
+    },
+  },
+  {
+    ...shared,
+    name: 'a-stalled-write-is-forgotten',
+    withinSeeds: 40,
+    apply(run) {
+      run.override(SaveWriter.prototype, 'write', (original) => {
+        return function (this: SaveWriter, save) {
+          return original.call(this, save).finally(() => Object.assign(this, { attempt: undefined }))
+        }
+      })
+    },
+  },
+  {
+    ...shared,
+    name: 'a-save-omits-its-debts',
+    withinSeeds: 40,
+    apply(run) {
+      run.override(SessionInventory.prototype, 'debts', () => () => [])
+    },
+  },
+  {
+    ...shared,
+    name: 'a-refused-trade-keeps-the-payment',
+    withinSeeds: 10,
+    apply(run) {
+      run.override(GuardedContainer.prototype, 'reverse', () => () => undefined)
     },
   },
   {

@@ -1,19 +1,31 @@
+import { unwrapState } from '../../items/saves/save-envelope.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import type { Run } from './run.js'
 
 /** The one item that travellers carry and exchange through the storages. */
 export const TRAVELLERS_ITEM = 'sim:carried'
 /** What a traveller owns at the first login. */
-export const STARTING_ITEMS = 100n
+export const STARTING_ITEMS = 100
 export const TRAVELLERS_STORAGES = ['vault', 'bank'] as const
 
 /** A player who moves between servers. The save lies in a store that all servers share and that never loses it. */
 export interface Traveller {
   readonly scope: { readonly player: string }
-  /** The state is the number of items in the inventory. It is negative while the player owes a correction. */
-  stored: StoredSave<bigint> | undefined
+  /**
+   * The state is the number of items in the inventory. Without an inventory it is negative while the player owes a
+   * correction, and with one it lies in an envelope.
+   */
+  stored: StoredSave<unknown> | undefined
+  /** From this time on the game gives its sessions an inventory, as after an update of its plugin. */
+  readonly hasInventoryFromUs: number
   /** The last logout of the run has been saved. */
   hasLeft: boolean
+}
+
+/** The items in a traveller's stored save, and the sum of its debts. */
+export function savedItems({ scope, stored }: Traveller): { items: number; owed: number } {
+  const { debts, state } = unwrapState(stored?.state ?? STARTING_ITEMS, scope.player)
+  return { items: state as number, owed: debts.reduce((sum, { amount }) => sum + Number(amount), 0) }
 }
 
 const travellers = new WeakMap<Run, Traveller[]>()

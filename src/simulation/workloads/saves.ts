@@ -19,10 +19,16 @@ export const saves: Workload = {
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-saves')
     const untilUs = run.nowUs + run.options.safetyMs * 1_000
-    const store = { isConditional: random.chance(0.5), failureShare: random.pick([0, 0.05, 0.3]) }
+    const store = {
+      isConditional: random.chance(0.5),
+      failureShare: random.pick([0, 0.05, 0.3]),
+      stallShare: random.pick([0, 0.05, 0.15]),
+    }
     const count = random.integer(2, 5)
     for (let number = 0; number < count; number++) {
-      const traveller = { scope: { player: `traveller-${number}` }, stored: undefined, hasLeft: false }
+      const hasInventoryFromUs = random.pick([0, 0, (run.nowUs + untilUs) / 2, Number.POSITIVE_INFINITY])
+      const scope = { player: `traveller-${number}` }
+      const traveller = { scope, stored: undefined, hasInventoryFromUs, hasLeft: false }
       travellersOf(run).push(traveller)
       travel(run, traveller, store, random.fork(number), untilUs)
     }
@@ -76,7 +82,7 @@ function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): vo
       run,
       traveller,
       draw.pick(run.cluster.servers),
-      { isConditional: true, failureShare: 0 },
+      { isConditional: true, failureShare: 0, stallShare: 0 },
       draw,
     )
     visit = last

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { NewSave, SaveWriteContext } from '../../items/saves/save-options.js'
+import type { NewSave, SaveWriteContext, StoredSave } from '../../items/saves/save-options.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
@@ -8,11 +8,15 @@ import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { STARTING_ITEMS, TRAVELLERS_ITEM, TRAVELLERS_STORAGES, type Traveller } from '../run/travellers.js'
 import { hasCode } from './counters.js'
+import { GAME_FAILED, gameFailure, TravellersInventory } from './travellers-inventory.js'
 
-const STORE_FAILED = 'STORE_FAILED'
 /** The errors that a game has to expect from sessions and operations while faults are injected. */
 const REFUSALS = new Set([
-  STORE_FAILED,
+  GAME_FAILED,
+  'SAVE_CALLBACK_FAILED',
+  'SAVE_WRITE_STALLED',
+  'TRADE_REFUSED',
+  'OUTCOME_UNKNOWN',
   'SAVE_OWNER_UNAVAILABLE',
   'SCOPE_CLOSED',
   'ABORTED',
@@ -27,16 +31,24 @@ const STEP_MS = { least: 5, most: 200 } as const
 const MOST_STORE_MS = 60
 /** The longest time between a withdrawal and the arrival of its items in the inventory. */
 const MOST_DELIVERY_MS = 150
+const CALLBACK_TIMEOUT_MS = 400
+/** A stalled call goes on after so long at most, which is time enough for a login elsewhere. */
+const MOST_STALL_MS = 5_000
+const AUTOSAVE_MS = 700
 const OPEN_TIMEOUT_MS = 3_000
 const WITHDRAW_TIMEOUT_MS = 1_000
+/** In a session with an inventory, the remaining steps move one side by hand, and bring about compensations. */
+const TWO_SIDED_SHARE = 0.7
 const TAKE_BACK_SHARE = 0.6
 
 /** How the store of the saves behaves. */
 export interface SaveStore {
   /** It compares and swaps, so that logins of one player may overlap. */
   readonly isConditional: boolean
-  /** The share of writes that report a failure. Half of them have been stored nevertheless. */
+  /** The share of writes that report a failure, half of them after storing the save. Other callbacks fail more rarely. */
   readonly failureShare: number
+  /** The share of reads and writes that outlast their time limit. */
+  readonly stallShare: number
 }
 
 /** The stay of a traveller in one server process, from the attempt to log in to the end of the session. */
@@ -44,8 +56,11 @@ export class Visit {
   private readonly abort = new AbortController()
   private readonly generation: number
   private session: SaveSession | undefined
-  private inventory = 0n
+  private readonly inventory: TravellersInventory
+  /** Whether the session moves the inventory's side, rather than the game. */
+  private readonly isTwoSided: boolean
   private isSettled = false
+  private writesInFlight = 0
 
   constructor(
     private readonly run: Run,
@@ -55,11 +70,16 @@ export class Visit {
     private readonly random: SeededRandom,
   ) {
     this.generation = server.generation
+    this.inventory = new TravellersInventory(random.fork('inventory'), store.failureShare / 3)
+    this.isTwoSided = run.nowUs >= traveller.hasInventoryFromUs
   }
 
   /** Whether `open` may still write the save. */
   get isOpening(): boolean {
-    return !this.isSettled && this.isAlive
+    return (
+      this.isAlive &&
+      (!this.isSettled || (!this.session && !this.store.isConditional && this.writesInFlight > 0))
+    )
   }
 
   get isPlaying(): boolean {
@@ -83,7 +103,7 @@ export class Visit {
           this.isSettled = true
         })
         const takeBack = (lost: WithdrawalCase) => this.takeBack(node, lost)
-        node.on('compensated', takeBack)
+        if (!this.isTwoSided) node.on('compensated', takeBack)
         this.session.signal.addEventListener('abort', () => node.off('compensated', takeBack))
         this.play(node, this.session, untilUs)
         opened()
@@ -101,44 +121,102 @@ export class Visit {
   }
 
   private open(node: MeshNode): Promise<SaveSession> {
-    return node.saves.open<bigint>(this.traveller.scope, {
-      read: async () => {
-        await this.delay(MOST_STORE_MS)
-        const { stored } = this.traveller
-        await this.delay(MOST_STORE_MS)
-        return stored
+    const { inventory, store, traveller } = this
+    const common = {
+      read: <State>() => this.read() as Promise<StoredSave<State> | undefined>,
+      write: (save: NewSave<unknown>, context: SaveWriteContext) => this.write(save, context),
+      comparesAndSwaps: store.isConditional,
+      snapshot: () => {
+        this.failRarely('snapshot')
+        return inventory.items
       },
-      apply: (state) => {
-        this.inventory = state ?? STARTING_ITEMS
+      timeoutMs: OPEN_TIMEOUT_MS,
+      callbackTimeoutMs: CALLBACK_TIMEOUT_MS,
+      signal: this.abort.signal,
+    }
+    if (this.isTwoSided)
+      return node.saves.open<number>(traveller.scope, {
+        ...common,
+        inventory,
+        autosaveMs: AUTOSAVE_MS,
+        apply: (state = STARTING_ITEMS, { give }) => {
+          inventory.items = Math.max(0, state)
+          give(TRAVELLERS_ITEM, Math.min(0, state))
+          this.failRarely('apply')
+        },
+      })
+    return node.saves.open<number>(traveller.scope, {
+      ...common,
+      apply: (state = STARTING_ITEMS) => {
+        inventory.items = state
       },
       correct: (corrections) => {
-        for (const { amount } of corrections) this.inventory += amount
+        for (const { amount } of corrections) inventory.items += Number(amount)
       },
-      snapshot: () => this.inventory,
-      write: (save, context) => this.write(save, context),
-      timeoutMs: OPEN_TIMEOUT_MS,
-      signal: this.abort.signal,
     })
   }
 
-  /** The process may die before the write takes effect, or after that and before it learns so. */
-  private async write(save: NewSave<bigint>, { replaces }: SaveWriteContext): Promise<void> {
-    const { random, store, traveller } = this
+  private failRarely(callback: string): void {
+    if (this.random.chance(this.store.failureShare / 10)) throw gameFailure(`${callback} failed`)
+  }
+
+  private async read(): Promise<StoredSave<unknown> | undefined> {
+    await this.storeDelay()
+    const { stored } = this.traveller
     await this.delay(MOST_STORE_MS)
+    this.failRarely('read')
+    return stored
+  }
+
+  /** The process may die before the write takes effect, or after that and before it learns so. */
+  private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
+    const { random, store, traveller } = this
+    this.writesInFlight += 1
+    await this.storeDelay()
     const isOutdated = store.isConditional && (traveller.stored?.mark ?? null) !== replaces
     const fails = isOutdated || random.chance(store.failureShare)
     if (!fails || (!isOutdated && random.chance(0.5))) traveller.stored = save
+    this.writesInFlight -= 1
+    // A store that compares and swaps may never answer, and the session has to get past that by itself.
+    if (store.isConditional && random.chance(store.stallShare / 2)) await new Promise(() => undefined)
     await this.delay(MOST_STORE_MS)
-    if (fails) throw Object.assign(new Error('the store refused the save'), { code: STORE_FAILED })
+    if (fails) throw gameFailure('the store refused the save')
+  }
+
+  private storeDelay(): Promise<void> {
+    return this.delay(this.random.chance(this.store.stallShare) ? MOST_STALL_MS : MOST_STORE_MS)
   }
 
   private play(node: MeshNode, session: SaveSession, untilUs: number): void {
     if (this.run.nowUs > untilUs) return
     this.later(this.random.integer(STEP_MS.least, STEP_MS.most), () => {
       if (session.signal.aborted) return
-      this.watch('act in a session', () => this.act(node, session))
+      this.watch('act in a session', () =>
+        this.isTwoSided && this.random.chance(TWO_SIDED_SHARE) ? this.move(session) : this.act(node, session),
+      )
       this.play(node, session, untilUs)
     })
+  }
+
+  private async move(session: SaveSession): Promise<void> {
+    const { random } = this
+    const [one, other] = random.shuffle([...TRAVELLERS_STORAGES])
+    const storage = session.storage(one!)
+    const item = TRAVELLERS_ITEM
+    const amount = random.integer(1, 60)
+    const wait = { timeoutMs: WITHDRAW_TIMEOUT_MS }
+    const kind = random.uniform()
+    if (kind < 0.15) this.inventory.changeOtherLoot()
+    else if (kind < 0.45) storage.insert(item, amount)
+    else if (kind < 0.75) await storage.take(item, amount, wait)
+    else
+      await storage.trade(
+        [
+          { item, insert: random.integer(1, 30), storage: other! },
+          { item, take: amount },
+        ],
+        wait,
+      )
   }
 
   private async act(node: MeshNode, session: SaveSession): Promise<void> {
@@ -146,28 +224,28 @@ export class Visit {
     const [one, other] = random.shuffle([...TRAVELLERS_STORAGES])
     const storage = node.storage(one!)
     const item = TRAVELLERS_ITEM
-    const amount = BigInt(random.integer(1, 30))
+    const amount = random.integer(1, 30)
     const options = { scope: session.scope, by: this.traveller.scope.player }
     const kind = random.uniform()
     if (kind < 0.1) await session.save()
     else if (kind < 0.4) {
-      if (this.inventory < amount) return
+      if (this.inventory.items < amount) return
       storage.deposit(item, amount, options)
-      this.inventory -= amount
+      this.inventory.items -= amount
     } else if (kind < 0.5) {
-      if (storage.tryWithdraw(item, amount, options)) this.inventory += amount
+      if (storage.tryWithdraw(item, amount, options)) this.inventory.items += amount
     } else if (kind < 0.6) {
       storage.batch(
         [
-          { item, withdraw: amount + 1n },
+          { item, withdraw: amount + 1 },
           { item, deposit: 1, storage: other! },
         ],
         options,
       )
-      this.inventory += amount
+      this.inventory.items += amount
     } else if (kind < 0.8 && !this.run.options.backedOnly) {
       storage.withdrawNow(item, amount, options)
-      this.inventory += amount
+      this.inventory.items += amount
     } else {
       await session.run(async () => {
         await storage
@@ -177,7 +255,7 @@ export class Visit {
             if (!hasCode(error, new Set(['OUTCOME_UNKNOWN']))) throw error
           })
         await this.delay(MOST_DELIVERY_MS)
-        this.inventory += amount
+        this.inventory.items += amount
       })
     }
   }
@@ -186,7 +264,7 @@ export class Visit {
   private takeBack(node: MeshNode, { amount, by, id }: WithdrawalCase): void {
     if (by !== this.traveller.scope.player || !this.isPlaying || !this.random.chance(TAKE_BACK_SHARE)) return
     this.watch('acknowledge a compensation', async () => {
-      if (node.withdrawals.acknowledge(id)) this.inventory -= amount
+      if (node.withdrawals.acknowledge(id)) this.inventory.items -= Number(amount)
     })
   }
 

@@ -102,16 +102,14 @@ export class LockRecords {
     const interrupted = new Set(orphans.map(({ value }) => Buffer.from(value).toString()))
     const doubted = store.list(doubtKey(lock, '')).map(({ key }) => replicaOfDoubt(key))
     const isOpen = (replica: ReplicaId) => replica !== '' && !writes.isObsolete(replica)
-    const doubts = [...interrupted]
-      .filter(isOpen)
-      .map(
-        (replica): Operation => ({
-          kind: 'put',
-          key: doubtKey(lock, replica),
-          value: encodeMessage([lock]),
-          lease: 0,
-        }),
-      )
+    const doubts = [...interrupted].filter(isOpen).map(
+      (replica): Operation => ({
+        kind: 'put',
+        key: doubtKey(lock, replica),
+        value: encodeMessage([lock]),
+        lease: 0,
+      }),
+    )
     const ended = doubted.filter((replica) => !isOpen(replica)).map((replica) => doubtKey(lock, replica))
     return {
       mayLackWrites:

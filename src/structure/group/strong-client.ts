@@ -57,6 +57,8 @@ interface PendingBarrier {
  * session. So the state machine recognises a retry after a lost answer (Raft thesis 6.3).
  */
 export class StrongClient {
+  /** The reason for a timeout that the owner of this client knows, such as a mesh in which no group was founded. */
+  explainTimeout: () => Error | undefined = () => undefined
   private session: number | undefined
   private openingName: string | undefined
   private nextSequence = 1
@@ -150,6 +152,7 @@ export class StrongClient {
       const disarm = this.arm(options, (why) => {
         const noQuorum =
           this.driver?.refusal?.() ??
+          this.explainTimeout() ??
           new NoQuorumError('no majority of the voters confirmed the read in time')
         barrier.finish(why === 'aborted' ? new AbortedError('the read was aborted') : noQuorum)
       })
@@ -316,6 +319,7 @@ export class StrongClient {
     if (sent) return new OutcomeUnknownError('sent, but no outcome came back in time')
     return (
       this.driver?.refusal?.() ??
+      this.explainTimeout() ??
       new NoQuorumError('no leader or no majority of the voters within the timeout; nothing was done')
     )
   }

@@ -2,7 +2,7 @@ import { Client } from 'pg'
 import { PostgresBackend } from '../../../src/postgres.js'
 import type { BackendUnderTest } from '../../../src/testing.js'
 
-const SHARED_URL = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
+export const SHARED_URL = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
 
 /** Why tests that need a PostgreSQL cannot run here; false when they can. */
 export const withoutPostgres = (await answers(SHARED_URL))

@@ -395,3 +395,18 @@ t.test('a seal keeps only what was not undone, also in a snapshot, until it is r
   t.equal([...real.log.records()].length, 1)
   t.throws(() => real.log.admit({ world: 'a' }), { code: 'SCOPE_CLOSED' })
 })
+
+t.test('scopes that were closed cleanly are forgotten before an open or a crashed one', async (t) => {
+  const log = new CheckpointLog()
+  const save = (scope: string) => {
+    const facts = { scope, text: scope, madeMs: 0 }
+    for (const record of log.beginning(facts, 'managed')) log.apply(record)
+    return facts
+  }
+  save('player:open')
+  log.fence.lift('player:open')
+  save('player:crashed')
+  for (let chunk = 0; chunk < MAX_SCOPES + 1_000; chunk++) log.apply(log.releasing(save(`world:w/${chunk}`)))
+  t.same(log.unreconciled(), ['player:open', 'player:crashed'])
+  t.same([log.isManaged('world:w/1001'), log.isManaged('world:w/1002')], [false, true])
+})

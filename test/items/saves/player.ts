@@ -15,6 +15,7 @@ export class Login {
   diamonds = 0
   readonly corrections: SaveCorrection[] = []
   session!: SaveSession
+  isFailing = false
 
   constructor(
     readonly node: MeshNode,
@@ -33,6 +34,7 @@ export class Login {
       },
       snapshot: () => this.diamonds,
       write: (save) => {
+        if (this.isFailing) throw new Error('the store is down')
         this.file.stored = save
         this.file.writes += 1
       },

@@ -21,6 +21,8 @@ t.test(
       filter: (path) => !/\.(lock|sock)$|\/lock$/.test(path),
     })
     await steve.deposit(10).reached('STRONG')
+    // The stop must leave the stored save as it is, as a crash would.
+    steve.isFailing = true
     await game.stop()
     rmSync(data, { recursive: true })
     cpSync(`${data}.backup`, data, { recursive: true })

@@ -180,7 +180,7 @@ t.test('a second login on the same server replaces the first', async (t) => {
   t.same([first.session.signal.aborted, second.diamonds, inVault(world.game)], [true, 54, 10])
 })
 
-t.test('closeAll saves every session; a stop without it ends them unsaved', async (t) => {
+t.test('closeAll saves every session, and so does a stop', async (t) => {
   await using world = await twoServers()
   const { file, game, hub, login, mesh } = world
   ;(await login(game)).deposit(10)
@@ -190,8 +190,8 @@ t.test('closeAll saves every session; a stop without it ends them unsaved', asyn
   steve.deposit(10)
   await mesh.passUntil(hub.stop())
   t.match(steve.session.signal.reason, { code: 'NOT_RUNNING' })
-  await t.rejects(steve.session.close(), { code: 'NOT_RUNNING' })
-  t.equal(file.stored?.state, 54)
+  await steve.session.close()
+  t.equal(file.stored?.state, 44)
 })
 
 t.test('sessions that fail to open give their place back', async (t) => {

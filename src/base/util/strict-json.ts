@@ -1,0 +1,25 @@
+import { InvalidArgumentError } from '../model/errors.js'
+
+/**
+ * Serialises a game's state, and refuses the values that `JSON.stringify` would change without a word. A Map, for
+ * example, would be saved as `{}`, and its player would log in with nothing.
+ * @throws InvalidArgumentError
+ */
+export function strictJson(value: unknown): string {
+  return JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
+    // A Buffer has already been through its `toJSON`, so it is only recognisable in its holder.
+    const problem = problemOf(this[key] instanceof Uint8Array ? this[key] : converted)
+    if (problem === undefined) return converted
+    throw new InvalidArgumentError(`the state cannot be saved as JSON: ${JSON.stringify(key)} is ${problem}`)
+  })
+}
+
+function problemOf(value: unknown): string | undefined {
+  if (typeof value === 'bigint') return 'a bigint; convert it with Number() or String()'
+  if (typeof value === 'number' && !Number.isFinite(value)) return String(value)
+  if (typeof value !== 'object' || value === null) return undefined
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'binary data; save it as base64'
+  if (!Array.isArray(value) && Symbol.iterator in value)
+    return 'a Map, a Set or another iterable; save [...it], and rebuild it in apply()'
+  return undefined
+}

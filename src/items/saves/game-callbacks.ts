@@ -1,0 +1,65 @@
+import { SaveCallbackError, SaveDamagedError } from '../../base/model/errors.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { armLimit } from '../../base/util/deadline.js'
+import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
+
+/** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
+export class GameCallbacks {
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly scope: string,
+    private readonly options: CheckedSaveOptions,
+    /** Fires when the node has stopped. */
+    private readonly stopped: AbortSignal,
+  ) {}
+
+  /**
+   * Only a save that was fetched and cannot be parsed counts as damaged. A store that fails says nothing about its save.
+   * @throws SaveDamagedError, SaveCallbackError
+   */
+  async read(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
+    const { options, scope } = this
+    const read = async (context: SaveCallContext) => {
+      try {
+        return await options.read(context)
+      } catch (cause) {
+        if (cause instanceof SaveDamagedError) throw cause
+        const detail = `read() failed with ${String(cause)}`
+        if (cause instanceof SyntaxError) throw new SaveDamagedError(scope, detail, { cause })
+        throw new SaveCallbackError(`the save of ${scope} is out of reach: ${detail}; try again`, { cause })
+      }
+    }
+    return this.limited(read, () => this.tooSlow('read'), signal)
+  }
+
+  /** @throws SaveCallbackError when the time is up, and what the callback throws */
+  call(name: 'apply' | 'correct', callback: (context: SaveCallContext) => unknown): Promise<unknown> {
+    return this.limited(callback, () => this.tooSlow(name))
+  }
+
+  /** Settles as the callback does, unless the time is up or the signal fires first. The callback may then still run. */
+  limited<Result>(
+    callback: (context: SaveCallContext) => Result | Promise<Result>,
+    timeoutError: () => Error,
+    signal: AbortSignal = this.stopped,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted()
+      const abandoned = new AbortController()
+      const limit = { timeoutMs: this.options.callbackTimeoutMs, signal }
+      const disarm = armLimit(this.scheduler, limit, (why) => {
+        const error: unknown = why === 'timeout' ? timeoutError() : signal.reason
+        reject(error)
+        abandoned.abort(error)
+      })
+      const call = async () => callback({ signal: abandoned.signal })
+      call().finally(disarm).then(resolve, reject)
+    })
+  }
+
+  private tooSlow(name: string): SaveCallbackError {
+    return new SaveCallbackError(
+      `${name}() of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
+    )
+  }
+}

@@ -1,0 +1,159 @@
+import { SaveDamagedError, SaveWriteStalledError, SiloMeshError } from '../../base/model/errors.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { commitMark } from '../checkpoints/marking.js'
+import type { GameCallbacks } from './game-callbacks.js'
+import { parseSaveMark, type SaveMark } from './save-mark.js'
+import type { CheckedSaveOptions, SaveCallContext } from './save-options.js'
+import type { SaveParts } from './save-parts.js'
+
+/** A snapshot with the mark of the same moment. */
+export interface CapturedSave {
+  readonly state: unknown
+  readonly mark: SaveMark
+}
+
+/** The session on whose behalf a writer works. */
+export interface WritingSession {
+  readonly id: string
+  readonly key: string
+  /** Another session has replaced the save. Returns the error with which this session has ended. */
+  overwrittenBy(owner: string): Error
+}
+
+/** A write that was sent to the store and is not known to be stored. */
+interface Attempt {
+  readonly save: CapturedSave
+  /** Whether it has run out of time and can still take effect. */
+  isStalled: boolean
+}
+
+/**
+ * Writes the saves of one session to the game's store, and keeps track of which one is stored.
+ *
+ * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored
+ * state would no longer match the storages. So no other save is written, and the session holds its scope, until that write
+ * has settled. A store that compares and swaps need not wait: the same save is written again, and whichever copy arrives
+ * first replaces the mark that all the others require.
+ */
+export class SaveWriter {
+  /** The mark of the save that the session loaded. */
+  loaded: SaveMark | undefined
+  /** The latest mark of this session that is known to be stored. */
+  saved: SaveMark | undefined
+  private attempt: Attempt | undefined
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly session: WritingSession,
+    private readonly game: GameCallbacks,
+    private readonly options: CheckedSaveOptions,
+  ) {}
+
+  get isStalled(): boolean {
+    return this.attempt?.isStalled === true
+  }
+
+  /** Whether the outcome of the previous write is unknown. */
+  get isInDoubt(): boolean {
+    return this.attempt !== undefined
+  }
+
+  /**
+   * Establishes what became of the previous write. A write that reported a failure may have succeeded all the same.
+   * @throws as `write`
+   */
+  async resolveDoubt(): Promise<void> {
+    const { attempt } = this
+    if (!attempt) return
+    if (!attempt.isStalled) await this.checkStored()
+    else if (this.options.comparesAndSwaps) await this.send(attempt.save)
+    else throw this.stalledError()
+    this.attempt = undefined
+  }
+
+  /** @throws SaveCallbackError, SaveWriteStalledError, ScopeClosedError, and what the game's `write` throws */
+  async write(save: CapturedSave): Promise<void> {
+    if (this.attempt) await this.resolveDoubt()
+    if (this.saved?.text !== save.mark.text) await this.send(save)
+  }
+
+  stalledError(): SaveWriteStalledError {
+    const { callbackTimeoutMs, comparesAndSwaps } = this.options
+    const end = comparesAndSwaps ? 'the store has accepted it or a repetition of it' : 'that call has settled'
+    // Until the first write is stored, nothing in the save tells other servers to ask this one.
+    const meanwhile = this.saved
+      ? 'No server can open the save'
+      : 'This server cannot open the save, and no other should,'
+    return new SaveWriteStalledError(
+      `write() of ${this.session.key} has not answered within ${callbackTimeoutMs} ms and may still take effect. ` +
+        `${meanwhile} until ${end}; stopping this node ends the session as a crash would`,
+    )
+  }
+
+  private async send(save: CapturedSave): Promise<void> {
+    const { comparesAndSwaps } = this.options
+    const { mark, state } = save
+    const replaces = await this.checkStored()
+    if (this.saved?.text === mark.text) return
+    const attempt = this.attempt ?? { save, isStalled: false }
+    this.attempt = attempt
+    const write = async ({ signal }: SaveCallContext) => {
+      try {
+        await this.options.write({ state, mark: mark.text }, { replaces, signal })
+      } catch (error) {
+        // A driver may reject at the signal while its query still runs, so a store that can be fenced is fenced anyway.
+        if (!comparesAndSwaps) attempt.isStalled = false
+        throw error
+      }
+      if (this.attempt === attempt) this.confirm(mark)
+    }
+    await this.game.limited(write, () => {
+      attempt.isStalled = true
+      return this.stalledError()
+    })
+  }
+
+  /**
+   * Returns the stored mark that the next write replaces. A save that has become damaged is simply replaced, because the
+   * live state is authoritative while the session lasts.
+   * @throws SaveCallbackError; ScopeClosedError if another session has written the save
+   */
+  private async checkStored(): Promise<string | null> {
+    let text: string | null
+    try {
+      text = (await this.game.read())?.mark ?? null
+    } catch (error) {
+      if (!(error instanceof SaveDamagedError)) throw error
+      this.parts.logger.warn(
+        { scope: this.session.key, error },
+        'the stored save is damaged and will be replaced',
+      )
+      return (this.saved ?? this.loaded)?.text ?? null
+    }
+    const stored = parseSaveMark(text)
+    const sent = this.attempt?.save.mark
+    const isForeign = stored && stored.session !== this.session.id && stored.text !== this.loaded?.text
+    // Other servers open a clean save without asking. A save of theirs is then the proof that ours was stored.
+    if (sent && (stored?.text === sent.text || (isForeign && sent.isClean))) this.confirm(sent)
+    else if (isForeign) {
+      this.attempt = undefined
+      throw this.session.overwrittenBy(stored.owner)
+    }
+    return text
+  }
+
+  private confirm(mark: SaveMark): void {
+    const { journal, log, logger } = this.parts
+    this.attempt = undefined
+    this.saved = mark
+    try {
+      commitMark(this.parts, mark.checkpoint)
+      // Nobody will ask about a clean save, so its scope is among the first that the undo log may forget.
+      if (mark.isClean) changeMarks(journal, [log.releasing(mark.checkpoint)])
+    } catch (error) {
+      // The save is stored either way. A commit only frees earlier operations, and the next one makes up for it.
+      if (!(error instanceof SiloMeshError)) throw error
+      logger.warn({ scope: this.session.key, error }, 'the mark of a stored save could not be committed')
+    }
+  }
+}

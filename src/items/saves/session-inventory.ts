@@ -1,0 +1,185 @@
+import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import type { Timer } from '../../base/ports/environment.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { checkActor, MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
+import { isUndecided } from '../../state/partition/provisional.js'
+import { type Container, checkContainer, GuardedContainer } from '../containers/container.js'
+import type { SaveDebt } from './save-envelope.js'
+import type { SaveParts } from './save-parts.js'
+
+/** The game does not report changes of its inventory, so open debts are tried again at this interval. */
+const SETTLE_EVERY_MS = 1_000
+const MOST_AT_ONCE = BigInt(Number.MAX_SAFE_INTEGER)
+
+/**
+ * The containers of one save, and the debts between them and the storages. A debt counts as part of its container: the
+ * save holds both, so turning one into the other never involves a storage.
+ */
+export class SessionInventory {
+  /** The `by` of moves for which the game names nobody. */
+  readonly defaultName: string
+  /** One entry for each container and item that a correction has named, until it is settled. */
+  private readonly owed = new Map<string, SaveDebt>()
+  private timer: Timer | undefined
+  private isMoving = false
+  private hasAlerted = false
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly scope: string,
+    private readonly containers: Container | ReadonlyMap<string, Container>,
+    private readonly ending: AbortSignal,
+  ) {
+    this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
+    if (!(containers instanceof Map)) requireSynchronous(containers as Container)
+  }
+
+  debts(): SaveDebt[] {
+    return [...this.owed.values()].map((debt) => jsonSafe({ ...debt }))
+  }
+
+  /** Records a debt. It is settled with the next move or save, or within a second. */
+  owe({ amount, by: name, text }: SaveDebt): void {
+    const by = this.containers instanceof Map ? name : undefined
+    const key = `${by ?? ''}\n${text}`
+    const sum = amount + (this.owed.get(key)?.amount ?? 0n)
+    if (sum === 0n) this.owed.delete(key)
+    else this.owed.set(key, { text, amount: sum, by })
+  }
+
+  /** As `SaveApplyContext.give`. @throws InvalidArgumentError */
+  give(item: string | ItemKey, amount: number | bigint, by: string | undefined): void {
+    if (typeof amount !== 'bigint' && !Number.isSafeInteger(amount))
+      throw new InvalidArgumentError(`give: the amount must be a whole number, not ${String(amount)}`)
+    if (this.containers instanceof Map) this.require(by)
+    this.owe({ text: this.parts.prepare(item).text, amount: BigInt(amount), by })
+  }
+
+  /** Acknowledges each compensation in the turn in which it becomes a debt, so that a save contains both or neither. */
+  collectCompensations(): void {
+    const { acknowledge, describeItem, host, unfinishedWithdrawals } = this.parts
+    if (!host.isWritable) return
+    for (const { amount, caller, id, item, state } of unfinishedWithdrawals(this.scope)) {
+      if (isUndecided(state)) continue
+      const { text } = describeItem(item)
+      if (acknowledge(id)) this.owe({ text, amount: -BigInt(amount), by: caller?.by })
+    }
+    this.settleLater(0)
+  }
+
+  /** @throws InvalidArgumentError unless the container belongs to this save */
+  nameOf(container: Container): string {
+    if (container === this.containers) return this.defaultName
+    if (this.containers instanceof Map)
+      for (const [name, each] of this.containers) if (each === container) return checkActor(name)
+    throw new InvalidArgumentError(
+      `containers.attach: the container is not part of the inventory of ${this.scope}, so a crash could not be corrected in it`,
+    )
+  }
+
+  /** @throws InvalidArgumentError unless `by` selects a container */
+  require(by: string | undefined): GuardedContainer {
+    const container = this.find(by)
+    if (container) return container
+    throw new InvalidArgumentError(
+      `the inventory of ${this.scope} is a map of containers, and by must be one of its names, not ${String(by)}`,
+    )
+  }
+
+  /**
+   * Runs a synchronous move on one container. Debts are settled first, so that a player cannot store items that are
+   * owed, and again afterwards, when there may be space.
+   * @throws ConflictError when called from one of the container's own methods, whose counts it would falsify
+   */
+  moving<Result>(by: string | undefined, move: (container: GuardedContainer) => Result): Result {
+    if (this.isMoving)
+      throw new ConflictError(
+        `a method of the inventory of ${this.scope} must not move items through its session`,
+      )
+    const container = this.require(by)
+    this.settle()
+    this.isMoving = true
+    try {
+      return move(container)
+    } finally {
+      this.isMoving = false
+      this.settle()
+    }
+  }
+
+  /** Gives and takes as much of each debt as is possible. Removals go first, because they make space. */
+  settle(): void {
+    if (this.owed.size === 0 || this.isMoving) return
+    this.isMoving = true
+    const debts = [...this.owed.values()]
+    for (const debt of [
+      ...debts.filter(({ amount }) => amount < 0n),
+      ...debts.filter(({ amount }) => amount > 0n),
+    ]) {
+      try {
+        this.settleOne(debt)
+      } catch (error) {
+        if (!this.hasAlerted)
+          this.parts.alert(
+            { scope: this.scope, error },
+            `a debt of ${this.scope} cannot be settled: ${String(error)}`,
+          )
+        this.hasAlerted = true
+      }
+    }
+    this.isMoving = false
+    this.settleLater(SETTLE_EVERY_MS)
+  }
+
+  private settleOne(debt: SaveDebt): void {
+    const { prepare, renamed } = this.parts
+    const container = this.find(debt.by)
+    if (!container) return
+    const item = renamed(prepare(debt.text))
+    const { kinds } = container.kinds()
+    const size = debt.amount < 0n ? -debt.amount : debt.amount
+    let left = Number(size < MOST_AT_ONCE ? size : MOST_AT_ONCE)
+    const move = (method: 'extract' | 'insert', kind: PreparedItem, most: number) => {
+      if (most <= 0) return
+      const { amount, error } = container.move(method, kind, most, kinds.get(kind.key)?.amount ?? 0)
+      this.owe({ ...debt, amount: BigInt(method === 'insert' ? -amount : amount) })
+      left -= amount
+      if (error !== undefined) throw error
+    }
+    if (debt.amount > 0n) move('insert', item, container.space(item, left))
+    // The inventory may hold a renamed item under any of its names.
+    else
+      for (const held of kinds.values())
+        if (renamed(held.item).key === item.key) move('extract', held.item, Math.min(left, held.amount))
+  }
+
+  private settleLater(delayMs: number): void {
+    this.timer?.cancel()
+    if (this.owed.size === 0 || this.ending.aborted) return
+    this.timer = this.parts.host.environment.scheduler.after(delayMs, () => {
+      // After the last snapshot the game may already use the container for something else.
+      if (!this.ending.aborted) this.settle()
+    })
+  }
+
+  private find(by: string | undefined): GuardedContainer | undefined {
+    const { containers } = this
+    const container: Container | undefined = containers instanceof Map ? containers.get(by) : containers
+    if (!container) return undefined
+    checkContainer('inventory', container)
+    requireSynchronous(container)
+    return new GuardedContainer(container, this.parts.prepare, {
+      stranded: ({ text }, amount) => this.owe({ text, amount: BigInt(amount), by }),
+    })
+  }
+}
+
+/** An `async` method would change the inventory after the session had counted it. @throws InvalidArgumentError */
+function requireSynchronous(container: Container): void {
+  for (const name of ['contents', 'extract', 'insert', 'spaceFor'] as const)
+    if (container[name]?.constructor.name === 'AsyncFunction')
+      throw new InvalidArgumentError(
+        `inventory: ${name}() must be synchronous, so that no save can split a move`,
+      )
+}

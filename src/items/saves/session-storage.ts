@@ -1,0 +1,253 @@
+import { AbortedError, OutcomeUnknownError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { eitherSignal } from '../../base/util/abort.js'
+import type { GuardedContainer } from '../containers/container.js'
+import { type Amount, countOf } from '../storage/amounts.js'
+import type { BatchWrite } from '../storage/batch.js'
+import type { ItemPage, ItemQuery } from '../storage/item-listing.js'
+import type { WatchOptions } from '../storage/page-watch.js'
+import { Receipt } from '../storage/receipt.js'
+import type { StorageTotals } from '../storage/room.js'
+import type { Storage } from '../storage/storage.js'
+import {
+  checkBorrowOptions,
+  checkOperationOptions,
+  type OperationOptions,
+} from '../withdrawals/withdraw-options.js'
+import type { SaveParts } from './save-parts.js'
+import type { SaveSession } from './save-session.js'
+import type { SessionInventory } from './session-inventory.js'
+import { Trade, type TradeStep } from './trade.js'
+
+/** Options of `SaveSession.storage()`. */
+export interface SessionStorageOptions {
+  /** The world whose partition holds the storage. By default all servers share it. */
+  readonly world?: string | undefined
+  /**
+   * Who the ledger names for the moves. The default is the session's scope, such as `player:steve`. If the inventory is a
+   * map of containers, this is required and selects one of them.
+   */
+  readonly by?: string | undefined
+}
+
+/** How long a call waits for the rights that other servers hold. */
+export interface WaitOptions {
+  /** In milliseconds. The default is 5,000. */
+  readonly timeoutMs?: number
+  /** Ends the wait. The call then rejects with AbortedError, and nothing has moved. */
+  readonly signal?: AbortSignal
+}
+
+/**
+ * A storage as one session sees it. Each move changes the inventory and the storage in the same turn of the event loop
+ * and carries the session's scope. A save therefore contains both sides of a move or neither, and after a crash the
+ * storage's side of the moves that it lacks is undone.
+ */
+export class SessionStorage {
+  /** The id of the storage. */
+  readonly id: string
+  /** The world whose partition holds the storage, or undefined if all servers share it. */
+  readonly world: string | undefined
+  readonly #parts: SaveParts
+  readonly #ending: AbortSignal
+  readonly #inventory: SessionInventory
+  readonly #by: string | undefined
+  readonly #operation: OperationOptions
+
+  /** @internal */
+  constructor(
+    parts: SaveParts,
+    session: Pick<SaveSession, 'scope' | 'signal'>,
+    inventory: SessionInventory,
+    id: string,
+    options: SessionStorageOptions,
+  ) {
+    requireKnownOptions('session.storage', options, { world: true, by: true })
+    const storage = parts.storage(id, options.world)
+    this.id = storage.id
+    this.world = storage.world
+    this.#parts = parts
+    this.#ending = session.signal
+    this.#inventory = inventory
+    this.#by = options.by
+    this.#operation = { scope: session.scope, by: options.by ?? inventory.defaultName }
+    checkOperationOptions('session.storage', this.#operation)
+    inventory.require(options.by)
+  }
+
+  /** It is looked up for each call, because the server may stop hosting its world and begin again. */
+  get #storage(): Storage {
+    return this.#parts.storage(this.id, this.world)
+  }
+
+  /**
+   * Moves up to `most` items from the inventory into the storage, at once: what the inventory has, and what the storage's
+   * capacity admits. The receipt's `amount` says how many moved, and may be 0. `Infinity` moves all.
+   * @throws InvalidArgumentError, ScopeClosedError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError:
+   * nothing has moved.
+   * @throws what the inventory throws. Whatever left it before that is in the storage.
+   */
+  insert(item: string | ItemKey, most: Amount): Receipt {
+    const offered = this.#parts.prepare(item)
+    const limit = this.#count(offered, most)
+    return this.#moving((container, storage) => {
+      const { error, kinds } = container.kinds()
+      const held = kinds.get(offered.key)?.amount ?? 0
+      if (held === 0 && error !== undefined) throw error
+      const due = Math.min(limit, held)
+      const fitting = due === 0 ? 0 : Number(storage.transaction().insert(offered, due))
+      return this.#exchange(container, 'extract', offered, fitting, held, (amount) =>
+        storage.deposit(offered, amount, this.#operation),
+      )
+    })
+  }
+
+  /**
+   * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
+   * from other servers if necessary, so the move is final. The receipt's `amount` says how many moved. It is 0 if the
+   * session ends meanwhile, and items whose rights do not arrive in time stay in the storage.
+   * @throws AbortedError, and as `insert`
+   * @throws OutcomeUnknownError with durability 'sync': the items have moved, and the disk has yet to accept that.
+   */
+  async take(item: string | ItemKey, most: Amount, options: WaitOptions = {}): Promise<Receipt> {
+    const wanted = this.#parts.prepare(item)
+    const limit = this.#count(wanted, most)
+    const space = this.#moving((container) => container.space(wanted, limit))
+    const writes = space === 0 ? [] : [{ item: wanted, withdraw: space }]
+    const receipt = await this.#withRights(
+      'take',
+      { writes, acceptsFewer: true },
+      options,
+      (container, storage) => {
+        const backed = Math.min(container.space(wanted, limit), Number(storage.takeable(wanted)))
+        const held = container.kinds().kinds.get(wanted.key)?.amount ?? 0
+        return this.#exchange(container, 'insert', wanted, backed, held, (amount) => {
+          const withdrawal = storage.tryWithdraw(wanted, amount, this.#operation)
+          if (withdrawal) return withdrawal
+          throw new TypeError(`insert() added ${amount} ${wanted.key}, which ${this.id} does not have`)
+        })
+      },
+    )
+    return receipt ?? Receipt.ofNothing(this.#parts.host)
+  }
+
+  /**
+   * Moves several items between the inventory and storages, all of them in full or none. It borrows rights, and respects
+   * the capacity of the storages and the space in the inventory. A trade has at most 256 steps.
+   *
+   * ```ts
+   * await shop.trade([{ item: 'emerald', insert: 5 }, { item: 'diamond', take: 1 }])
+   * ```
+   * @throws TradeRefusedError, whose `reason` says what is missing; ScopeClosedError, also if the session ends meanwhile;
+   * what the inventory throws; and as `take`. Nothing has moved, except after an OutcomeUnknownError.
+   */
+  async trade(steps: readonly TradeStep[], options: WaitOptions = {}): Promise<Receipt> {
+    const trade = new Trade(this.#parts, this.#storage, steps)
+    this.#moving((container) => trade.requirePayment(container))
+    const wanted = { writes: trade.withdrawals, acceptsFewer: false }
+    const receipt = await this.#withRights('trade', wanted, options, (container) =>
+      trade.execute(container, this.#operation),
+    )
+    if (!receipt) throw this.#ending.reason
+    return receipt
+  }
+
+  /** How many of an item this server sees in the storage. @throws InvalidArgumentError */
+  quantity(item: string | ItemKey): bigint {
+    return this.#storage.quantity(item)
+  }
+
+  /** As `Storage.totals()`. */
+  totals(): StorageTotals {
+    return this.#storage.totals()
+  }
+
+  /** As `Storage.list()`. */
+  list(query?: ItemQuery): Promise<ItemPage> {
+    return this.#storage.list(query)
+  }
+
+  /** As `Storage.watch()`. The iteration also ends with the session. */
+  async *watch(options: WatchOptions = {}): AsyncIterableIterator<ItemPage> {
+    const { signal, release } = eitherSignal(this.#ending, options.signal)
+    try {
+      yield* this.#storage.watch({ ...options, signal })
+    } finally {
+      release()
+    }
+  }
+
+  /** As `Storage.requestRights()`. */
+  requestRights(item: string | ItemKey, most: Amount): void {
+    this.#storage.requestRights(item, most)
+  }
+
+  /** An inventory counts in numbers. An empty stack and `Infinity` are natural limits here, unlike in a deposit. */
+  #count(item: PreparedItem, most: Amount): number {
+    const isBoundary = most === 0 || most === 0n || most === Number.POSITIVE_INFINITY
+    return Math.min(
+      Number(isBoundary ? most : countOf(this.#parts.settings, item, most)),
+      Number.MAX_SAFE_INTEGER,
+    )
+  }
+
+  /** Checks that the storage will accept a write, before the inventory is touched. */
+  #moving<Result>(move: (container: GuardedContainer, storage: Storage) => Result): Result {
+    this.#ending.throwIfAborted()
+    const storage = this.#storage
+    storage.requireWritable(this.#operation)
+    return this.#inventory.moving(this.#by, (container) => move(container, storage))
+  }
+
+  #exchange(
+    container: GuardedContainer,
+    method: 'extract' | 'insert',
+    item: PreparedItem,
+    most: number,
+    held: number,
+    write: (amount: number) => Receipt,
+  ): Receipt {
+    let receipt = Receipt.ofNothing(this.#parts.host)
+    if (most === 0) return receipt
+    const { error } = container.exchange(method, item, most, held, (amount) => {
+      receipt = write(amount)
+    })
+    if (error !== undefined) throw error
+    return receipt
+  }
+
+  /**
+   * Borrows rights, and moves in the very turn in which they are here or out of reach. Nothing is in flight before that,
+   * so no save has to wait. Resolves with undefined if the session ends first.
+   */
+  async #withRights(
+    call: string,
+    wanted: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
+    options: WaitOptions,
+    move: (container: GuardedContainer, storage: Storage) => Receipt,
+  ): Promise<Receipt | undefined> {
+    requireKnownOptions(call, options, { timeoutMs: true, signal: true })
+    const { limit } = checkBorrowOptions(call, options)
+    const { signal, release } = eitherSignal(this.#ending, limit.signal)
+    const write = () => (this.#ending.aborted ? undefined : this.#moving(move))
+    let receipt: Receipt | undefined
+    try {
+      if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
+      receipt =
+        wanted.writes.length === 0
+          ? write()
+          : await this.#storage.withRights(wanted, { ...limit, signal }, write)
+    } catch (error) {
+      if (!(error instanceof AbortedError && this.#ending.aborted)) throw error
+    } finally {
+      release()
+    }
+    if (this.#parts.awaitsDisk)
+      await receipt?.durable.catch((cause: unknown) => {
+        const detail = `the items have moved, but are not on disk yet (${String(cause)}); do not repeat the ${call}`
+        throw new OutcomeUnknownError(detail, { cause })
+      })
+    return receipt
+  }
+}

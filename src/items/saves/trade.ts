@@ -1,0 +1,146 @@
+import { InvalidArgumentError, TradeRefusedError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { checkStorageId } from '../../base/model/names.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
+import type { GuardedContainer } from '../containers/container.js'
+import { type Amount, countOf } from '../storage/amounts.js'
+import type { BatchWrite } from '../storage/batch.js'
+import type { ItemTransaction } from '../storage/item-transaction.js'
+import type { Receipt } from '../storage/receipt.js'
+import type { Storage } from '../storage/storage.js'
+import type { OperationOptions } from '../withdrawals/withdraw-options.js'
+import type { SaveParts } from './save-parts.js'
+
+/** One item of a trade. Exactly one of `insert` and `take` must be set. */
+export interface TradeStep {
+  /** The item, in any form that `insert` accepts. */
+  readonly item: string | ItemKey
+  /** How many move from the inventory into the storage. */
+  readonly insert?: Amount
+  /** How many move from the storage into the inventory. */
+  readonly take?: Amount
+  /** The id of another storage of the same world, or another shared one. The default is the handle's storage. */
+  readonly storage?: string
+}
+
+interface Step {
+  readonly item: PreparedItem
+  readonly amount: number
+  readonly storage: string
+}
+
+/**
+ * Several moves between one container and the storages of one partition, which happen together or not at all. Each side
+ * must own what it gives before it receives anything, so a player cannot pay with what the same trade pays out.
+ */
+export class Trade {
+  private readonly inserts: Step[] = []
+  private readonly takes: Step[] = []
+
+  /** @throws InvalidArgumentError */
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly home: Storage,
+    steps: readonly TradeStep[],
+  ) {
+    if (!Array.isArray(steps) || steps.length === 0)
+      throw new InvalidArgumentError(
+        "trade: a list of steps expected, such as [{ item: 'emerald', insert: 5 }]",
+      )
+    if (steps.length > MAX_BATCH_CHANGES)
+      throw new InvalidArgumentError(
+        `trade: ${steps.length} steps, but one atomic write holds at most ${MAX_BATCH_CHANGES}; use several trades`,
+      )
+    for (const step of steps as readonly TradeStep[]) {
+      requireKnownOptions('trade', step, { item: true, insert: true, take: true, storage: true })
+      const { insert, storage = home.id, take } = step
+      if ((insert === undefined) === (take === undefined))
+        throw new InvalidArgumentError('trade: each step has exactly one of insert and take')
+      const item = parts.prepare(step.item)
+      const amount = Number(countOf(parts.settings, item, (insert ?? take)!))
+      if (!Number.isSafeInteger(amount))
+        throw new InvalidArgumentError(`trade: an inventory cannot count ${amount} of ${item.key}`)
+      const side = insert === undefined ? this.takes : this.inserts
+      side.push({ item, amount, storage: checkStorageId(storage) })
+    }
+  }
+
+  /** The withdrawals whose rights this server needs. */
+  get withdrawals(): BatchWrite[] {
+    return this.takes.map(({ amount, item, storage }) => ({ item, storage, withdraw: amount }))
+  }
+
+  /** @throws TradeRefusedError */
+  requirePayment(container: GuardedContainer): void {
+    const { error, kinds } = container.kinds()
+    const due = new Map<string, number>()
+    for (const { amount, item } of this.inserts) due.set(item.key, (due.get(item.key) ?? 0) + amount)
+    for (const [key, amount] of due) {
+      const held = kinds.get(key)?.amount ?? 0
+      if (held >= amount) continue
+      throw (
+        error ??
+        new TradeRefusedError('inventory-lacks', key, `the inventory has ${held} of ${amount} ${key}`)
+      )
+    }
+  }
+
+  /**
+   * Plans the storages' side, changes the container, and commits, all in one turn. Only the container can say whether
+   * the goods fit once the payment has left it, so its moves are made and, if need be, reversed.
+   * @throws TradeRefusedError, what the container throws, and what a batch throws. Nothing has moved.
+   */
+  execute(container: GuardedContainer, options: OperationOptions): Receipt {
+    this.home.requireWritable(options)
+    this.requirePayment(container)
+    const transaction = this.plan()
+    const reversals: (() => void)[] = []
+    const move = (method: 'extract' | 'insert', { amount: wanted, item }: Step) => {
+      const held = container.kinds().kinds.get(item.key)?.amount ?? 0
+      const { amount, error } = container.move(method, item, wanted, held)
+      if (amount > 0) reversals.unshift(() => container.reverse(method, item, amount, held))
+      if (error !== undefined) throw error
+      if (amount === wanted) return
+      const share = `only ${amount} of ${wanted} ${item.key}`
+      throw method === 'extract'
+        ? new TradeRefusedError('inventory-lacks', item.key, `the inventory gave ${share}`)
+        : new TradeRefusedError('inventory-full', item.key, `the inventory has space for ${share}`)
+    }
+    try {
+      for (const step of this.inserts) move('extract', step)
+      for (const step of this.takes) move('insert', step)
+      return transaction.commit(options)
+    } catch (error) {
+      for (const reverse of reversals) reverse()
+      throw error
+    }
+  }
+
+  /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */
+  private plan(): ItemTransaction {
+    const transaction = this.home.transaction()
+    for (const { amount, item, storage } of this.takes) {
+      const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
+      if (missing === 0n) continue
+      const other = this.parts.storage(storage, this.home.world)
+      throw other.quantity(item) - other.takeable(item) >= missing
+        ? new TradeRefusedError(
+            'rights-unreachable',
+            item.key,
+            `the rights to ${missing} ${item.key} in ${storage} are on a server that has not lent them; try again`,
+          )
+        : new TradeRefusedError('storage-lacks', item.key, `${storage} has fewer than ${amount} ${item.key}`)
+    }
+    for (const { amount, item, storage } of this.inserts) {
+      const fitting = transaction.insert(item, amount, { storage })
+      if (fitting < amount)
+        throw new TradeRefusedError(
+          'storage-full',
+          item.key,
+          `${storage} has space for only ${fitting} of ${amount} ${item.key}`,
+        )
+    }
+    return transaction
+  }
+}

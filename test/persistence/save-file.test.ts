@@ -1,0 +1,47 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { saveFile } from '../../src/index.js'
+
+const SAVE = { state: { name: 'Jörg', items: [1, 2] }, mark: 'a mark' }
+
+t.test('a save file is created with its directories, and replaced whole', async (t) => {
+  const directory = join(t.testdir(), 'saves', 'players')
+  const { read, write } = saveFile(join(directory, 'steve.json'))
+  t.equal(await read(), undefined)
+  await write({ state: 1, mark: 'first' })
+  await write(SAVE)
+  await t.rejects(write({ state: new Map(), mark: 'third' }), /a Map/)
+  t.same([await read(), readdirSync(directory)], [SAVE, ['steve.json']])
+})
+
+t.test('a file that an editor has saved loads, and a damaged one is never a first login', async (t) => {
+  const path = join(t.testdir(), 'steve.json')
+  const { read } = saveFile(path)
+  const text = `\ufeff${JSON.stringify(SAVE, undefined, 2).replaceAll('\n', '\r\n')}`
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    writeFileSync(path, text, encoding)
+    t.same(await read(), SAVE, encoding)
+  }
+  for (const damaged of [
+    '',
+    '{"state":',
+    'null',
+    '{"diamonds":3}',
+    Buffer.from(JSON.stringify(SAVE), 'latin1'),
+  ]) {
+    writeFileSync(path, damaged)
+    await t.rejects(read(), { code: 'SAVE_DAMAGED', message: /steve\.json/ })
+  }
+})
+
+t.test('many saves at once all arrive', async (t) => {
+  const directory = t.testdir()
+  const numbers = Array.from({ length: 200 }, (_, number) => number)
+  const pathOf = (number: number) => join(directory, `${number}.json`)
+  await Promise.all(numbers.map((state) => saveFile(pathOf(state)).write({ state, mark: 'mark' })))
+  t.same(
+    numbers.map((number) => JSON.parse(readFileSync(pathOf(number), 'utf8')).state),
+    numbers,
+  )
+})
