@@ -268,8 +268,10 @@ export class CheckpointLog {
     const followed = this.scopes.get(scope) ?? { marks, operations: new Map(), changes: 0, pinned: undefined }
     const from = firstNumber(marks)
     const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
+    // The undone operations with ids show, even after a restart, which partitions the next owner has to wait for.
+    const isSpent = (operation: ScopedOperation) => isUndone(operation) && operation.operationId === undefined
     if (isSealed || from !== firstNumber(followed.marks))
-      this.prune(followed, (operation) => operation.number >= from && !(isSealed && isUndone(operation)))
+      this.prune(followed, (operation) => operation.number >= from && !(isSealed && isSpent(operation)))
     followed.marks = marks
     this.scopes.delete(scope)
     this.released.delete(scope)

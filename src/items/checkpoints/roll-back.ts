@@ -1,8 +1,10 @@
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import type { Decided, Decisions } from './decisions.js'
+import { inTurns } from './in-turns.js'
 import { Undo } from './undo.js'
 
 /** The operations since a mark, oldest first, and what has become of each. */
@@ -41,7 +43,7 @@ export async function rollBack(
     const home = partition(operation.partition)
     if (home && !log.isSavedElsewhere(operation, scope)) withdrawals(home).acknowledge(operation.id)
   }
-  releaseIds(parts, decided.compensated)
+  await releaseIds(parts, decided.compensated)
   const undoable = decided.undoable.flatMap((operation) => {
     const home = partition(operation.partition)
     return home ? [{ operation, partition: home }] : []
@@ -56,14 +58,25 @@ export async function rollBack(
 
 /**
  * Frees the ids of operations that a save has forgotten and that no reversal frees. The game would otherwise repeat such
- * an operation, be told that it has succeeded, and change the save although no storage changes.
+ * an operation, be told that it has succeeded, and change the save although no storage changes. It resolves
+ * when the writes are durable.
  */
-export function releaseIds(parts: CheckpointParts, forgotten: readonly ScopedOperation[]): void {
-  for (const operation of forgotten) {
-    const home = parts.partition(operation.partition)
-    if (home?.takes !== 'everything') continue
-    parts.operations(home).release(operation)
-    parts.host.groupOf(home)
+export async function releaseIds(
+  parts: CheckpointParts,
+  forgotten: readonly ScopedOperation[],
+): Promise<void> {
+  const { host, operations, partition } = parts
+  const withIds = forgotten.filter(({ operationId }) => operationId !== undefined)
+  for await (const some of inTurns(host.environment.scheduler, withIds)) {
+    host.requireWritable()
+    const groups = new Set<WriteGroup>()
+    for (const operation of some) {
+      const home = partition(operation.partition)
+      if (home?.takes !== 'everything') continue
+      operations(home).release(operation)
+      groups.add(host.groupOf(home))
+    }
+    await Promise.all([...groups].map(({ durable }) => durable.wait()))
   }
 }
 

@@ -13,8 +13,11 @@ import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/cod
 import { FrameError } from '../../base/model/errors.js'
 import { MAX_ITEM_TEXT_LENGTH } from '../../base/model/items/item-printer.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import type { WritePosition } from '../../durable/commit/write-group.js'
 import { MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
+import { expectReplica } from '../../mesh/gossip/core/messages.js'
 import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_PARTITION_LENGTH } from '../../state/model/limits.js'
+import { MAX_FREEING_WRITES } from './freed-ids.js'
 import { MAX_SAVE_MARK_LENGTH, parseSaveMark, type SaveMark } from './save-mark.js'
 import type { SaveCorrection } from './save-options.js'
 
@@ -40,7 +43,13 @@ export interface HandoverRequest {
 }
 
 export type HandoverAnswer =
-  | { readonly status: 'done'; readonly corrections: readonly SaveCorrection[]; readonly hasMore: boolean }
+  | {
+      readonly status: 'done'
+      readonly corrections: readonly SaveCorrection[]
+      readonly hasMore: boolean
+      /** The writes that the asker must hold before the player acts; see `FreedIds`. */
+      readonly awaited: readonly WritePosition[]
+    }
   /** `detail` is a clause for an error message. */
   | { readonly status: 'busy' | 'unverifiable'; readonly detail: string }
 
@@ -59,7 +68,7 @@ export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: Ha
   ] as const
   const body =
     answer.status === 'done'
-      ? [answer.corrections.map(correctionToWire), answer.hasMore]
+      ? [answer.corrections.map(correctionToWire), answer.hasMore, answer.awaited.map(positionToWire)]
       : [answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')]
   return encodeMessage([...head, ...body], MAX_PARTED_BYTES)
 }
@@ -85,7 +94,24 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const hasMore = expectBoolean(fields[6], 'save_answer.has_more')
   if (hasMore && corrections.length === 0)
     throw new FrameError('save_answer: an empty page cannot have a successor')
-  return { status, corrections, hasMore }
+  // Earlier versions send no positions.
+  const awaited = expectArray(fields[7] ?? [], MAX_FREEING_WRITES, 'save_answer.awaited').map(
+    positionFromWire,
+  )
+  return { status, corrections, hasMore, awaited }
+}
+
+function positionToWire({ number, partition, replica }: WritePosition): WireValue {
+  return [partition, replica, number]
+}
+
+function positionFromWire(value: WireValue): WritePosition {
+  const fields = expectTuple(value, 3, 'position')
+  return {
+    partition: expectString(fields[0], MAX_PARTITION_LENGTH, 'position.partition'),
+    replica: expectReplica(fields[1], 'position.replica'),
+    number: expectUint(fields[2], 'position.number'),
+  }
 }
 
 function correctionToWire({ amount, by, item, storage, text, world }: SaveCorrection): WireValue {

@@ -5,6 +5,7 @@ import {
   SaveUnverifiableError,
 } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import type { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
@@ -89,7 +90,14 @@ export class SaveLoader {
     if (mark.owner === this.parts.serverId) await this.awaitPeers()
     const answer = await this.channel.ask({ step, mark, offset: corrections.length }, this.options.signal)
     const facts = { scope: this.scope, serverId: mark.owner, mark: mark.text }
-    if (answer?.status === 'done') {
+    const { freedIds } = this.parts
+    const lagging = answer?.status === 'done' ? freedIds.lagging(answer.awaited) : undefined
+    if (lagging !== undefined) {
+      const world = worldOfPartition(lagging)
+      const detail = `the undo of its operations${world === undefined ? '' : ` in ${world}`} has not arrived here`
+      await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', detail))
+    } else if (answer?.status === 'done') {
+      freedIds.inherit(this.scope, answer.awaited)
       corrections.push(...answer.corrections)
       if (!answer.hasMore) handover.stage = step === 'fence' ? 'reconcile' : 'done'
       this.pauseMs = FIRST_PAUSE_MS

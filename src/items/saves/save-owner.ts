@@ -5,7 +5,7 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { Decisions } from '../checkpoints/decisions.js'
-import { rollBack } from '../checkpoints/roll-back.js'
+import { releaseIds, rollBack } from '../checkpoints/roll-back.js'
 import { netChanges } from './corrections.js'
 import { type HandoverAnswer, type HandoverRequest, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveMark } from './save-mark.js'
@@ -16,7 +16,7 @@ import type { SaveParts } from './save-parts.js'
 export const BORROW_TIMEOUT_MS = 3_000
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
-const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false }
+const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [] }
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
@@ -37,8 +37,8 @@ export interface HeldScope {
 export class SaveOwner {
   /** The scopes whose reconciliation is running. */
   private readonly running = new Set<string>()
-  /** The scopes whose seal has been appended and is not known to be durable. */
-  private readonly unsynced = new Set<string>()
+  /** The sealed marks that are known to be durable, and whose freed ids are being tracked. */
+  private readonly settled = new WeakSet<Mark>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -80,7 +80,7 @@ export class SaveOwner {
     if (asker !== serverId && !isCertain())
       return busy('it has just started and has yet to hear from its peers')
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
-    if (mark.kind === 'sealed' && !this.unsynced.has(scope)) return this.page(scope, mark, offset)
+    if (this.settled.has(mark)) return this.page(scope, mark, offset, asker)
     const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
     if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
     this.running.add(scope)
@@ -93,20 +93,33 @@ export class SaveOwner {
   }
 
   private async seal(checkpoint: MarkFacts, mark: Mark): Promise<void> {
-    const { acknowledge, host, journal, log, unfinishedWithdrawals, whenDurable } = this.parts
+    const { acknowledge, freedIds, host, journal, log, partition, unfinishedWithdrawals, whenDurable } =
+      this.parts
+    const { scope } = checkpoint
     if (mark.kind !== 'sealed') {
       // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
-      for (const { id } of unfinishedWithdrawals(checkpoint.scope)) acknowledge(id)
+      for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
       const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
-      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
+      const { operations, outcomeOf } = await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
+      // A correction restores the items, but names no operation, so the game may repeat these too.
+      await releaseIds(
+        this.parts,
+        operations.filter((operation) => outcomeOf(operation) === 'items-gone'),
+      )
     }
     const position = changeMarks(journal, [log.sealing(checkpoint)])
-    this.unsynced.add(checkpoint.scope)
-    await whenDurable(position)
-    this.unsynced.delete(checkpoint.scope)
+    const sealed = log.require(checkpoint)
+    const withIds = log.since(scope, sealed).filter(({ operationId }) => operationId !== undefined)
+    const homes = [...new Set(withIds.map((operation) => operation.partition))].flatMap(
+      (name) => partition(name) ?? [],
+    )
+    await Promise.all([whenDurable(position), freedIds.announce(scope, homes)])
+    this.settled.add(sealed)
   }
 
-  private page(scope: string, mark: Mark, offset: number): HandoverAnswer {
+  private page(scope: string, mark: Mark, offset: number, asker: string): HandoverAnswer {
+    const awaited = asker === this.parts.serverId ? [] : this.parts.freedIds.positionsOf(scope)
+    if (!awaited) return busy('it has yet to replicate the undo')
     const changes = netChanges(this.parts.log.since(scope, mark))
     const corrections: SaveCorrection[] = []
     let characters = 0
@@ -116,7 +129,7 @@ export class SaveOwner {
       characters += correction.text.length
       if (characters >= PAGE_CHARACTERS) break
     }
-    return { status: 'done', corrections, hasMore: offset + corrections.length < changes.length }
+    return { status: 'done', corrections, hasMore: offset + corrections.length < changes.length, awaited }
   }
 
   private release(checkpoint: MarkFacts): HandoverAnswer {

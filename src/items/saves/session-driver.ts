@@ -273,7 +273,9 @@ export class SessionDriver implements HeldScope, WritingSession {
     const { json, state } = this.snapshot()
     if (isLast) log.fence.close(this.key, this.scope)
     // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
-    const isClean = isLast && unfinishedWithdrawals(this.key).length === 0
+    const isSettled = unfinishedWithdrawals(this.key).length === 0
+    // Every save asks about the freed ids, so that the answer is up to date for the last one.
+    const isClean = this.parts.freedIds.areKnownEverywhere(this.key) && isSettled && isLast
     const { durable, facts } = beginMark(this.parts, this.key, 'managed')
     const mark = makeSaveMark({ owner: serverId, session: this.id, isClean, checkpoint: facts })
     return { state: json === undefined ? state : JSON.parse(json), json, mark, durable }

@@ -4,6 +4,7 @@ import { silentLogger } from '../../base/model/logger.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
+import { FreedIds } from '../../items/saves/freed-ids.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import type { ItemSettings } from '../../items/storage/amounts.js'
@@ -89,6 +90,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepare(item).text : item }
     },
+    freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'

@@ -20,6 +20,7 @@ export const saveMutants: readonly Mutant[] = [
         status: 'done',
         corrections: [],
         hasMore: false,
+        awaited: [],
       }))
     },
   },
