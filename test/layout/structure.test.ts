@@ -41,6 +41,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'virtual',
     'backends',
     'node',
+    'game-api',
   ],
 }
 

@@ -1,11 +1,18 @@
+import { UnnumberedQueue } from '../../durable/commit/unnumbered-queue.js'
+import { JournalledRequest } from '../../durable/requests/journalled-request.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import { ReceivedWrite } from '../../items/levels/received-writes.js'
 import { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import { TakeBack } from '../../items/retries/take-back.js'
+import { FreedIds } from '../../items/saves/freed-ids.js'
+import { IdempotencyStore } from '../../items/storage/idempotency-store.js'
+import { PartitionImport } from '../../node/imports.js'
 import { operationToValue } from '../../state/operations/operation-cell.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 10, workload: 'retries', invariant: 'W19' }
+const ofSaves = { withinSeeds: 30, workload: 'repeated-ids', invariant: 'U3' }
+const ofRequests = { withinSeeds: 30, workload: 'requests', invariant: 'W21' }
 
 export const retryMutants: readonly Mutant[] = [
   {
@@ -35,6 +42,64 @@ export const retryMutants: readonly Mutant[] = [
           return original.call(this, group, group instanceof ReceivedWrite ? 'LOCAL' : level, options)
         }
       })
+    },
+  },
+  {
+    ...common,
+    name: 'a-fold-erases-a-duplicate',
+    workload: 'retired-ids',
+    apply(run) {
+      run.override(DuplicateWatch.prototype, 'mayForget', () => () => true)
+    },
+  },
+  {
+    ...ofSaves,
+    name: 'only-a-reversal-frees-an-id',
+    apply(run) {
+      run.override(IdempotencyStore.prototype, 'release', (original) => {
+        return function (operation, reversal) {
+          if (reversal) original.call(this, operation, reversal)
+        }
+      })
+    },
+  },
+  {
+    ...ofSaves,
+    name: 'a-player-overtakes-the-undo',
+    apply(run) {
+      run.override(FreedIds.prototype, 'lagging', () => () => undefined)
+    },
+  },
+  {
+    ...ofSaves,
+    name: 'a-save-is-clean-before-its-undo-has-spread',
+    apply(run) {
+      run.override(FreedIds.prototype, 'areKnownEverywhere', () => () => true)
+    },
+  },
+  {
+    ...ofRequests,
+    name: 'writes-of-an-earlier-start-count-as-replicated',
+    apply(run) {
+      run.override(UnnumberedQueue.prototype, 'isWaitingIn', () => () => false)
+    },
+  },
+  {
+    ...ofRequests,
+    name: 'an-outcome-is-journalled-apart-from-its-write',
+    apply(run) {
+      run.override(JournalledRequest.prototype, 'record', (original) => {
+        return function (index, outcome) {
+          original.call(this, index, outcome)
+        }
+      })
+    },
+  },
+  {
+    ...ofRequests,
+    name: 'an-import-begins-anew',
+    apply(run) {
+      run.override(PartitionImport.prototype, 'has', () => () => false)
     },
   },
 ]

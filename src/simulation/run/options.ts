@@ -13,6 +13,7 @@ import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forMoves, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
+import { forIds } from './for-ids.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
 import { forCrossings, forWorlds } from './for-worlds.js'
@@ -116,6 +117,7 @@ const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, sin
 const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
   ['flood', 3],
   ['membership', MEMBERSHIP_SERVERS],
+  ['retired-ids', MEMBERSHIP_SERVERS],
 ])
 
 /** Under a flood of writes only links that stall are of interest: other faults would break them too soon. */
@@ -180,7 +182,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
     return forPartialViewHunt(options, random.fork('withdrawals'))
   if (workload === 'grant-hunt') return forGrantHunt(options, random.fork('withdrawals'))
   if (workload === 'alone') return forAlone(options, random.fork('alone'))
-  if (workload === 'membership')
+  if (workload === 'membership' || workload === 'retired-ids')
     return forMembership(forStrong(options, random.fork('strong')), random.fork('membership'))
   if (workload === 'freeing') return forFreeing(options)
   if (workload === 'items' && random.fork('renames').chance(0.5))
@@ -200,6 +202,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'saves') return forSaves(options)
+  if (workload === 'repeated-ids' || workload === 'requests') return forIds(withoutForgetting(options))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
   const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []
@@ -212,7 +215,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
 
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
-  if (workload === 'saves' || workload === 'containers')
+  if (['saves', 'containers', 'repeated-ids', 'requests'].includes(workload))
     return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
   return workload === 'withdrawals' || workload === 'renames'
     ? { ...rates, partition: Math.max(rates.partition, 4) }

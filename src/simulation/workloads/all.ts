@@ -27,6 +27,9 @@ import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
 import { reads } from './reads.js'
 import { renames, upperCase } from './renames.js'
+import { repeatedIds } from './repeated-ids.js'
+import { requests } from './requests.js'
+import { retiredIds } from './retired-ids.js'
 import { retries } from './retries.js'
 import { saves } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
@@ -88,6 +91,9 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     chests,
     containers,
     retries,
+    repeatedIds,
+    retiredIds,
+    requests,
     reads,
     freeing,
     checkpoints,

@@ -33,7 +33,7 @@ export const membership: Workload = {
 }
 
 /** As its supervisor does: the next start begins as a new server. What nobody else knew is gone. */
-function restartWhenRetired(run: Run, server: Server<MeshNode>, node: MeshNode): void {
+export function restartWhenRetired(run: Run, server: Server<MeshNode>, node: MeshNode): void {
   const { generation } = server
   let isNoticed = false
   node.on('linkRefused', ({ by, reason }) => {

@@ -13,7 +13,7 @@ const ORDERS_PER_SECOND = 2
 const MAX_RETRY_MS = 2_000
 /** Long enough for a server to give up on rights that are out of reach, and for the report that follows. */
 const SETTLED_WITHIN_MS = 60_000
-const RESOLVED_WITHIN_MS = 20_000
+export const RESOLVED_WITHIN_MS = 20_000
 /** Errors that a caller must expect while servers and links fail. */
 const EXPECTED_ERRORS = new Set([
   'NOT_RUNNING',
@@ -51,7 +51,8 @@ export const retries: Workload = {
   },
 }
 
-function resolveAll(run: Run, nodes: () => MeshNode[]): void {
+/** Resolves the duplicates that have been accounted for, since the final audit expects none. */
+export function resolveAll(run: Run, nodes: () => MeshNode[]): void {
   run.checked('W19')
   run.cluster.within(run.cluster.servers[0]!, ({ duplicates }) => {
     for (const duplicate of duplicates.list()) duplicates.resolve(duplicate)
