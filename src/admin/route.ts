@@ -42,7 +42,7 @@ export function call<const Input extends Entries, const Output extends Schema>(
 
 /** A route that gives lines until it has no more, or its client goes away. */
 export function stream<const Input extends Entries, const Output extends Schema>(
-  target: `GET /${string}`,
+  target: `${'GET' | 'POST'} /${string}`,
   summary: string,
   input: Input,
   output: Output,

@@ -1,3 +1,4 @@
+import { idOfKey } from '../base/model/items/item-names.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
 import { itemSettings } from '../items/storage/amounts.js'
 import { type BatchWrite, prepareBatch } from '../items/storage/batch.js'
@@ -68,7 +69,7 @@ export class PartitionImport {
     }
     const operationId = `${this.id}/${batch}`
     const deposits = prepareBatch(place, writes, () => 0)
-    const content = `import of ${writes.length} rows`
+    const content = describeBatch(writes)
     partition.own.batch([...deposits, this.records.write({ storage: RECORDS, operationId, content }, '')])
     for (const { entry } of deposits) core.changedHere(partition, entry)
     const group = core.groupOf(partition)
@@ -76,4 +77,15 @@ export class PartitionImport {
     await new Receipt(core, group, 0).durable
     return true
   }
+}
+
+/** What the report of a duplicate shows. The record is small, so it names only the first and the last row. */
+function describeBatch(writes: readonly BatchWrite[]): string {
+  const rows = (writes.length > 1 ? [writes[0]!, writes.at(-1)!] : writes).map(
+    ({ deposit, item, storage }) => {
+      const id = typeof item === 'string' ? idOfKey(item) : item.id
+      return `${deposit} ${id} in ${storage}`
+    },
+  )
+  return `import of ${writes.length} rows: ${rows.join(' … ')}`
 }

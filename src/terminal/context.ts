@@ -1,5 +1,6 @@
 import type { Environment } from '../base/ports/environment.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
+import { standardOutput } from '../platform/standard-streams.js'
 import { type Interruption, interruption } from './signals.js'
 
 /** Where text goes. */
@@ -28,7 +29,7 @@ export interface CommandContext {
 export function processContext(): CommandContext {
   const environment = createRealEnvironment()
   return {
-    stdout: process.stdout,
+    stdout: standardOutput(),
     stderr: process.stderr,
     stdin: process.stdin,
     variables: process.env,

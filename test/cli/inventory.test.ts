@@ -1,9 +1,14 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
+import { contentHash } from '../../src/base/util/content-hash.js'
 import { type NumberRules, readQuantity } from '../../src/cli/inventory/quantity-text.js'
+import { PartitionImport } from '../../src/node/imports.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { TestMesh } from '../node/mesh.js'
+import { ROOT } from '../project.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { contentsOf, eventually, serve, servedAlone, servedThree } from './served.js'
@@ -117,6 +122,9 @@ t.test('importing an export gives the same items, and a spreadsheet sees only te
     'TRUE',
     '世界\u200d',
     'storage',
+    'NULL',
+    '2-Mar',
+    '76561198000000000',
   ])
     from.node.storage(name).deposit('dirt', 3)
   const vault = from.node.storage('vault', { world: '=end' })
@@ -124,7 +132,10 @@ t.test('importing an export gives the same items, and a spreadsheet sees only te
   vault.deposit({ id: 'book', components: { text: 'a "b",\n\\c\u202e'.repeat(300) } }, 2)
   for (const name of ['all.csv', 'all.jsonl']) {
     const path = join(await temporaryDirectory(t), name)
-    t.match(await from.run(['storage', 'export', '-o', path]), { exitCode: 0, stderr: /exported 13 rows/ })
+    t.match(await from.run(['storage', 'export', '-o', path]), {
+      exitCode: 0,
+      stderr: /exported 16 rows\b.*\nnot included: capacities.*anchors/,
+    })
     const to = await servedAlone(t, { worlds: ['=end'] })
     t.match(await to.run(['storage', 'import', path]), { exitCode: 0 })
     t.same(contentsOf(to.node), contentsOf(from.node), name)
@@ -223,3 +234,97 @@ t.test('doctor, the audit and an export count items in transit', async (t) => {
   t.same(await exported(a), [['4'], false])
   t.same(await exported(b), [['1', '5'], true])
 })
+
+t.test('what clients and spreadsheets do to names is undone, or refused with its cause', async (t) => {
+  const a = await servedAlone(t)
+  const importing = async (text: string, ...flags: string[]) =>
+    a.run(['storage', 'import', await saved(t, text), ...flags])
+  for (const [storage, stderr] of [
+    ['NULL', /missing value/],
+    ['\\N', /missing value/],
+    ['7.65612E+16', /has rounded/],
+    ['76561198012345600', /kept only 15 digits/],
+    ['12345.0', /formatted as a number/],
+    ['2-Mar', /into a date/],
+    ['03.04.2025', /into a date/],
+    ['#NAME?', /error value/],
+    ['TRUE', /truth value/],
+    ['0x069a79f444e94726a5befca90e38aaf5', /binary column/],
+    ['JÃ¶rg', /one encoding/],
+  ] as const) {
+    const text = `storage;item;quantity\n${storage};dirt;1\n`
+    t.match(await importing(text), { exitCode: 64, stderr }, storage)
+    t.equal(a.node.storage(storage).quantity('dirt'), 0n)
+    await importing(text, '--literal')
+    t.equal(a.node.storage(storage).quantity('dirt'), 1n)
+  }
+  const intact = ['76561198012345600', '76561198012345678', '12345', 'marco-12', '10,64,-3', 'São Paulo']
+  const rows = intact.map((storage) => `${storage};coal;1;NULL`).join('\n')
+  t.match(await importing(`storage;item;quantity;world\n${rows}`), { exitCode: 0, stdout: /imported 6 rows/ })
+
+  const paper = String.raw`paper[custom_name="Top\nBottom"]`
+  const dump = `storage\titem\tquantity\tworld\nvault\t${paper.replaceAll('\\', '\\\\')}\t5\t\\N\n`
+  t.match(await importing(dump), { exitCode: 64, stderr: /backslashes.*--escaped/ })
+  await importing(dump, '--escaped')
+  t.equal(a.node.storage('vault').quantity(paper), 5n)
+  const table =
+    ' storage | item | quantity\n---------+------+---------\n bank    | STONE |       7\n(1 row)\n'
+  t.match(await importing(table), { stdout: /imported 1 rows/, stderr: /merge-upper-case/ })
+})
+
+t.test('the same rows in another order are the same import, and one of version 0.2 is resumed', async (t) => {
+  const a = await servedAlone(t)
+  const rows = Array.from({ length: 300 }, (_, row) => [`chest-${300 - row}`, 'minecraft:dirt', '1'])
+  const fileOf = (some: string[][]) => `storage,item,quantity\n${some.join('\n')}`
+  const total = () => contentsOf(a.node).reduce((sum, line) => sum + Number(JSON.parse(line)[3]), 0)
+  t.match(await a.run(['storage', 'import', '-'], { stdin: fileOf(rows) }), { stdout: /imported 300 rows/ })
+  t.match(await a.json(['storage', 'import', await saved(t, fileOf(rows.toReversed()))]), { rows_added: 0 })
+
+  const batches = [rows.slice(0, 256), rows.slice(256)]
+  const id = contentHash(
+    JSON.stringify(['old', [['', batches.map((batch) => contentHash(JSON.stringify(batch)))]]]),
+  )
+  const writes = batches[0]!.map(([storage, item]) => ({ storage: storage!, item: item!, deposit: 1 }))
+  await new PartitionImport(a.node, id, undefined).apply(0, writes, 'import')
+  t.match(await a.json(['storage', 'import', await saved(t, fileOf(rows)), '--again', 'old']), {
+    id,
+    rows_added: 44,
+  })
+  t.equal(total(), 600)
+})
+
+t.test('an import at two servers at once counts once, and a doubled one names its rows', async (t) => {
+  const { a, b } = await servedThree(t)
+  const rows = Array.from({ length: 2_000 }, (_, row) => `chest-${row},diamond,1`)
+  const path = await saved(t, `storage,item,quantity\n${rows.join('\n')}`)
+  const results = await Promise.all(
+    [a, b].map((each) => each.json(['storage', 'import', path, '--timeout-ms', '60000'])),
+  )
+  t.same(results.map(({ rows_added }) => rows_added).sort(), [0, 2_000])
+
+  const small = await saved(t, 'storage,item,quantity\nvault,coal,5\n')
+  const { id } = await a.json(['storage', 'import', small, '--dry-run', '--timeout-ms', '60000'])
+  const writes = [{ storage: 'vault', item: 'minecraft:coal', deposit: 5 }]
+  await Promise.all(
+    [a, b].map(({ node }) => new PartitionImport(node, id, undefined).apply(0, writes, 'import')),
+  )
+  await eventually(() => a.node.duplicates.list().length > 0)
+  t.match(await a.run(['duplicate', 'list']), { stdout: /5 minecraft:coal in vault/, stderr: /--dry-run/ })
+  t.match(await a.run(['storage', 'import', small, '--local']), {
+    stderr: /warning: --local.*\n.*Withdraw the surplus:\n {2}5 minecraft:coal in vault/,
+  })
+})
+
+t.test(
+  'an export into a full disk fails without claiming success',
+  { skip: !existsSync('/dev/full') },
+  async (t) => {
+    const a = await servedAlone(t)
+    const script = '"$0" "$1" storage export -d "$2" > /dev/full'
+    const words = ['-c', script, process.execPath, join(ROOT, 'bin/silo-mesh.js'), a.dataDir]
+    const { code, stderr } = await promisify(execFile)('sh', words).catch((error) => error)
+    t.equal(code, 75)
+    t.match(stderr, /^silo-mesh: write standard output: ENOSPC/)
+    t.notMatch(stderr, /exported|\n +at /)
+  },
+)

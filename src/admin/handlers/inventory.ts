@@ -1,4 +1,7 @@
+import { NoQuorumError } from '../../base/model/errors.js'
+import type { Lock } from '../../base/model/lock.js'
 import { checkStorageId, checkWorldId } from '../../base/model/names.js'
+import { whenAborted } from '../../base/util/abort.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { itemSettings } from '../../items/storage/amounts.js'
 import { PartitionImport } from '../../node/imports.js'
@@ -14,6 +17,8 @@ import { definitionOf, openStorage } from './items.js'
 const LINE_CHARACTERS = 16 * 1024
 /** What visiting a storage costs, in characters of a line, so that empty and skipped ones also lead to a pause. */
 const STORAGE_COST = 32
+/** How long an import waits for another one of the same rows, which is enough for the largest file. */
+const BINDING_WAIT_MS = 30 * 60_000
 
 export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRoutes> {
   const core = coreOf(node)
@@ -69,6 +74,23 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
         }
       }
       await endLine(undefined)
+    },
+    import_binding: async ({ id, timeout_ms: timeoutMs }, send, signal) => {
+      try {
+        await core.registry.parts.store.barrier({ timeoutMs, signal })
+      } catch (error) {
+        if (!(error instanceof NoQuorumError)) throw error
+        return send({ state: 'no-group' })
+      }
+      const waiting = environment.scheduler.after(timeoutMs, () => void send({ state: 'waiting' }))
+      const hold = async (lock: Lock) => {
+        waiting.cancel()
+        await send({ state: 'bound' })
+        await Promise.race([whenAborted(signal), whenAborted(lock.signal)])
+      }
+      await node.locks
+        .executeAtomic(`silo-mesh:import:${id}`, hold, { timeoutMs: BINDING_WAIT_MS, signal })
+        .finally(() => waiting.cancel())
     },
     import_progress: async ({ id, world, batches, local, timeout_ms: timeoutMs }) => {
       const part = new PartitionImport(node, id, world)

@@ -31,6 +31,12 @@ export const inventoryRoutes = {
       in_transit: v.optional(v.boolean()),
     }),
   ),
+  import_binding: stream(
+    'POST /v1/imports/{id}/binding',
+    'Bind an import to this server for as long as the response is read',
+    { id: importId, timeout_ms: timeoutMs },
+    v.object({ state: v.picklist(['waiting', 'bound', 'no-group']) }),
+  ),
   import_progress: call(
     'POST /v1/imports/{id}/progress',
     'Catch up with all servers, unless local is set, and list the batches of an import that have taken effect',

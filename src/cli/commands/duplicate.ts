@@ -50,5 +50,9 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
     ['storage', 'operation id', 'state', 'server', 'made', 'operation', 'taken back'],
     rows,
   )
+  if (duplicates.some(({ storage }) => storage === 'silo-mesh:imports'))
+    context.stderr.write(
+      '`silo-mesh storage import <file> --dry-run` lists every row that an import has doubled\n',
+    )
   context.stderr.write('correct the items, then: silo-mesh duplicate resolve <storage> <operation-id>\n')
 }

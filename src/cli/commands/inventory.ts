@@ -18,7 +18,7 @@ export function addInventory(storage: Command, context: CommandContext): void {
   const importing = storage
     .command('import')
     .description('Add the items of a CSV or JSON lines file')
-    .argument('<file>')
+    .argument('<file>', 'a file or a pipe, or - for standard input')
     .option('--dry-run', 'check the file and say what would be imported')
     .addOption(
       new Option('--decimal-mark <mark>', 'for numbers like 1.000 that can be read two ways').choices([
@@ -30,9 +30,11 @@ export function addInventory(storage: Command, context: CommandContext): void {
       '--decimals',
       'quantities of items with a scale are amounts like 12.34, not counts of the smallest unit',
     )
+    .option('--escaped', 'the file has backslash escapes, as mysql -e and psql \\copy write them')
+    .option('--literal', 'accept names that look altered by a database client or a spreadsheet, such as NULL')
     .option('--encoding <name>', 'for a file that is neither UTF-8 nor UTF-16, like windows-1252')
     .option('--again <label>', 'import rows that were imported before; each label takes effect once')
-    .option('--local', 'do not ask the other servers whether they have imported this file')
+    .option('--local', 'do not ask the other servers whether they import or have imported these rows')
   addClientOptions(addTimeout(importing))
     .addHelpText('after', IMPORTING)
     .action(async (file: string, options: ImportOptions) => {

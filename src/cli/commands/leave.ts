@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
-import { ReportedError } from '../../admin/problem.js'
-import type { Given } from '../../admin/routes.js'
+import { unlessUnknown } from '../../admin/problem.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { confirm } from '../confirm.js'
@@ -49,13 +48,7 @@ async function listSaves(context: CommandContext, options: CommonOptions): Promi
 
 /** A script is warned and goes on, whereas a person at a terminal is asked. */
 async function warnOfSaves(context: CommandContext, options: LeaveOptions): Promise<void> {
-  const saves = await askAll(context, { ...options, json: false }, 'saves', {}).catch(
-    (error: unknown): Given<'saves'>[] => {
-      // A server of an earlier version cannot list them.
-      if (error instanceof ReportedError && error.code === 'UNKNOWN_METHOD') return []
-      throw error
-    },
-  )
+  const saves = (await askAll(context, { ...options, json: false }, 'saves', {}).catch(unlessUnknown)) ?? []
   const stranded = saves.filter((save) => !save.is_open).map(({ id, kind }) => `${kind} ${id}`)
   if (stranded.length === 0) return
   const names = stranded.slice(0, MAX_NAMED).join(', ') + (stranded.length > MAX_NAMED ? ', …' : '')

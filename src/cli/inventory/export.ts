@@ -50,6 +50,9 @@ export async function exportStorages(
   // A pipe gets the exact names. A terminal gets them escaped, like all other output.
   else for await (const text of texts()) (stdout.verbatim ?? stdout).write(text)
   stderr.write(`exported ${rows} rows${output === undefined ? '' : ` to ${output}`}\n`)
+  stderr.write(
+    'not included: capacities and other storage definitions, anchors, transfers and renames. A backup has them\n',
+  )
   if (inTransit > 0n)
     stderr.write(`${inTransit} items in transit are listed with the storages that they are heading for\n`)
   if (world === undefined && elsewhere.length > 0)

@@ -2,9 +2,11 @@ import type { Given } from '../../admin/routes.js'
 import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { prepareItem } from '../../base/model/items/item-key.js'
+import { idOfKey, RenamedIds } from '../../base/model/items/item-names.js'
 import { checkStorageId, checkWorldId } from '../../base/model/names.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { MAX_IMPORTED_AT_ONCE } from '../../node/imports.js'
+import { CellReader } from './cell-reader.js'
 import { type DecimalMark, readQuantity } from './quantity-text.js'
 import { openRows, type RawRow } from './read-rows.js'
 
@@ -18,20 +20,34 @@ export type Row = [storage: string, item: string, amount: string]
 export interface PlanOptions {
   readonly decimalMark?: DecimalMark
   readonly decimals?: boolean
+  /** The file has the backslash escapes of a database client. */
+  readonly escaped?: boolean
+  /** Names that look altered by a database client or a spreadsheet are meant as they are. */
+  readonly literal?: boolean
   /** Makes this a new import of rows that were imported before. */
   readonly again?: string
 }
 
-/** A checked file, cut into the batches that are applied atomically. */
-export interface ImportPlan {
-  /** A hash of the rows. Saving the file with another encoding, delimiter or column order does not change it. */
+/** Rows that are cut into the batches which are applied atomically. */
+export interface Batching {
+  /** A hash of the batches. Saving the file with another encoding, delimiter or column order does not change it. */
   readonly id: string
   /** By world, with '' for the shared storages. */
   readonly batches: ReadonlyMap<string, readonly Row[][]>
+}
+
+/** A checked file. */
+export interface ImportPlan {
+  /** The rows in a canonical order, so that sorting the file does not make it another import. */
+  readonly sorted: Batching
+  /** The rows as version 0.2 recorded them. */
+  readonly inFileOrder: Batching
   readonly rows: number
   readonly items: bigint
   readonly problems: readonly { readonly line: number; readonly problem: string }[]
   readonly ignoredColumns: readonly string[]
+  /** The first id like Bukkit's `DIAMOND_SWORD`, if the file has any. */
+  readonly upperCaseId: string | undefined
 }
 
 /** Checks every row as the server would. The same rows always give the same batches. @throws UsageError */
@@ -41,45 +57,83 @@ export function planImport(
   options: PlanOptions,
   onLine: (line: number) => void = () => undefined,
 ): ImportPlan {
-  const source = openRows(text)
+  const source = openRows(text, options.escaped ?? false)
+  const cells = new CellReader(source.delimiter, options, server.worlds)
   const check = rowChecker(server, options, source.delimiter)
-  const batches = new Map<string, Row[][]>()
-  const characters = new Map<string, number>()
+  const names = new RenamedIds()
+  names.replace([], server.item_namespace)
+  const byWorld = new Map<string, Row[]>()
   const problems: { line: number; problem: string }[] = []
+  let upperCaseId: string | undefined
   let rows = 0
   let items = 0n
-  const add = (world: string, row: Row) => {
-    const list = batches.get(world) ?? []
-    batches.set(world, list)
-    const size = row[0].length + row[1].length
-    const filled = (characters.get(world) ?? 0) + size
-    const last = list.at(-1)
-    const fits = last !== undefined && last.length < MAX_IMPORTED_AT_ONCE && filled <= BATCH_CHARACTERS
-    if (fits) last.push(row)
-    else list.push([row])
-    characters.set(world, fits ? filled : size)
-    rows += 1
-    items += BigInt(row[2])
-  }
   source.read({
     problem: (line, problem) => problems.push({ line, problem }),
     row: (line, raw) => {
       if (line % 4096 === 0) onLine(line)
       try {
-        const { world, row } = check(raw)
-        if (row[2] !== '0') add(world, row)
+        const { world, row } = check(cells.read(line, raw))
+        if (row[2] === '0') return
+        const list = byWorld.get(world) ?? []
+        byWorld.set(world, list)
+        list.push(row)
+        rows += 1
+        items += BigInt(row[2])
+        if (upperCaseId === undefined && row[1].includes('"') && names.current(row[1]) !== row[1])
+          upperCaseId = idOfKey(row[1])
       } catch (error) {
         if (!(error instanceof SiloMeshError)) throw error
         problems.push({ line, problem: error.message })
       }
     },
   })
+  const sorted = [...byWorld]
+    .sort(([one], [other]) => compare(one, other))
+    .map(([world, list]) => [world, list.toSorted(compareRows)] as const)
+  return {
+    sorted: batching(sorted, options),
+    inFileOrder: batching([...byWorld], options),
+    rows,
+    items,
+    problems: problems.concat(cells.problemsOfFile()).sort((one, other) => one.line - other.line),
+    ignoredColumns: [...source.ignored],
+    upperCaseId,
+  }
+}
+
+function compare(one: string, other: string): number {
+  return one < other ? -1 : Number(one > other)
+}
+
+function compareRows(one: Row, other: Row): number {
+  return compare(one[0], other[0]) || compare(one[1], other[1]) || compare(one[2], other[2])
+}
+
+function batching(
+  byWorld: readonly (readonly [string, readonly Row[]])[],
+  { again = '' }: PlanOptions,
+): Batching {
+  const batches = new Map(byWorld.map(([world, rows]) => [world, cutIntoBatches(rows)]))
   const hashes = [...batches].map(([world, list]) => [
     world,
     list.map((batch) => contentHash(JSON.stringify(batch))),
   ])
-  const id = contentHash(JSON.stringify([options.again ?? '', hashes]))
-  return { id, batches, rows, items, problems, ignoredColumns: [...source.ignored] }
+  return { id: contentHash(JSON.stringify([again, hashes])), batches }
+}
+
+function cutIntoBatches(rows: readonly Row[]): Row[][] {
+  const batches: Row[][] = []
+  let characters = 0
+  for (const row of rows) {
+    const size = row[0].length + row[1].length
+    const last = batches.at(-1)
+    const fits =
+      last !== undefined && last.length < MAX_IMPORTED_AT_ONCE && characters + size <= BATCH_CHARACTERS
+    if (fits) last.push(row)
+    else batches.push([row])
+    characters = fits ? characters + size : size
+  }
+  return batches
 }
 
 function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, delimiter: string | undefined) {

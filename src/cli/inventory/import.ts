@@ -1,9 +1,9 @@
 import { ControlClient } from '../../admin/client.js'
-import { ReportedError } from '../../admin/problem.js'
+import { ReportedError, unlessUnknown } from '../../admin/problem.js'
 import { type Routes, routes } from '../../admin/routes.js'
-import { AbortedError } from '../../base/model/errors.js'
+import { AbortedError, FileNotFoundError } from '../../base/model/errors.js'
 import { decodeText, lineAt } from '../../base/util/decode-text.js'
-import { readFileBytes } from '../../base/util/file-bytes.js'
+import { chunksOfFile } from '../../platform/standard-streams.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
@@ -11,7 +11,8 @@ import { plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
 import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
-import { type ImportPlan, type PlanOptions, planImport, type Row } from './import-plan.js'
+import { bindImport } from './import-binding.js'
+import { type Batching, type ImportPlan, type PlanOptions, planImport, type Row } from './import-plan.js'
 
 /** The largest file that is imported at once. It is checked in memory, which takes about ten times its size. */
 export const MAX_IMPORT_BYTES = 256 * 1024 * 1024
@@ -46,11 +47,16 @@ export async function importFile(
   if (plan.problems.length > 0) refuse(context, path, plan, options)
   if (plan.ignoredColumns.length > 0)
     context.stderr.write(`ignored columns: ${plain(plan.ignoredColumns.join(', '))}\n`)
-  const due = await batchesDue(client, plan, options)
+  await hintAtUpperCase(context, client, plan)
   const dryRun = options.dryRun ?? false
+  using binding =
+    dryRun || plan.rows === 0 ? undefined : await bindImport(context, client, plan.sorted.id, options)
+  const { batching, due } = await batchesDue(client, plan, options)
   const added = dryRun
     ? due.reduce((sum, { rows }) => sum + rows.length, 0)
-    : await apply(context, client, plan, due)
+    : await apply(context, client, batching.id, due, binding?.lost)
+  const doubled = await doubledRows(client, batching)
+  if (!options.json) reportDoubled(context, doubled)
   const before = plan.rows - added
   if (options.json) {
     const counts = {
@@ -58,8 +64,9 @@ export async function importFile(
       items: plan.items.toString(),
       rows_added: added,
       rows_imported_before: before,
+      ...(doubled.length > 0 && { doubled }),
     }
-    printJson(context.stdout, { id: plan.id, dry_run: dryRun, ...counts })
+    printJson(context.stdout, { id: batching.id, dry_run: dryRun, ...counts })
   } else if (plan.rows === 0) context.stdout.write('the file has no rows with items\n')
   else if (added === 0)
     context.stdout.write(
@@ -73,14 +80,11 @@ export async function importFile(
 
 /** @throws UsageError */
 async function readText(
-  { environment }: CommandContext,
+  context: CommandContext,
   path: string,
   encoding: string | undefined,
 ): Promise<string> {
-  const tooLarge = (size: number) =>
-    new UsageError(`${path} has ${size} bytes, and an import has at most ${MAX_IMPORT_BYTES}: split the file`)
-  const bytes = await readFileBytes(environment.disk, path, MAX_IMPORT_BYTES, tooLarge)
-  if (!bytes) throw new UsageError(`there is no file ${path}`)
+  const bytes = await readBytes(context, path)
   if (/^(504b0304|d0cf11e0|1f8b)/.test(Buffer.from(bytes.subarray(0, 4)).toString('hex')))
     throw new UsageError(`${path} is a workbook or an archive: save or unpack it as CSV`)
   if (encoding !== undefined) {
@@ -94,6 +98,37 @@ async function readText(
   if (invalidLine === undefined) return text
   throw new UsageError(
     `${path}: line ${invalidLine} is not UTF-8. Save the file as "CSV UTF-8", or name its encoding, such as --encoding windows-1252`,
+  )
+}
+
+/** Reads a file, a pipe, or standard input for `-`. @throws UsageError */
+async function readBytes({ stdin }: CommandContext, path: string): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let size = 0
+  try {
+    for await (const chunk of path === '-' ? stdin : chunksOfFile(path)) {
+      chunks.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk)
+      size += chunks.at(-1)!.length
+      if (size > MAX_IMPORT_BYTES)
+        throw new UsageError(
+          `${path} has more than the ${MAX_IMPORT_BYTES} bytes of one import: split the file`,
+        )
+    }
+  } catch (error) {
+    throw error instanceof FileNotFoundError ? new UsageError(`there is no file ${path}`) : error
+  }
+  return Buffer.concat(chunks)
+}
+
+async function hintAtUpperCase(
+  { stderr }: CommandContext,
+  client: ControlClient<Routes>,
+  { upperCaseId }: ImportPlan,
+): Promise<void> {
+  if (upperCaseId === undefined || (await client.call('upper_case', {}).catch(unlessUnknown))?.merged) return
+  stderr.write(
+    `note: ids in upper case, such as ${plain(upperCaseId)}, are other items than those in lower case. If they are ` +
+      "Bukkit's names for the same items, run `silo-mesh storage merge-upper-case`, before or after the import\n",
   )
 }
 
@@ -113,21 +148,54 @@ function refuse(
   )
 }
 
-/** Leaves out the batches that an earlier run has applied, on whichever server. */
+/**
+ * Leaves out the batches that an earlier run has applied, on whichever server. An import that version 0.2 has begun
+ * continues in the order of the file.
+ */
 async function batchesDue(
   client: ControlClient<Routes>,
-  { batches, id }: ImportPlan,
+  { inFileOrder, sorted }: ImportPlan,
   { local, timeoutMs }: ImportOptions,
-): Promise<Batch[]> {
-  const due: Batch[] = []
-  for (const [name, list] of batches) {
-    const world = name || undefined
-    const asked = { id, world, batches: list.length, local, timeout_ms: timeoutMs }
-    const { applied } = await client.call('import_progress', asked, timeoutMs).catch(explainAbsence)
-    const done = new Set(applied)
-    for (const [batch, rows] of list.entries()) if (!done.has(batch)) due.push({ world, batch, rows })
+): Promise<{ batching: Batching; due: Batch[] }> {
+  const progressOf = async (batching: Batching) => {
+    const due: Batch[] = []
+    let hasBegun = false
+    for (const [name, list] of batching.batches) {
+      const world = name || undefined
+      const asked = { id: batching.id, world, batches: list.length, local, timeout_ms: timeoutMs }
+      const { applied } = await client.call('import_progress', asked, timeoutMs).catch(explainAbsence)
+      const done = new Set(applied)
+      hasBegun ||= done.size > 0
+      for (const [batch, rows] of list.entries()) if (!done.has(batch)) due.push({ world, batch, rows })
+    }
+    return { batching, due, hasBegun }
   }
-  return due
+  const former = await progressOf(inFileOrder)
+  return former.hasBegun || inFileOrder.id === sorted.id ? former : progressOf(sorted)
+}
+
+type DoubledRow = { storage: string; item: string; quantity: string; world: string | null }
+
+/** The surplus of the batches that several servers have applied. Their records are too small to hold the rows. */
+async function doubledRows(client: ControlClient<Routes>, { batches, id }: Batching): Promise<DoubledRow[]> {
+  const doubled: DoubledRow[] = []
+  for await (const { attempts, operation_id: operationId, world } of client.stream('duplicates', {})) {
+    const [importId, batch] = operationId.split('/')
+    const rows = importId === id ? batches.get(world ?? '')?.[Number(batch)] : undefined
+    for (const [storage, item, amount] of rows ?? [])
+      doubled.push({ storage, item, quantity: String(BigInt(amount) * BigInt(attempts.length - 1)), world })
+  }
+  return doubled
+}
+
+function reportDoubled({ stderr }: CommandContext, doubled: readonly DoubledRow[]): void {
+  if (doubled.length === 0) return
+  stderr.write(
+    `warning: several servers have imported ${doubled.length} of these rows. Withdraw the surplus:\n`,
+  )
+  for (const { item, quantity, storage, world } of doubled.slice(0, LINES_SHOWN))
+    stderr.write(`  ${plain(`${quantity} ${item} in ${storage}${world === null ? '' : ` (${world})`}`)}\n`)
+  if (doubled.length > LINES_SHOWN) stderr.write('  and more, of which --json lists all\n')
 }
 
 function explainAbsence(error: unknown): never {
@@ -141,8 +209,9 @@ function explainAbsence(error: unknown): never {
 async function apply(
   context: CommandContext,
   client: ControlClient<Routes>,
-  { id }: ImportPlan,
+  id: string,
   due: readonly Batch[],
+  lost: AbortSignal | undefined,
 ): Promise<number> {
   const { signal, release } = context.interruption()
   const progress = new ProgressBar(context, 'importing', due.length)
@@ -154,6 +223,7 @@ async function apply(
       const batch = due[next++]!
       try {
         if (signal.aborted) throw new AbortedError('the import was interrupted')
+        lost?.throwIfAborted()
         const { applied } = await client.call('import_batch', { id, ...batch }, BATCH_MS)
         if (applied) added += batch.rows.length
       } catch (error) {

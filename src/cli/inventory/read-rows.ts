@@ -1,7 +1,7 @@
 import { CsvError, type Options, parse } from 'csv-parse/sync'
 import { isSimilar } from '../../admin/similar.js'
 import { UsageError } from '../errors.js'
-import { unprotect } from './spreadsheet-text.js'
+import { unescaped } from './altered-cells.js'
 
 export const COLUMNS = ['storage', 'item', 'quantity', 'world'] as const
 type Column = (typeof COLUMNS)[number]
@@ -26,6 +26,8 @@ const DELIMITERS = [',', ';', '\t', '|']
 /** How many lines of titles and notes may stand above the header. */
 const HEADER_WITHIN = 50
 const ALIASES: Readonly<Record<string, Column>> = { amount: 'quantity', count: 'quantity', qty: 'quantity' }
+/** The rules and the row count that psql and `mysql --table` print around a table. */
+const TABLE_DECORATION = /^(?:[-+]+|\(\d+ rows?\))$/
 /** Quotes inside an unquoted field are part of an item's data. */
 const CSV: Options = {
   relax_quotes: true,
@@ -35,12 +37,12 @@ const CSV: Options = {
 }
 
 /** Recognises the format by the content. @throws UsageError if the file has no usable header */
-export function openRows(text: string): RowSource {
+export function openRows(text: string, isEscaped: boolean): RowSource {
   if (/^\s*\[\s*[{\]]/.test(text))
     throw new UsageError(
       "this is a JSON array, and one object on each line is expected: convert it with jq -c '.[]'",
     )
-  return /^\s*\{/.test(text) ? jsonLines(text) : csv(text)
+  return /^\s*\{/.test(text) ? jsonLines(text, isEscaped) : csv(text)
 }
 
 function columnOf(heading: string): Column | undefined {
@@ -75,19 +77,20 @@ function csv(text: string): RowSource {
   const read = (sink: RowSink) => {
     let line = headerLine + 1
     const take = (cells: string[]) => {
-      const [storage, item, quantity, world] = at.map((index) => unprotect(cells[index] ?? '')) as [
+      const [storage, item, quantity, world] = at.map((index) => cells[index] ?? '') as [
         string,
         string,
         string,
         string,
       ]
       const isHeader = storage === headings[at[0]!] && quantity === headings[at[2]!]
+      const isDecoration = delimiter === '|' && TABLE_DECORATION.test(cells.join('|'))
       if (cells.findLastIndex((cell) => cell !== '') >= width)
         sink.problem(
           line,
           `it has more columns than the header: put quotes around a value that contains ${JSON.stringify(delimiter)}`,
         )
-      else if (!isHeader && cells.some((cell) => cell !== ''))
+      else if (!isHeader && !isDecoration && cells.some((cell) => cell !== ''))
         sink.row(line, { storage, item, quantity, world })
       line += 1
       for (const cell of cells) line += cell.match(/\r\n?|\n/g)?.length ?? 0
@@ -127,14 +130,14 @@ function cellsOf(line: string, delimiter: string): string[] {
   }
 }
 
-function jsonLines(text: string): RowSource {
+function jsonLines(text: string, isEscaped: boolean): RowSource {
   const ignored = new Set<string>()
   const read = (sink: RowSink) => {
     // Rows nearly always have the same keys, so the keys are judged only when they change.
     let known = { keys: '', objection: objectTo([]), names: [] as (string | undefined)[] }
     for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
       if (content.trim() === '') continue
-      const object = objectIn(content)
+      const object = objectIn(isEscaped ? unescaped(content) : content)
       const keys = Object.keys(object ?? {})
       if (keys.join() !== known.keys) {
         const names = COLUMNS.map((column) => keys.find((key) => columnOf(key) === column))
