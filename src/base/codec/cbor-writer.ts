@@ -20,7 +20,7 @@ const DOUBLE = 0xfb
 /**
  * Writes one message piece by piece, for the few kinds that a node writes by the million: deltas and Raft commands. The
  * bytes equal those that `encodeMessage` makes of the same tuple, but no tuple is built. This class exists in addition
- * to cbor-x because it takes less CPU: 2.3 times less for deltas, 3 to 7 times less for Raft commands (docs/reference/protocol.md). It
+ * to cbor-x because it takes less CPU: 2.3 times less for deltas, 3 to 7 times less for Raft commands. It
  * reuses one buffer.
  */
 export class CborWriter {

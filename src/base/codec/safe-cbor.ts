@@ -9,7 +9,7 @@ import { MAX_DEPTH, MAX_ITEMS, MAX_MESSAGE_TYPE, type WireValue } from './wire-v
  * cbor-x alone is not safe for them. Tag 2 costs quadratic time, and tag 27 builds Error and RegExp objects. A peer may
  * define records, and extensions registered elsewhere in the process apply. So one linear scan first accepts exactly
  * the subset of `WireValue`. What passes the scan contains nothing that cbor-x treats specially. The scan takes a third
- * of the time of decoding. It refuses a bignum of 100 kB in 0.3 ms, where cbor-x takes 2 s (docs/reference/protocol.md).
+ * of the time of decoding. It refuses a bignum of 100 kB in 0.3 ms, where cbor-x takes 2 s.
  */
 const decoder = new Decoder({
   useRecords: false,
