@@ -5,14 +5,10 @@ import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
-import { gamesOf } from '../run/saved-game.js'
-import { travellersOf } from '../run/travellers.js'
 import { naiveGrant, naiveRights } from '../withdrawals/naive-rights.js'
 import { namesOf } from '../withdrawals/names-of.js'
 import type { Checker } from './checker.js'
 
-/** The longest time that a withdrawal of the workloads waits for rights. A retry counts from the first attempt. */
-const LONGEST_WAIT_US = 15_000_000
 /** The clock of the server may be this much faster. */
 const FASTEST_CLOCK = 1.2
 
@@ -28,9 +24,8 @@ interface Request {
 }
 
 /**
- * A server asks others for rights when it owes items, or when its withdrawals wait for rights. All its open requests
- * together ask for no more than is missing (W17). The debt is counted from the cells. The waiting withdrawals are
- * counted from the harness's own ledger.
+ * A server's open requests for its debts, which outrank all others, together ask for no more than it owes (W17). The
+ * debt is counted from the cells.
  */
 export function borrowedAsNeeded(run: Run): Checker {
   const open = new Map<string, Map<string, Request>>()
@@ -40,9 +35,6 @@ export function borrowedAsNeeded(run: Run): Checker {
   run.probes.on('rightsRequested', (request, server) => {
     const { node } = run.cluster.servers[server]!
     if (node === undefined || request.purpose !== 'debt') return
-    // Skip runs with saves, whose undo operations also wait for rights but are not in the harness's ledger.
-    if (gamesOf(run).length > 0 || travellersOf(run).length > 0 || run.options.workload === 'containers')
-      return
     const key = keyOf(server, request)
     const requests = open.get(key) ?? new Map<string, Request>()
     open.set(key, requests)
@@ -51,7 +43,7 @@ export function borrowedAsNeeded(run: Run): Checker {
     const known = partition.known(request.donor)
     requests.set(request.donor, { event: request, partition, known, untilUs })
     const asked = underWay(run, requests)
-    const missing = owed(node, request) + waiting(run, server, request)
+    const missing = owed(node, request)
     run.checked('W17')
     if (asked <= missing) return
     run.fail('W17', `asks for ${asked} ${request.item}, and ${missing} are missing`, server)
@@ -97,20 +89,6 @@ function owed(
     for (const [replica, held] of naiveRights(inspect(node).partitions.get(partition)!, storage, name)) {
       if (held < 0n && serverOfReplica(replica) === serverOfReplica(receiver)) sum -= held
     }
-  }
-  return sum
-}
-
-/** The total of recent withdrawals that may still be waiting for rights. */
-function waiting(run: Run, server: number, { item, storage }: ProbeEvents['rightsRequested']): bigint {
-  const { entries } = run.ledger
-  let sum = 0n
-  for (let place = entries.length - 1; place >= 0; place--) {
-    const entry = entries[place]!
-    if (entry.atUs < run.cluster.kernel.nowUs - LONGEST_WAIT_US) break
-    const isWaiting = entry.kind === 'withdraw' && entry.durableUs === undefined && !entry.void
-    const isIt = entry.item === item || run.renamed.get(entry.item) === item
-    if (isWaiting && entry.server === server && entry.storage === storage && isIt) sum += entry.amount
   }
   return sum
 }

@@ -14,10 +14,7 @@ export interface ItemPlace {
  */
 export interface BorrowAsk extends ItemPlace {
   readonly target: Quantity
-  /**
-   * For a debt the donor gives all it has. For a claim it gives what its own callers do not need first. For a reserve
-   * it gives half of what it does not expect to need.
-   */
+  /** The rank of the request, from the highest to the lowest. It decides how much the donor spares. */
   readonly purpose: 'debt' | 'claim' | 'reserve'
   /** The claim is that of a waiting call, which outranks the donor's pollers. */
   readonly isAwaited?: boolean
