@@ -32,6 +32,14 @@ const PHASES = {
 export type Phase = (typeof PHASES)[keyof typeof PHASES][number]
 export const ALL_PHASES: readonly Phase[] = [...new Set(Object.values(PHASES).flat())]
 
+/** Phases that a drawn ambush seldom meets, each with a workload that is sure to reach it. */
+const AIMED: Readonly<Record<string, Phase>> = {
+  'term-hunt': 'logTruncated',
+  'snapshot-hunt': 'snapshotInstalled',
+  'lock-hunt': 'leasesExpired',
+  transfers: 'itemsMoved',
+}
+
 const BLOWS = ['cut', 'power', 'slow-disk', 'slow-disk-then-power'] as const
 
 export interface Ambush {
@@ -47,28 +55,35 @@ export interface Ambush {
   readonly forMs: number
 }
 
-/** Adds ambushes to half of the runs that have faults. */
+/** Adds ambushes to half of the runs that have faults, and an aimed one to the runs with even seeds. */
 export function withAmbushes(
-  run: { readonly workload: string; readonly faults: readonly Fault[]; readonly safetyMs: number },
+  run: {
+    readonly seed: number
+    readonly workload: string
+    readonly faults: readonly Fault[]
+    readonly safetyMs: number
+  },
   servers: number,
   random: SeededRandom,
 ): readonly Fault[] {
   const phases: readonly Phase[] | undefined = PHASES[run.workload as keyof typeof PHASES]
-  if (phases === undefined || run.faults.length === 0 || random.chance(0.5)) return run.faults
-  const firstId = Math.max(...run.faults.map(({ id }) => id)) + 1
-  const ambushes = Array.from(
-    { length: random.integer(2, 8) },
-    (_, index): Fault => ({
-      id: firstId + index,
-      atMs: random.integer(0, Math.floor(run.safetyMs / 4)),
-      kind: 'ambush',
-      server: random.integer(0, servers - 1),
-      phase: random.pick(phases),
-      side: random.pick(['here', 'opposite'] as const),
-      blow: random.pick(BLOWS),
-      afterMs: random.pick([0, 0, 2, 20]),
-      forMs: random.pick([300, 2_000, 6_000]),
-    }),
-  )
+  const isDrawn = phases !== undefined && run.faults.length > 0 && !random.chance(0.5)
+  const firstId = Math.max(-1, ...run.faults.map(({ id }) => id)) + 1
+  const draw = (index: number, among: readonly Phase[]): Fault => ({
+    id: firstId + index,
+    atMs: random.integer(0, Math.floor(run.safetyMs / 4)),
+    kind: 'ambush',
+    server: random.integer(0, servers - 1),
+    phase: random.pick(among),
+    side: random.pick(['here', 'opposite'] as const),
+    blow: random.pick(BLOWS),
+    afterMs: random.pick([0, 0, 2, 20]),
+    forMs: random.pick([300, 2_000, 6_000]),
+  })
+  const ambushes = isDrawn
+    ? Array.from({ length: random.integer(2, 8) }, (_, index) => draw(index, phases))
+    : []
+  const aimed = AIMED[run.workload]
+  if (aimed !== undefined && run.seed % 2 === 0) ambushes.push(draw(ambushes.length, [aimed]))
   return [...run.faults, ...ambushes]
 }

@@ -1,10 +1,19 @@
 import { GuardedContainer } from '../../items/containers/container.js'
+import { ContainerStock } from '../../items/containers/container-rules.js'
 import { Containers } from '../../items/containers/containers.js'
 import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'T4', withinSeeds: 60, workload: 'containers' }
 
 export const containerMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'a-container-ignores-its-stock-level',
+    invariant: 'T6',
+    apply(run) {
+      run.override(ContainerStock.prototype, 'movable', () => () => Number.POSITIVE_INFINITY)
+    },
+  },
   {
     ...common,
     name: 'a-container-moves-items-outside-its-save',

@@ -1,14 +1,23 @@
 import { JoinedGenerations } from '../../durable/commit/joined-generations.js'
 import { Partitions } from '../../durable/commit/partitions.js'
+import { AbandonedTransfers } from '../../items/transfers/abandoned-transfers.js'
 import { type ArrivalPorts, Arrivals } from '../../items/transfers/core/arrivals.js'
+import { Routes } from '../../items/transfers/routes.js'
 import { Peer } from '../../mesh/gossip/core/peer.js'
+import { WorldHosts, type WorldHostsOptions } from '../../mesh/membership/world-hosts.js'
 import { HostedWorlds } from '../../node/worlds/hosted-worlds.js'
 import { AnchorPlaces } from '../../structure/registry/anchor-places.js'
+import type { RunOptions } from '../run/options.js'
 import type { Mutant } from './mutant.js'
 
 const STEP_MS = 300
 
 type Methods = Record<string, (...args: never[]) => unknown>
+
+/** No server begins with both worlds, so items are handed over. */
+function hostsApart({ names }: RunOptions): Partial<RunOptions> {
+  return { worlds: names.map((_, server) => [server === 0 ? 'overworld' : 'nether']) }
+}
 
 export const worldMutants: readonly Mutant[] = [
   {
@@ -65,9 +74,7 @@ export const worldMutants: readonly Mutant[] = [
     alsoInvariants: ['W13', 'A1', 'T3'],
     withinSeeds: 10,
     workload: 'crossings',
-    replaceOptions: ({ names }) => ({
-      worlds: names.map((_, server) => [server === 0 ? 'overworld' : 'nether']),
-    }),
+    replaceOptions: hostsApart,
     apply: (run) => {
       run.override(Arrivals.prototype as unknown as Methods, 'take', (original) => {
         return function (this: Methods, ...entry) {
@@ -101,6 +108,46 @@ export const worldMutants: readonly Mutant[] = [
           })
         }
       })
+    },
+  },
+  {
+    name: 'a-host-confirms-a-world-from-memory',
+    invariant: 'H2',
+    withinSeeds: 4,
+    workload: 'world-hunt',
+    apply: (run) => {
+      run.override(WorldHosts.prototype as unknown as Methods, 'hasAll', (original) => {
+        return function (this: Methods, ...asked) {
+          const { options } = this as unknown as { options: WorldHostsOptions }
+          const durable: WorldHostsOptions['durable'] = (partition, replica) =>
+            options.partitions.byName.get(partition)!.known(replica)
+          return original.call({ options: { ...options, durable } } as unknown as Methods, ...asked)
+        }
+      })
+    },
+  },
+  {
+    name: 'a-deleted-transfer-strands-its-items',
+    invariant: 'T3',
+    withinSeeds: 20,
+    workload: 'crossings',
+    replaceOptions: hostsApart,
+    apply: (run) => {
+      run.override(AbandonedTransfers.prototype, 'has', () => () => false)
+    },
+  },
+  {
+    name: 'transit-has-no-bound',
+    invariant: 'T5',
+    withinSeeds: 20,
+    workload: 'crossings',
+    replaceOptions: hostsApart,
+    apply: (run) => {
+      run.override(
+        Routes.prototype as unknown as Methods,
+        'roomInTransit',
+        () => () => Number.POSITIVE_INFINITY,
+      )
     },
   },
   {

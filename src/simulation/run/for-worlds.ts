@@ -4,7 +4,7 @@ import type { Run } from './run.js'
 
 export const MOVING_WORLD = 'nether'
 /** Workloads in which worlds come and go. */
-const MOVING: ReadonlySet<string> = new Set(['worlds', 'crossings'])
+const MOVING: ReadonlySet<string> = new Set(['worlds', 'crossings', 'world-hunt'])
 
 /** A world that servers take in and drop, and the shared partition. Server 0 hosts the world from its first start. */
 export function forWorlds(options: RunOptions): RunOptions {
@@ -17,6 +17,18 @@ export function forWorlds(options: RunOptions): RunOptions {
       { storage: 'den', world: MOVING_WORLD },
     ],
     batchShare: 0,
+  }
+}
+
+/** The hunt itself brings the world and the faults. A disk that it slows down still answers within its timeouts. */
+export function forWorldHunt(options: RunOptions): RunOptions {
+  return {
+    ...options,
+    worlds: options.names.map(() => []),
+    places: [{ storage: 'vault', world: undefined }],
+    durability: options.names.map(() => 'group'),
+    faults: [],
+    disk: { ...options.disk, syncUs: 500, maxSyncUs: 1_000 },
   }
 }
 

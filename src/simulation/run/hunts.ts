@@ -5,6 +5,7 @@ export const HUNTS: ReadonlyMap<string, { readonly servers: number; readonly vot
   ['membership-hunt', { servers: 5, voters: 5 }],
   ['lost-disk-hunt', { servers: 3, voters: 3 }],
   ['lock-hunt', { servers: 3, voters: 3 }],
+  ['world-hunt', { servers: 3, voters: 3 }],
   ['older-copy-hunt', { servers: 3, voters: 3 }],
   ['snapshot-hunt', { servers: 4, voters: 3 }],
 ])

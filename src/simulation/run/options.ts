@@ -16,7 +16,7 @@ import { forFounders } from './for-founders.js'
 import { forIds } from './for-ids.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
-import { forCrossings, forWorlds } from './for-worlds.js'
+import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
 import { forFreeing } from './free-sooner.js'
 import { HUNTS } from './hunts.js'
 import { forLastHolderHunt } from './last-holder-options.js'
@@ -193,6 +193,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'last-holder-hunt')
     return forLastHolderHunt(forWithdrawals(options, random.fork('withdrawals')))
   if (workload === 'worlds') return forWorlds(forStrong(withoutForgetting(options), random.fork('strong')))
+  if (workload === 'world-hunt') return forWorldHunt(forStrong(options, random.fork('strong')))
   if (workload === 'crossings') {
     const strong = forStrong(withoutForgetting(options), random.fork('strong'))
     return forCrossings(strong, random.fork('crossings'))

@@ -38,6 +38,7 @@ import { termHunt } from './term-hunt.js'
 import { transfers } from './transfers.js'
 import { withdrawals } from './withdrawals.js'
 import type { Workload } from './workload.js'
+import { worldHunt } from './world-hunt.js'
 import { worlds } from './worlds.js'
 
 /** Several at once: what most runs do. */
@@ -99,6 +100,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     checkpoints,
     saves,
     worlds,
+    worldHunt,
     crossings,
     backends,
     moves,

@@ -14,6 +14,8 @@ const ITEM = 'sim:conveyed'
 const STORAGE = 'vault'
 const STARTING_ITEMS = 200
 const CHEST_SPACE = 40
+/** The stock levels of the transfers. */
+const LEVELS = { hopper: 4, chest: 30, storage: 10 } as const
 const STEP_MS = 300
 const SETTLED_WITHIN_MS = 30_000
 const ANCHOR = uuidOf(0)
@@ -38,6 +40,7 @@ interface Slots {
 /** The world of one server. Its save survives crashes, and everything since that save does not. */
 interface World {
   readonly id: string
+  readonly hasLevels: boolean
   stored: StoredSave<Slots> | undefined
   isClosed: boolean
 }
@@ -47,23 +50,35 @@ const worldsOfRuns = new WeakMap<Run, World[]>()
 /**
  * Every server has a hopper that feeds one shared storage and a chest that is filled from it. The game carries items
  * from the chest back to the hopper, saves now and then, unloads its chunk, and has callbacks that throw. In the end
- * the saves and the storage together hold exactly the items that there were at the start (T4).
+ * the saves and the storage together hold exactly the items that there were at the start (T4). The transfers of
+ * every second world have stock levels.
  */
 export const containers: Workload = {
   name: 'containers',
   finishMs: SETTLED_WITHIN_MS + 5_000,
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-containers')
-    const worlds = run.options.names.map((name) => ({
+    const worlds = run.options.names.map((name, number) => ({
       id: `world-${name}`,
+      hasLevels: number % 2 === 0,
       stored: undefined,
       isClosed: false,
     }))
     worldsOfRuns.set(run, worlds)
     const untilUs = run.nowUs + run.options.safetyMs * 1_000
-    const transfers = worlds.flatMap(({ id: world }) => [
-      { world, position: HOPPER, direction: 'input' as const },
-      { world, position: CHEST, direction: 'output' as const },
+    const transfers = worlds.flatMap(({ hasLevels, id: world }) => [
+      {
+        world,
+        position: HOPPER,
+        direction: 'input' as const,
+        ...(hasLevels && { keepInContainer: LEVELS.hopper }),
+      },
+      {
+        world,
+        position: CHEST,
+        direction: 'output' as const,
+        ...(hasLevels && { keepInContainer: LEVELS.chest, leaveInStorage: LEVELS.storage }),
+      },
     ])
     inTurn(run, [
       (node) => node.anchors.create({ id: ANCHOR, storage: STORAGE, world: 'spawn', position: HOPPER }),
@@ -182,12 +197,33 @@ class Game {
       return Math.abs(amount)
     }
     const held = () => Math.max(0, this.slots[name])
+    const space = () => Math.max(0, CHEST_SPACE - held())
     return {
       contents: () => [{ item: ITEM, amount: held() }],
-      extract: (_, most) => change(-Math.min(most, held())),
-      insert: (_, most) =>
-        this.slots[name] < 0 ? 0 : change(Math.max(0, Math.min(most, CHEST_SPACE - held()))),
+      extract: (_, most) => {
+        if (name === 'hopper') this.requireLevel(name, held() - most >= LEVELS.hopper)
+        return change(-Math.min(most, held()))
+      },
+      insert: (_, most) => {
+        if (name === 'chest') {
+          this.requireLevel(name, held() + most <= LEVELS.chest)
+          this.requireLevel(
+            'storage',
+            this.server.node!.storage(STORAGE).quantity(ITEM) >= most + LEVELS.storage,
+          )
+        }
+        return this.slots[name] < 0 ? 0 : change(Math.min(most, space()))
+      },
+      ...(this.random.chance(0.5) && { spaceFor: space }),
     }
+  }
+
+  /** The node never asks for a move that would pass a stock level (T6). */
+  private requireLevel(name: keyof typeof LEVELS, holds: boolean): void {
+    const { run, server, world } = this
+    if (!world.hasLevels) return
+    run.checked('T6')
+    if (!holds) run.fail('T6', `a move in ${world.id} passes the level of the ${name}`, server.number)
   }
 
   private awaiting(what: string, work: Promise<unknown>): void {

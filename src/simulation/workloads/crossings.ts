@@ -15,8 +15,10 @@ const CHEST: Place = { storage: 'chest', world: 'nether' }
 const VAULT: Place = { storage: 'vault', world: undefined }
 /** Has the name of another storage. */
 const HOARD: Place = { storage: 'chest', world: 'overworld' }
+/** Has space for a few items only, so most of what is sent there waits in transit. */
+const BOX: Place = { storage: 'box', world: 'nether' }
 const WORLDS = ['overworld', 'nether']
-const PLACES = [MINE, CHEST, VAULT, HOARD]
+const PLACES = [MINE, CHEST, VAULT, HOARD, BOX]
 const LINES = [
   { from: MINE, to: CHEST, items: ['sim:*_ore'] },
   { from: CHEST, to: VAULT, items: ['sim:iron_ore', 'sim:gold_ore'] },
@@ -28,6 +30,17 @@ const LEAVES: Readonly<Record<string, readonly Place[]>> = {
   'sim:gold_ore': [MINE, CHEST, VAULT],
   'sim:coal_ore': [MINE],
 }
+const SLAG = ['sim:slag', 'sim:ash', 'sim:soot', 'sim:dross']
+/** The transfer from the mine to the box, which players create and delete all the time. */
+const BLOCKED = {
+  id: idOf(LINES.length),
+  from: anchorOf(MINE),
+  to: anchorOf(BOX),
+  items: SLAG,
+  rate: 20,
+  leaveInStorage: 5,
+}
+const TOGGLE_EVERY_MS = 2_500
 const OPERATIONS_PER_SECOND = 10
 const MOVE_EVERY_MS = 2_500
 const ADD_AGAIN_MS = 500
@@ -46,7 +59,10 @@ export const crossings: Workload = {
     run.transfers.places.push(...PLACES)
     for (const [line] of LINES.entries())
       run.transfers.rates.set(idOf(line), random.fork(`rate ${line}`).pick([500, 10_000]))
+    run.transfers.rates.set(BLOCKED.id, BLOCKED.rate)
+    watchBlocked(run)
     build(run)
+    repeat(run, random.fork('toggles'), TOGGLE_EVERY_MS, toggleBlocked)
     repeat(run, random.fork('moves'), MOVE_EVERY_MS, ({ worlds }, draw) =>
       moveWorld(worlds, draw.pick(WORLDS), draw),
     )
@@ -58,14 +74,14 @@ export const crossings: Workload = {
     run.plannedEvents += count
   },
   /**
-   * All items that a transfer must move arrive. Every server hosts both worlds for that: one that has dropped a world may have rights
+   * All items that a transfer must move arrive, and those of the deleted one return. Every server hosts both worlds for that: one that has dropped a world may have rights
    * there (docs/guide/worlds.md).
    */
   finish(run) {
     for (const [line] of LINES.entries()) run.transfers.rates.set(idOf(line), FINAL_RATE)
     let isBuilt = false
     build(run, () => {
-      isBuilt = true
+      inTurn(run, [removeBlocked], () => (isBuilt = true))
     })
     for (const server of run.cluster.servers) for (const world of WORLDS) host(run, server, world)
     comeAbout(run, 'T3', 'not moved', DRAINED_WITHIN_MS, () => {
@@ -111,7 +127,40 @@ function build(run: Run, done?: () => void): void {
     const transfer = { id, from: anchorOf(from), to: anchorOf(to), items, rate }
     return node.transfers.create(transfer, { timeoutMs: TIMEOUT_MS })
   })
-  inTurn(run, [...anchors, ...lines], done)
+  const box = (node: MeshNode) =>
+    node.storages.create(
+      { id: BOX.storage, world: BOX.world!, capacity: { items: 3 } },
+      { timeoutMs: TIMEOUT_MS },
+    )
+  inTurn(run, [box, ...anchors, ...lines], done)
+}
+
+async function toggleBlocked({ transfers }: MeshNode): Promise<void> {
+  const options = { timeoutMs: TIMEOUT_MS }
+  if (await transfers.get(BLOCKED.id)) await transfers.delete(BLOCKED.id, options)
+  else await transfers.create(BLOCKED, options)
+}
+
+async function removeBlocked({ transfers }: MeshNode): Promise<void> {
+  const options = { timeoutMs: TIMEOUT_MS }
+  if (await transfers.get(BLOCKED.id, { ...options, linearizable: true }))
+    await transfers.delete(BLOCKED.id, options)
+}
+
+/** After each move, its server sees the stock in the source (T6), and no more in transit than the bound (T5). */
+function watchBlocked(run: Run): void {
+  run.probes.on('itemsMoved', ({ half, item, transferId }, server) => {
+    const { name, node } = run.cluster.servers[server]!
+    if (transferId !== BLOCKED.id || node === undefined) return
+    run.checked('T6')
+    const left = run.storage(node, MINE).quantity(item)
+    if (left < BLOCKED.leaveInStorage) run.fail('T6', `${name} has left ${left} ${item} in the mine`, server)
+    if (half !== 'taken') return
+    run.checked('T5')
+    const sent = [...inTransit(node, BLOCKED.id).values()].reduce((sum, amount) => sum + amount, 0n)
+    if (sent > 2 * BLOCKED.rate)
+      run.fail('T5', `${name} has ${sent} items of one transfer in transit`, server)
+  })
 }
 
 function operate(run: Run, draw: SeededRandom): void {
@@ -119,7 +168,7 @@ function operate(run: Run, draw: SeededRandom): void {
   run.cluster.within(server, (node) => {
     const place = draw.pick([MINE, MINE, MINE, ...PLACES])
     if (!run.hosts(server.number, place)) return
-    const item = draw.pick(ORE)
+    const item = draw.pick(place === MINE && draw.chance(0.4) ? SLAG : ORE)
     const amount = BigInt(draw.integer(1, 64))
     const isDeposit = draw.chance(0.75)
     const name = `${isDeposit ? '+' : '-'}${amount} ${item} in ${place.storage} (${place.world})`
