@@ -1,4 +1,5 @@
 import { WritesUnderLocks } from '../../items/levels/writes-under-locks.js'
+import { type Interruptions, LockRecords } from '../../structure/group/lock-records.js'
 import { Locks } from '../../structure/group/locks.js'
 import type { RaftTransport } from '../../structure/group/raft-transport.js'
 import { StrongGroup, type StrongGroupOptions } from '../../structure/group/strong-group.js'
@@ -95,6 +96,21 @@ const lockWithoutWrites: Mutant = {
   workload: 'lock-hunt',
   apply(run) {
     run.override(WritesUnderLocks.prototype, 'has', () => () => true)
+  },
+}
+
+const onlyNextHolderIsWarned: Mutant = {
+  name: 'only-the-next-holder-of-a-lock-is-warned',
+  invariant: 'RAFT-23',
+  withinSeeds: 40,
+  workload: 'lock-hunt',
+  apply(run) {
+    run.override(LockRecords.prototype, 'interruptions', (original) => {
+      return function (this: LockRecords, lock) {
+        const found: Interruptions = original.call(this, lock)
+        return { ...found, operations: found.operations.filter(({ kind }) => kind !== 'put') }
+      }
+    })
   },
 }
 
@@ -214,6 +230,7 @@ export const strongMutants: readonly Mutant[] = [
   lockWithoutFencing,
   lockWithoutQueue,
   lockWithoutWrites,
+  onlyNextHolderIsWarned,
   staleTailStays,
   deletionWithoutALook,
 ]

@@ -62,6 +62,14 @@ export class StrongHistory {
   readonly anchors = new Map<string, CreatedEntity>()
   readonly transfers = new Map<string, CreatedTransfer>()
   readonly lockSteps: LockStep[] = []
+  /** The writes under locks whose holders had not noticed any loss of the lock. */
+  readonly heldWrites: {
+    readonly key: string
+    readonly holder: number
+    readonly server: number
+    readonly group: string
+    readonly token: bigint
+  }[] = []
   /** By lock, the last holder that wrote shared state under it. */
   readonly lockWrites = new Map<
     string,

@@ -40,7 +40,7 @@ const BLOCKED = {
   rate: 20,
   leaveInStorage: 5,
 }
-const TOGGLE_EVERY_MS = 2_500
+const TOGGLE_EVERY_MS = 1_000
 const OPERATIONS_PER_SECOND = 10
 const MOVE_EVERY_MS = 2_500
 const ADD_AGAIN_MS = 500
@@ -63,7 +63,8 @@ export const crossings: Workload = {
     watchBlocked(run)
     build(run)
     repeat(run, random.fork('toggles'), TOGGLE_EVERY_MS, toggleBlocked)
-    repeat(run, random.fork('moves'), MOVE_EVERY_MS, ({ worlds }, draw) =>
+    // Where worlds move often, some server soon hosts both, and nothing is handed over any more.
+    repeat(run, random.fork('moves'), MOVE_EVERY_MS * random.fork('pace').pick([1, 6]), ({ worlds }, draw) =>
       moveWorld(worlds, draw.pick(WORLDS), draw),
     )
     const count = Math.ceil((OPERATIONS_PER_SECOND * run.options.safetyMs) / 1_000)
@@ -135,10 +136,10 @@ function build(run: Run, done?: () => void): void {
   inTurn(run, [box, ...anchors, ...lines], done)
 }
 
-async function toggleBlocked({ transfers }: MeshNode): Promise<void> {
+async function toggleBlocked({ transfers }: MeshNode, draw: SeededRandom): Promise<void> {
   const options = { timeoutMs: TIMEOUT_MS }
-  if (await transfers.get(BLOCKED.id)) await transfers.delete(BLOCKED.id, options)
-  else await transfers.create(BLOCKED, options)
+  if (!(await transfers.get(BLOCKED.id))) await transfers.create(BLOCKED, options)
+  else if (draw.chance(0.25)) await transfers.delete(BLOCKED.id, options)
 }
 
 async function removeBlocked({ transfers }: MeshNode): Promise<void> {

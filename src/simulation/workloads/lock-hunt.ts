@@ -48,7 +48,8 @@ class LockHunt extends Hunt {
     this.when(
       () => this.leaders().find(({ status }) => status.committedInTerm),
       () => {
-        this.lock(holder!, HELD_MS)
+        // A short operation writes behind the cut, and then cannot record its release.
+        this.lock(holder!, draw.fork('short').chance(0.3) ? 2_000 : HELD_MS)
         this.after(draw.integer(300, 1_000), () => {
           this.cutOff(holder!)
           this.jump(draw)

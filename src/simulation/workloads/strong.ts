@@ -310,7 +310,9 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
     act('ended', held)
     if (!coreOf(node).isWritable) return
     node.state.set(writeOf(holder), new Uint8Array(1))
-    run.strong.lockWrites.set(key, { holder, group: inspect(node).strongGroup, token: held.fencingToken })
+    const write = { holder, group: inspect(node).strongGroup, token: held.fencingToken }
+    run.strong.lockWrites.set(key, write)
+    if (!held.signal.aborted) run.strong.heldWrites.push({ ...write, key, server: server.number })
   }
   const promise = node.locks.executeAtomic(key, operation, { timeoutMs })
   run.ask(server, `lock ${key}`, promise, (error) => {
@@ -319,18 +321,26 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
   })
 }
 
-/** A holder has what its predecessor wrote under the lock, or is told that it may not (RAFT-23). */
+/**
+ * A holder has what its predecessor wrote under the lock, or is told that it may not. The same goes for every earlier
+ * write that its server still has (RAFT-23).
+ */
 function requireEarlierWrite({ node, run, server }: Asked, key: string, held: Lock): void {
-  const last = run.strong.lockWrites.get(key)
-  const isPredecessor = last?.group === inspect(node).strongGroup && last.token < held.fencingToken
-  if (!isPredecessor || held.mayLackWrites || losesStrongKeys(run.options) || mayLoseWrites(run)) return
-  run.checked('RAFT-23')
-  if (node.state.get(writeOf(last.holder)) === undefined)
-    run.fail(
-      'RAFT-23',
-      `${server.name} holds lock ${key} without the write of holder ${last.holder}`,
-      server.number,
-    )
+  if (held.mayLackWrites || losesStrongKeys(run.options) || mayLoseWrites(run)) return
+  const { heldWrites, lockWrites } = run.strong
+  const kept = heldWrites.filter(
+    (write) => write.key === key && run.cluster.servers[write.server]!.node?.state.get(writeOf(write.holder)),
+  )
+  for (const write of [lockWrites.get(key), ...kept]) {
+    if (!write || write.group !== inspect(node).strongGroup || write.token >= held.fencingToken) continue
+    run.checked('RAFT-23')
+    if (node.state.get(writeOf(write.holder)) === undefined)
+      run.fail(
+        'RAFT-23',
+        `${server.name} holds lock ${key} without the write of holder ${write.holder}`,
+        server.number,
+      )
+  }
 }
 
 /** The loss of a write goes unreported once its replica has been folded. */
