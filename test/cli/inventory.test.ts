@@ -233,6 +233,9 @@ t.test('doctor, the audit and an export count items in transit', async (t) => {
   }
   t.same(await exported(a), [['4'], false])
   t.same(await exported(b), [['1', '5'], true])
+  const other = await servedAlone(t, { worlds: ['b'] })
+  await other.json(['storage', 'import', await saved(t, (await b.run(['storage', 'export'])).stdout)])
+  t.equal(other.node.storage('box', { world: 'b' }).quantity('stone'), 6n, 'an import loses none of them')
 })
 
 t.test('what clients and spreadsheets do to names is undone, or refused with its cause', async (t) => {
