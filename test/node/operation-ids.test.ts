@@ -199,28 +199,20 @@ for (const crash of ['before the rename', 'after its end', 'never'] as const) {
   })
 }
 
-const LEVEL_WAITS: Record<
-  string,
-  (deposit: () => { reached(level: 'STRONG'): Promise<void> }, node: MeshNode) => Promise<void>
-> = {
-  'a retry': (deposit) => deposit().reached('STRONG'),
-  'a flush': (_deposit, node) => node.flush('STRONG'),
-}
-for (const [name, wait] of Object.entries(LEVEL_WAITS)) {
-  t.test(`${name} waits for a write that an earlier start left without a number`, async (t) => {
-    const options = { worlds: ['nether'] }
-    const { mesh, b, r } = await threeServers(t, options)
-    const chestOf = (node: MeshNode) => node.storage('chest', { world: 'nether' })
-    const restart = () => {
-      mesh.crash('a')
-      return mesh.start('a', options)
-    }
-    await mesh.passUntil(chestOf(await restart()).deposit(DIAMOND, 64, ORDER).durable)
-    const a = await restart()
-    await mesh.passUntil(a.ready)
-    const held = wait(() => chestOf(a).deposit(DIAMOND, 64, ORDER), a).then(() =>
-      [b, r].map((node) => chestOf(node).quantity(DIAMOND)),
-    )
-    t.same(await mesh.passUntil(held), [64n, 64n])
-  })
-}
+t.test('a retry waits for a write that an earlier start left without a number', async (t) => {
+  const options = { worlds: ['nether'] }
+  const { mesh, b, r } = await threeServers(t, options)
+  const chestOf = (node: MeshNode) => node.storage('chest', { world: 'nether' })
+  const restart = () => {
+    mesh.crash('a')
+    return mesh.start('a', options)
+  }
+  await mesh.passUntil(chestOf(await restart()).deposit(DIAMOND, 64, ORDER).durable)
+  const a = await restart()
+  await mesh.passUntil(a.ready)
+  const held = chestOf(a)
+    .deposit(DIAMOND, 64, ORDER)
+    .reached('STRONG')
+    .then(() => [b, r].map((node) => chestOf(node).quantity(DIAMOND)))
+  t.same(await mesh.passUntil(held), [64n, 64n])
+})

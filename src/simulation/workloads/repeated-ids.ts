@@ -100,10 +100,7 @@ export class Mall {
     this.closed.clear()
     comeAbout(run, 'U3', 'ids that agree with the saves', SETTLED_WITHIN_MS, () => {
       const staying = buyers.filter((buyer) => !(last.has(logins.get(buyer)!) && logins.get(buyer)!.hasLeft))
-      for (const buyer of staying) {
-        if (!logins.get(buyer)?.isActive) last.add(this.logIn(buyer))
-        logins.get(buyer)!.leave()
-      }
+      for (const buyer of staying) if (!logins.get(buyer)?.isActive) last.add(this.logIn(buyer))
       if (staying.length > 0) return `${staying[0]!.name} cannot log in and out`
       run.checked('U3')
       const nodes = run.cluster.servers.flatMap(({ node }) => node ?? [])
@@ -130,10 +127,7 @@ export class Mall {
     const { random, run } = this
     const login = this.logins.get(buyer)
     const isDue = run.nowUs >= leavesAtUs || !login?.isActive
-    if (run.over || run.nowUs > this.untilUs) {
-      login?.leave()
-      return
-    }
+    if (run.over || run.nowUs > this.untilUs) return
     let nextUs = leavesAtUs
     if (isDue && !login?.isOpening) {
       // Without a logout, the next server has to fence the session.
@@ -148,7 +142,7 @@ export class Mall {
     const { closed, popular, random, run } = this
     const open = run.cluster.servers.filter((each) => !closed.has(each))
     const server = popular && random.chance(0.5) ? popular : random.pick(open)
-    const login = new Shopping(run, buyer, server, random.fork(this.count++))
+    const login = new Shopping(run, buyer, server, random.fork(this.count++), this.untilUs)
     this.logins.set(buyer, login)
     return login
   }

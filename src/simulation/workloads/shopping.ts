@@ -25,6 +25,8 @@ export class Shopping {
     private readonly buyer: Buyer,
     readonly server: Server<MeshNode>,
     private readonly random: SeededRandom,
+    /** The buyer logs out at this time at the latest, even from a session that no later login has fenced. */
+    private readonly untilUs: number,
   ) {
     this.generation = server.generation
     this.isOver = server.node === undefined
@@ -72,7 +74,7 @@ export class Shopping {
     this.isOpen = true
     const isHost = buyer.world === undefined || node.worlds.list().includes(buyer.world)
     try {
-      while (!this.isLeaving && !session.signal.aborted) {
+      while (!this.isLeaving && this.run.nowUs < this.untilUs && !session.signal.aborted) {
         if (random.chance(SAVE_SHARE)) await session.save()
         else if (isHost) this.order(node, session)
         await pauseOf(node, random.uniform() * MOST_PAUSE_MS)
