@@ -8,10 +8,17 @@ import { FreedIds } from '../../items/saves/freed-ids.js'
 import { IdempotencyStore } from '../../items/storage/idempotency-store.js'
 import { PartitionImport } from '../../node/imports.js'
 import { operationToValue } from '../../state/operations/operation-cell.js'
+import type { RunOptions } from '../run/options.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 10, workload: 'retries', invariant: 'W19' }
 const ofSaves = { withinSeeds: 30, workload: 'repeated-ids', invariant: 'U3' }
+/** Only the writes of a world can be cut off from a server that a handover still reaches. */
+const ofWorlds = {
+  ...ofSaves,
+  withinSeeds: 100,
+  replaceOptions: ({ places }: RunOptions) => ({ places: places.filter(({ world }) => world !== undefined) }),
+}
 const ofRequests = { withinSeeds: 30, workload: 'requests', invariant: 'W21' }
 
 export const retryMutants: readonly Mutant[] = [
@@ -64,14 +71,14 @@ export const retryMutants: readonly Mutant[] = [
     },
   },
   {
-    ...ofSaves,
+    ...ofWorlds,
     name: 'a-player-overtakes-the-undo',
     apply(run) {
       run.override(FreedIds.prototype, 'lagging', () => () => undefined)
     },
   },
   {
-    ...ofSaves,
+    ...ofWorlds,
     name: 'a-save-is-clean-before-its-undo-has-spread',
     apply(run) {
       run.override(FreedIds.prototype, 'areKnownEverywhere', () => () => true)

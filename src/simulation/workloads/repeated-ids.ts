@@ -141,7 +141,8 @@ export class Mall {
   private logIn(buyer: Buyer): Shopping {
     const { closed, popular, random, run } = this
     const open = run.cluster.servers.filter((each) => !closed.has(each))
-    const server = popular && random.chance(0.5) ? popular : random.pick(open)
+    const server =
+      popular && random.chance(0.5) ? popular : random.pick(open.length > 0 ? open : run.cluster.servers)
     const login = new Shopping(run, buyer, server, random.fork(this.count++), this.untilUs)
     this.logins.set(buyer, login)
     return login

@@ -52,6 +52,8 @@ const itemOf = (order: string) => `sim:${order}`
 class DuplicateHunt extends Hunt {
   readonly mall = new Mall(this.run)
   readonly orders: string[] = []
+  /** The replica that each victim had when it died. */
+  private readonly doomed = new Map<Server<MeshNode>, string>()
 
   protected play(draw: SeededRandom): void {
     const [victim, ...others] = draw.shuffle(this.run.cluster.servers) as [
@@ -63,7 +65,7 @@ class DuplicateHunt extends Hunt {
       ? this.run.cluster.servers.find((each) => each !== victim)!
       : draw.pick(others)
     const operator = draw.pick(others.filter((each) => each !== first))
-    this.mall.closed.clear()
+    this.reopen()
     // A buyer who loses power here leaves undone ids for the fold.
     this.after(draw.integer(1_000, 3_000), () => {
       this.fell(victim)
@@ -73,6 +75,14 @@ class DuplicateHunt extends Hunt {
         this.whenDispensable(victim, () => this.duplicate(first, victim, operator)),
       )
     })
+  }
+
+  /** A retired server that has yet to learn of it would admit buyers, and lose their writes. */
+  private reopen(): void {
+    const { closed } = this.mall
+    for (const server of closed) {
+      if (server.node && server.node.status().replica !== this.doomed.get(server)) closed.delete(server)
+    }
   }
 
   /** A retirement loses what only its server holds, which would hide the faults that this workload looks for. */
@@ -96,6 +106,7 @@ class DuplicateHunt extends Hunt {
           victim,
           (node) => deposit(node).reached('QUORUM', { timeoutMs: STEP_TIMEOUT_MS }),
           () => {
+            if (victim.node) this.doomed.set(victim, victim.node.status().replica)
             this.fell(victim)
             this.heal()
             this.retire(victim, operator, RETIRE_TRIES)
