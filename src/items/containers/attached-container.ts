@@ -10,7 +10,7 @@ import type { ContainerPlace } from '../../structure/registry/container-transfer
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Storage } from '../storage/storage.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
-import { type Container, GuardedContainer } from './container.js'
+import type { GuardedContainer } from './container.js'
 import type { ContainerRounds, Visit } from './container-rounds.js'
 import { ContainerRun } from './container-run.js'
 
@@ -79,14 +79,14 @@ export class AttachedContainer implements Disposable {
   /** @internal */
   constructor(
     host: AttachmentHost,
-    container: Container,
+    container: GuardedContainer,
     place: ContainerPlace,
     options: OperationOptions & { readonly by: string },
     onDetached: () => void,
   ) {
     this.by = options.by
     this.#host = host
-    this.#container = new GuardedContainer(container, host.prepare)
+    this.#container = container
     this.#place = place
     this.#options = options
     this.#onDetached = [onDetached]

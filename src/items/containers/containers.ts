@@ -12,7 +12,7 @@ import type { ContainerPlace } from '../../structure/registry/container-transfer
 import type { SaveSession } from '../saves/save-session.js'
 import { checkOperationOptions } from '../withdrawals/withdraw-options.js'
 import { AttachedContainer, type AttachmentHost } from './attached-container.js'
-import { type Container, checkContainer } from './container.js'
+import { type Container, checkContainer, GuardedContainer } from './container.js'
 import { ContainerRounds } from './container-rounds.js'
 
 /** The most containers that can be attached to one node. */
@@ -60,7 +60,7 @@ export class Containers {
    */
   attach(container: Container, given: SessionAttachOptions | AttachOptions): AttachedContainer {
     checkContainer('containers.attach', container)
-    const options = withScope(container, given)
+    const { guarded, options } = this.#resolve(container, given)
     const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }
     const { x, y, z } = place.position
     const { by = `container:${x},${y},${z}`, scope, signal } = options
@@ -79,7 +79,7 @@ export class Containers {
         `${MAX_ATTACHED_CONTAINERS} containers are attached; detach those of unloaded chunks`,
       )
 
-    const attached = new AttachedContainer(this.#host, container, place, operation, () =>
+    const attached = new AttachedContainer(this.#host, guarded, place, operation, () =>
       this.#attached.delete(key),
     )
     this.#attached.set(key, attached)
@@ -92,21 +92,25 @@ export class Containers {
     this.#isStopped = true
     for (const attached of [...this.#attached.values()]) attached.detach()
   }
-}
 
-/** Replaces a session by the scope, the name and the signal that it stands for. @throws InvalidArgumentError */
-function withScope(container: Container, given: SessionAttachOptions | AttachOptions): AttachOptions {
-  const place = { world: true, position: true } as const
-  if (typeof given !== 'object' || given === null || !('session' in given)) {
-    requireKnownOptions('containers.attach', given, { ...place, scope: true, by: true, signal: true })
-    return given
+  /** Replaces a session by the scope, the name and the signal that it stands for. @throws InvalidArgumentError */
+  #resolve(
+    container: Container,
+    given: SessionAttachOptions | AttachOptions,
+  ): { guarded: GuardedContainer; options: AttachOptions } {
+    const place = { world: true, position: true } as const
+    if (typeof given !== 'object' || given === null || !('session' in given)) {
+      requireKnownOptions('containers.attach', given, { ...place, scope: true, by: true, signal: true })
+      return { guarded: new GuardedContainer(container, this.#host.prepare), options: given }
+    }
+    requireKnownOptions('containers.attach', given, { ...place, session: true })
+    const { position, session, world } = given
+    if (typeof session?.guard !== 'function')
+      throw new InvalidArgumentError(
+        'containers.attach: session must be what `await node.saves.open()` returns',
+      )
+    session.signal.throwIfAborted()
+    const { by, guarded } = session.guard(container)
+    return { guarded, options: { world, position, scope: session.scope, by, signal: session.signal } }
   }
-  requireKnownOptions('containers.attach', given, { ...place, session: true })
-  const { position, session, world } = given
-  if (typeof session?.nameOf !== 'function')
-    throw new InvalidArgumentError(
-      'containers.attach: session must be what `await node.saves.open()` returns',
-    )
-  session.signal.throwIfAborted()
-  return { world, position, scope: session.scope, by: session.nameOf(container), signal: session.signal }
 }

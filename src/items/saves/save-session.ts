@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
-import type { Container } from '../containers/container.js'
+import type { Container, GuardedContainer } from '../containers/container.js'
 import type { SaveDebt } from './save-envelope.js'
 import type { SaveParts } from './save-parts.js'
 import type { SessionDriver } from './session-driver.js'
@@ -43,9 +43,11 @@ export class SaveSession implements AsyncDisposable {
     return this.#driver.inventory?.debts() ?? []
   }
 
-  /** @internal The name under which the moves of one of this session's containers are booked. */
-  nameOf(container: Container): string {
-    return this.#inventory('containers.attach').nameOf(container)
+  /** @internal One of this session's containers as the session calls it, and the name under which its moves are booked. */
+  guard(container: Container): { by: string; guarded: GuardedContainer } {
+    const inventory = this.#inventory('containers.attach')
+    const by = inventory.nameOf(container)
+    return { by, guarded: inventory.require(by) }
   }
 
   #inventory(call: string): SessionInventory {

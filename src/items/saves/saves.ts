@@ -28,7 +28,7 @@ const MAX_NAMED = 10
 export interface UnreconciledSave {
   /** Its player or world. */
   readonly scope: CheckpointScope
-  /** Whether it has a session on this server now. Closing that session takes it off the list. */
+  /** Whether it has a session on this server now. A clean close takes it off the list. */
   readonly isOpen: boolean
 }
 
