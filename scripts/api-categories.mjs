@@ -7,7 +7,7 @@ const CORE = new Set([
   'MeshNode',
   'MeshNodeOptions',
   'Saves',
-  'InventorySaveOptions',
+  'SessionOptions',
   'saveFile',
   'SaveSession',
   'SessionStorage',

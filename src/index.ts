@@ -280,7 +280,6 @@ export type {
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
 export type { SaveDebt, SaveEnvelope } from './items/saves/save-envelope.js'
 export type {
-  InventorySaveOptions,
   NewSave,
   SaveApplyContext,
   SaveCallContext,
@@ -288,7 +287,7 @@ export type {
   SaveOptions,
   SaveStore,
   SaveWriteContext,
-  SessionSettings,
+  SessionOptions,
   StoredSave,
 } from './items/saves/save-options.js'
 export type { SaveSession } from './items/saves/save-session.js'

@@ -83,11 +83,11 @@ const { bag, session } = await logIn(id).catch((error) => {
 
 const vault = session.storage(`vault:${id}`)
 const stored = vault.insert('emerald', 64) // What the player has and what fits, within the tick.
-const taken = await vault.take('emerald', 4) // What there is and what fits, from any server.
+const taken = await vault.take('emerald', 4) // What there is and what fits.
 log('stored', stored.amount, 'taken', taken.amount)
 
-// Once, on any server. The call fails with CONFLICT if the storage is defined already.
-await node.storages.create({ id: 'guild', capacity: { items: 10, kinds: 54 } })
+// Repeating the same definition is harmless, so every server may do this at its start.
+await node.storages.create({ id: 'guild', capacity: { items: 3_456, kinds: 54 } })
 
 const chest = session.storage('guild')
 const onClickInInventory = (item: string) => chest.insert(item, 64).amount
@@ -103,12 +103,14 @@ log('out', await onClickInChest('emerald'))
 node.storage('shop').deposit('diamond', 1)
 
 const shop = session.storage('shop')
+const buy = () =>
+  shop.trade([
+    { item: 'emerald', insert: 5, storage: 'till' },
+    { item: 'diamond', take: 1 },
+  ])
 for (const _click of [1, 2]) {
   try {
-    await shop.trade([
-      { item: 'emerald', insert: 5, storage: 'till' },
-      { item: 'diamond', take: 1 },
-    ])
+    await buy()
     log('bought', bag.items)
   } catch (error) {
     if (!(error instanceof TradeRefusedError)) throw error
@@ -117,7 +119,8 @@ for (const _click of [1, 2]) {
 }
 
 async function loadChunk(world: string, name: string, hoppers: readonly Position[]) {
-  const bags = new Map(hoppers.map(({ x, y, z }) => [`hopper:${x},${y},${z}`, new Bag()]))
+  const nameOf = ({ x, y, z }: Position) => `hopper:${x},${y},${z}`
+  const bags = new Map(hoppers.map((position) => [nameOf(position), new Bag()]))
   const session = await node.saves.open<Record<string, Items>>(
     { world: `${world}/${name}` },
     {
@@ -131,11 +134,10 @@ async function loadChunk(world: string, name: string, hoppers: readonly Position
       },
     },
   )
-  for (const position of hoppers) {
-    const { x, y, z } = position
-    node.containers.attach(bags.get(`hopper:${x},${y},${z}`)!, { world, position, session })
-  }
-  return { bags, unload: () => session.close() }
+  const attached = hoppers.map((position) =>
+    node.containers.attach(bags.get(nameOf(position))!, { world, position, session }),
+  )
+  return { bags, attached, unload: () => session.close() }
 }
 
 // When a player builds it. An `output` would fill the hopper from the storage instead.
@@ -157,7 +159,7 @@ async function changeId(formerId: string, id: string) {
 
   const player = await logIn(id)
   const parcel = player.session.storage(`parcel:${id}`)
-  for (const { text } of (await parcel.list()).entries) await parcel.take(text, Infinity)
+  for (const { item } of [...node.storage(parcel.id).items()]) await parcel.take(item, Infinity)
   return player
 }
 

@@ -15,7 +15,8 @@ const MAX_OPEN_FILES = 32
 
 /**
  * Keeps a save in a JSON file; spread the result into the options of `Saves.open()`. A write replaces the file
- * atomically, is on disk before it resolves, and creates missing directories. A player who changes servers needs a path
+ * atomically, is on disk before it resolves, and creates missing directories. A file that holds the game's own JSON
+ * object, without a mark, loads as its state. A player who changes servers needs a path
  * that all of them share.
  * @throws InvalidArgumentError
  */
@@ -58,11 +59,14 @@ function parseSave(bytes: Uint8Array, file: string): object {
   } catch (cause) {
     throw new SaveDamagedError(file, `it is not JSON (${(cause as Error).message})`, { cause })
   }
-  if (typeof save === 'object' && save !== null && 'state' in save && 'mark' in save) return save
-  throw new SaveDamagedError(
-    file,
-    'it must have the form { "state": …, "mark": … }, with the mark null in a save that never had one',
-  )
+  if (typeof save === 'object' && save !== null) {
+    const keys = Object.keys(save)
+    if ('state' in save && 'mark' in save) return save
+    // A file with neither half of a session's save is one that the game wrote before it used sessions.
+    const isHalf = keys.join() === 'state' || parseSaveMark((save as { mark?: unknown }).mark) !== undefined
+    if (!isHalf) return { state: save, mark: null }
+  }
+  throw new SaveDamagedError(file, 'it must have the form { "state": …, "mark": … }')
 }
 
 let openFiles = 0

@@ -96,9 +96,9 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
-    /^in 10n$/m,
-    /^draw minecraft:emerald 10n$/m,
-    /^out 10n$/m,
+    /^in 40n$/m,
+    /^draw minecraft:emerald 40n$/m,
+    /^out 40n$/m,
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,

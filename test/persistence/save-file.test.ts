@@ -23,11 +23,13 @@ t.test('a file that an editor has saved loads, and a damaged one is never a firs
     writeFileSync(path, text, encoding)
     t.same(await read(), SAVE, encoding)
   }
+  writeFileSync(path, '{"diamonds":3}')
+  t.same(await read(), { state: { diamonds: 3 }, mark: null }, 'a save from before sessions')
   for (const damaged of [
     '',
     '{"state":',
     'null',
-    '{"diamonds":3}',
+    '{"state":3}',
     Buffer.from(JSON.stringify(SAVE), 'latin1'),
   ]) {
     writeFileSync(path, damaged)

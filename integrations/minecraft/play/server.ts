@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { type InventorySaveOptions, MeshNode, type SaveEnvelope, type SaveSession } from 'silo-mesh'
+import { MeshNode, type SaveEnvelope, type SaveSession, type SessionOptions } from 'silo-mesh'
 import { Vec3 } from 'vec3'
 import type { SavedInventory } from '../plugin/inventory.js'
 import { installSharedChest } from '../plugin/plugin.js'
@@ -138,7 +138,7 @@ function inGame(text: string, count: number): GameStack {
 /** For `--no-checkpoints`: the same files at the same moments, but their marks are ignored, so nothing is undone after a crash. */
 function openWithoutCheckpoints<State>(
   scope: SaveSession['scope'],
-  options: InventorySaveOptions<State>,
+  options: SessionOptions<State>,
 ): Promise<SaveSession> {
   return node.saves.open(scope, {
     ...options,

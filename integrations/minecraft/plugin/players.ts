@@ -39,6 +39,7 @@ export async function logIn(
     const window = new ChestWindow(player, inventory, chest, stacks)
     session.signal.addEventListener('abort', () => {
       window.close()
+      player._client.removeAllListeners('window_click')
       if (!disconnected.aborted)
         sendAway(player, 'Your inventory was opened on another server, or this one is stopping.')
     })

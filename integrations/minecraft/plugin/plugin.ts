@@ -3,7 +3,7 @@
  * it through container transfers, and inventories are saved so that no crash or change of server doubles an item.
  * docs/guide/minecraft.md walks through it.
  */
-import type { InventorySaveOptions, MeshNode, SaveSession } from 'silo-mesh'
+import type { MeshNode, Saves } from 'silo-mesh'
 import type { ChestWindow } from './chest-window.js'
 import type { LooseItems } from './inventory.js'
 import { loadMachines, type Machine } from './machines.js'
@@ -16,9 +16,7 @@ const AUTOSAVE_MS = 5_000
 export interface PluginOptions {
   readonly node: MeshNode
   /** Normally `node.saves`. */
-  readonly saves: {
-    open<State>(scope: SaveSession['scope'], options: InventorySaveOptions<State>): Promise<SaveSession>
-  }
+  readonly saves: Pick<Saves, 'open'>
   /** The id of the shared storage. */
   readonly storage: string
   /** The id of this server's world. */

@@ -44,7 +44,8 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     leave: async () => {
       const { serverId } = node.identity
       await node.stop({ depart: true })
-      return { server_id: serverId, left: true }
+      const { length } = node.saves.unreconciled()
+      return { server_id: serverId, left: true, ...(length > 0 && { unreconciled_saves: length }) }
     },
     members_take_over: async () => {
       const { serverId, writtenElsewhere } = node.status()

@@ -252,7 +252,12 @@ export const reportRoutes = {
     'POST /v1/leave',
     'Take this server out of the mesh for good',
     {},
-    v.object({ server_id: v.string(), left: v.boolean() }),
+    v.object({
+      server_id: v.string(),
+      left: v.boolean(),
+      /** How many saves only this server could have reconciled, if any. */
+      unreconciled_saves: v.optional(v.number()),
+    }),
   ),
   members_take_over: call(
     'POST /v1/members/take-over',

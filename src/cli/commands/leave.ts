@@ -62,6 +62,10 @@ async function warnOfSaves(context: CommandContext, options: LeaveOptions): Prom
 async function leave(context: CommandContext, options: LeaveOptions): Promise<void> {
   await warnOfSaves(context, options)
   const done = await ask(context, options, 'leave', {}, LEAVE_MS)
+  if (done.unreconciled_saves !== undefined)
+    context.stderr.write(
+      `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which have to be accepted as they are\n`,
+    )
   if (options.json) printJson(context.stdout, done)
   else context.stdout.write(`${done.server_id} has left the mesh\n`)
 }

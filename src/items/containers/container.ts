@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { isThenable } from '../../base/util/host-callback.js'
 
 /** Items of one kind in a container, such as the content of one slot. */
 export interface ContainerStack {
@@ -18,7 +19,7 @@ export interface Container {
   contents(): Iterable<ContainerStack>
   /** Removes up to `most` of an item, and returns how many it removed. */
   extract(item: PreparedItem, most: number): number
-  /** Adds up to `most` of an item, and returns how many fitted. */
+  /** Adds up to `most` of an item, and returns how many fitted. It must not drop the rest into the world. */
   insert(item: PreparedItem, most: number): number
   /** Says how many of an item would fit, so that the node borrows no rights for the rest. `insert` has the last word. */
   spaceFor?(item: PreparedItem): number
@@ -37,6 +38,8 @@ export type Kinds = Map<string, { item: PreparedItem; amount: number }>
 
 /** The additional care that a save session takes with its inventory. */
 export interface ContainerAudit {
+  /** Runs an exchange, during which the container and the storage disagree. It may refuse by throwing. */
+  during(exchange: () => Moved): Moved
   /** Items that a reversal could not give back (above 0) or take back (below 0). */
   stranded(item: PreparedItem, amount: number): void
 }
@@ -92,15 +95,17 @@ export class GuardedContainer {
     held: number,
     write: (amount: number) => unknown,
   ): Moved {
-    const moved = this.move(method, item, most, held)
-    const { amount } = moved
-    try {
-      if (amount > 0) write(amount)
-    } catch (refusal) {
-      this.reverse(method, item, amount, held)
-      throw refusal
+    const exchange = () => {
+      const moved = this.move(method, item, most, held)
+      try {
+        if (moved.amount > 0) write(moved.amount)
+      } catch (refusal) {
+        this.reverse(method, item, moved.amount, held)
+        throw refusal
+      }
+      return moved
     }
-    return moved
+    return this.audit ? this.audit.during(exchange) : exchange()
   }
 
   /** Reverses a move of `amount`, before which the container had `held`. */
@@ -118,12 +123,17 @@ export class GuardedContainer {
    */
   move(method: 'extract' | 'insert', item: PreparedItem, most: number, held: number): Moved {
     try {
+      const totalBefore = this.audit && method === 'insert' ? totalOf(this.kinds().kinds) : undefined
       const amount = this.container[method](item, most)
-      if (!(Number.isInteger(amount) && amount >= 0 && amount <= most))
-        throw new TypeError(
+      if (!(Number.isInteger(amount) && amount >= 0 && amount <= most)) {
+        const error = new TypeError(
           `${method}() must synchronously return a whole number from 0 to ${most}, not ${String(amount)}`,
         )
-      if (this.audit) this.verify(method, item, amount, held)
+        // A promise will probably move the items after any count. Booking none would let each retry move them again.
+        if (this.audit && isThenable(amount)) return { amount: most, error }
+        throw error
+      }
+      if (this.audit) this.verify(method, item, amount, held, totalBefore)
       return { amount }
     } catch (error) {
       const gain = this.count(item, held) - held
@@ -131,14 +141,17 @@ export class GuardedContainer {
     }
   }
 
-  /**
-   * An insertion may show fewer items than it reported, because a game may convert them or drop them at the player's
-   * feet. Any other difference would double or lose items.
-   */
-  private verify(method: 'extract' | 'insert', item: PreparedItem, amount: number, held: number): void {
+  /** A game may store an item under another key, as when it adds default data. The total then vouches for the insertion. */
+  private verify(
+    method: 'extract' | 'insert',
+    item: PreparedItem,
+    amount: number,
+    held: number,
+    totalBefore: number | undefined,
+  ): void {
     const expected = method === 'insert' ? held + amount : held - amount
     const counted = this.count(item, expected)
-    if (counted === expected || (method === 'insert' && counted < expected)) return
+    if (counted === expected || totalOf(this.kinds().kinds) - amount === totalBefore) return
     throw new TypeError(
       `${method}() returned ${amount}, but contents() went from ${held} to ${counted} of ${item.key}. ` +
         'Return how many items moved, and identify them by item.text, which includes the namespace',
@@ -153,4 +166,8 @@ export class GuardedContainer {
       return otherwise
     }
   }
+}
+
+function totalOf(kinds: Kinds): number {
+  return [...kinds.values()].reduce((sum, { amount }) => sum + amount, 0)
 }

@@ -5,12 +5,15 @@ import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-opt
 
 /** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
 export class GameCallbacks {
+  /** Whether `apply` or `correct` is running, perhaps beyond its time limit, and so can still change the live state. */
+  isApplying = false
+
   constructor(
     private readonly scheduler: Scheduler,
     private readonly scope: string,
     private readonly options: CheckedSaveOptions,
     /** Fires when the node has stopped. */
-    private readonly stopped: AbortSignal,
+    readonly stopped: AbortSignal,
   ) {}
 
   /**
@@ -34,7 +37,15 @@ export class GameCallbacks {
 
   /** @throws SaveCallbackError when the time is up, and what the callback throws */
   call(name: 'apply' | 'correct', callback: (context: SaveCallContext) => unknown): Promise<unknown> {
-    return this.limited(callback, () => this.tooSlow(name))
+    const applying = async (context: SaveCallContext) => {
+      this.isApplying = true
+      try {
+        await callback(context)
+      } finally {
+        this.isApplying = false
+      }
+    }
+    return this.limited(applying, () => this.tooSlow(name))
   }
 
   /** Settles as the callback does, unless the time is up or the signal fires first. The callback may then still run. */

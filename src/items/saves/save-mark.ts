@@ -46,7 +46,9 @@ export function parseSaveMark(text: unknown): SaveMark | undefined {
  */
 export function markOfStored(stored: unknown, scope: string): SaveMark | undefined {
   if (stored === undefined) return undefined
-  if (typeof stored !== 'object' || stored === null || (stored as { state?: unknown }).state === undefined)
+  if (stored === null)
+    throw new SaveDamagedError(scope, 'read() must return undefined rather than null if there is no save')
+  if (typeof stored !== 'object' || (stored as { state?: unknown }).state === undefined)
     throw new SaveDamagedError(scope, 'read() must return { state, mark }, or undefined if there is no save')
   const { mark: text } = stored as { mark?: unknown }
   if (text === null) return undefined

@@ -2,7 +2,6 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { type Container, checkContainer } from '../containers/container.js'
-import type { SaveEnvelope } from './save-envelope.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
@@ -23,14 +22,17 @@ export interface NewSave<State> extends StoredSave<State> {
 
 /** What every callback that may be asynchronous is told. */
 export interface SaveCallContext {
-  /** Fires when the session has stopped waiting for this call. Pass it to the database's driver. */
+  /**
+   * Fires when the session has stopped waiting for this call. For a `write` that does not compare and swap it fires only
+   * when the node has stopped, because the session has to learn when such a write is really over.
+   */
   readonly signal: AbortSignal
 }
 
-/** What `apply` is told in a session with an inventory. */
+/** What `apply` is told. */
 export interface SaveApplyContext extends SaveCallContext {
   /**
-   * Gives items to the inventory once `apply` has returned, or takes them away if the amount is negative. Whatever is not
+   * Gives items to the session's inventory once `apply` has returned, or takes them away if the amount is negative. Whatever is not
    * possible yet becomes a debt. It suits a starter kit. With several containers, `by` names one of them.
    */
   readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
@@ -70,19 +72,42 @@ export interface SaveStore<State> {
    */
   read(context: SaveCallContext): StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
   /**
-   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. It must not reject
-   * while the write can still take effect, so only a store that compares and swaps may give up at the signal.
+   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. Unless the store
+   * compares and swaps, it must not reject while the write can still take effect. In a session with an inventory, treat
+   * `state` as opaque JSON: it is a `SaveEnvelope` around the game's state.
    */
   write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
   /**
    * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
-   * past a write that never answers, by repeating it.
+   * past a write that fails or never answers, by repeating it.
    */
   readonly comparesAndSwaps?: boolean | undefined
 }
 
-/** The timing of a save session, and how it is opened. */
-export interface SessionSettings {
+/** The game's side of a save session, and the options of `Saves.open()`. */
+export interface SessionOptions<State> extends SaveStore<State> {
+  /**
+   * The items that the save contains. With it the session moves both sides, and makes its own corrections. A save with
+   * several containers, such as a chunk, gives a map of them by name; the game may add and remove entries at any time, and
+   * a container that it removes moves nothing more.
+   */
+  readonly inventory?: Container | ReadonlyMap<string, Container> | undefined
+  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
+  readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
+  /**
+   * Returns the live state, synchronously. With an inventory it must include the items, and be data that JSON can hold; the
+   * session copies it at once, for the last time before `SaveSession.signal` fires. Without an inventory, or while a
+   * `SaveSession.run()` is in flight, it has to work until `SaveSession.close()` has settled. Without one it returns a copy.
+   */
+  readonly snapshot: () => State
+  /**
+   * Applies corrections to the live state, additions first. It is required without an inventory, and with one it leaves
+   * corrections and compensations to the game. It is called after `apply`, and only if there are any. They become part of
+   * the save that `open` writes, so they count once even if a crash makes the call happen again.
+   */
+  readonly correct?:
+    | ((corrections: readonly SaveCorrection[], context: SaveCallContext) => unknown)
+    | undefined
   /**
    * Saves at this interval, in milliseconds, until the session ends. A session with an inventory skips the write while
    * nothing has changed. By default only `save()` and `close()` save.
@@ -107,53 +132,21 @@ export interface SessionSettings {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The options of `Saves.open()` for a session that moves the items of an inventory itself. */
-export interface InventorySaveOptions<State> extends SaveStore<SaveEnvelope<State>>, SessionSettings {
-  /**
-   * The items that the save contains. A save with several containers, such as a chunk, gives a map of them by name; the
-   * game may add and remove entries at any time.
-   */
-  readonly inventory: Container | ReadonlyMap<string, Container>
-  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
-  readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
-  /**
-   * Returns the live state synchronously, including the inventory, as data that JSON can hold. The session copies it at
-   * once. It has to work until `SaveSession.close()` has settled.
-   */
-  readonly snapshot: () => State
-  /** Leaves corrections and compensations to the game, as in a session without an inventory. */
-  readonly correct?:
-    | ((corrections: readonly SaveCorrection[], context: SaveCallContext) => unknown)
-    | undefined
-}
-
-/** The options of `Saves.open()` for a game that passes the session's scope to each operation and moves items itself. */
-export interface SaveOptions<State> extends SessionSettings {
+/** The options of a session without an inventory, whose callbacks need no context. See `SessionOptions`. */
+export interface SaveOptions<State>
+  extends Pick<SessionOptions<State>, 'snapshot' | 'accept' | 'timeoutMs' | 'signal'> {
   /** As `SaveStore.read`. */
-  readonly read: (
-    context?: SaveCallContext,
-  ) => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
+  readonly read: () => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
   /** As `SaveStore.write`. */
-  readonly write: (save: NewSave<State>, context: SaveWriteContext & Partial<SaveCallContext>) => unknown
-  /** As `SaveStore.comparesAndSwaps`. */
-  readonly comparesAndSwaps?: boolean | undefined
-  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
-  readonly apply: (state: State | undefined, context?: SaveCallContext) => unknown
-  /**
-   * Applies corrections to the live state, additions first. It is called after `apply`, and only if there are any. They
-   * become part of the save that `open` writes, so they count once even if a crash makes the call happen again.
-   */
-  readonly correct: (corrections: readonly SaveCorrection[], context?: SaveCallContext) => unknown
-  /** Returns a copy of the live state, synchronously. It has to work until `SaveSession.close()` has settled. */
-  readonly snapshot: () => State
+  readonly write: (save: NewSave<State>, context: SaveWriteContext) => unknown
+  /** As `SessionOptions.apply`. */
+  readonly apply: (state: State | undefined) => unknown
+  /** As `SessionOptions.correct`. */
+  readonly correct: (corrections: readonly SaveCorrection[]) => unknown
 }
 
-/** The options of either kind of session, with their defaults. */
-export interface CheckedSaveOptions
-  extends SaveStore<unknown>,
-    SessionSettings,
-    Pick<InventorySaveOptions<unknown>, 'apply' | 'snapshot' | 'correct'> {
-  readonly inventory?: InventorySaveOptions<unknown>['inventory'] | undefined
+/** The options with their defaults. */
+export interface CheckedSaveOptions extends SessionOptions<unknown> {
   readonly timeoutMs: number
   readonly callbackTimeoutMs: number
 }
@@ -174,7 +167,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
 }
 
 /** @throws InvalidArgumentError */
-export function checkSaveOptions(given: object): CheckedSaveOptions {
+export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSaveOptions {
   const options = given as CheckedSaveOptions
   requireKnownOptions('saves.open', options, NAMES)
   const { accept, autosaveMs, comparesAndSwaps, correct, inventory, timeoutMs = DEFAULT_TIMEOUT_MS } = options
@@ -195,6 +188,8 @@ export function checkSaveOptions(given: object): CheckedSaveOptions {
       refuse(`${name} must be a number of milliseconds above 0`)
   if (comparesAndSwaps !== undefined && typeof comparesAndSwaps !== 'boolean')
     refuse('comparesAndSwaps must be true or false')
+  if (options.signal && typeof options.signal.addEventListener !== 'function')
+    refuse('signal must be an AbortSignal, such as controller.signal')
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
   return { ...options, timeoutMs, callbackTimeoutMs }

@@ -13,6 +13,7 @@ export interface SaveParts extends CheckpointParts {
   readonly alert: (fields: object, message: string) => void
   /** @throws InvalidArgumentError, WorldNotHostedError */
   readonly storage: (id: string, world: string | undefined) => Storage
+  readonly hasDisk: boolean
   /** True with durability 'sync'. */
   readonly awaitsDisk: boolean
   /** @throws InvalidArgumentError, DefinitionMissingError */

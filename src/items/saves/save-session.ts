@@ -47,7 +47,7 @@ export class SaveSession implements AsyncDisposable {
   guard(container: Container): { by: string; guarded: GuardedContainer } {
     const inventory = this.#inventory('containers.attach')
     const by = inventory.nameOf(container)
-    return { by, guarded: inventory.require(by) }
+    return { by, guarded: inventory.attached(by) }
   }
 
   #inventory(call: string): SessionInventory {
@@ -77,7 +77,8 @@ export class SaveSession implements AsyncDisposable {
 
   /**
    * Waits for operations in flight, fences the scope and writes a last save, which any server can open without asking
-   * this one. The session ends even if that write fails; the next `open` then goes back to the stored save. Idempotent.
+   * this one. With an inventory, and no `run` in flight, the snapshot is taken before this call returns and before `signal`
+   * fires, so the game may then discard the state. The session ends even if the write fails; the next `open` then goes back to the stored save. Idempotent.
    * @throws as `save`. After a SaveWriteStalledError the session still writes the last save once the store answers.
    */
   close(): Promise<void> {

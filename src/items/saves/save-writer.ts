@@ -25,6 +25,11 @@ interface Attempt {
   readonly save: CapturedSave
   /** Whether it has run out of time and can still take effect. */
   isStalled: boolean
+  /**
+   * Until when a store that compares and swaps gets this write again after rejecting it. A statement whose connection was
+   * lost may still commit, but a store that refuses a save for good must not hold its scope for ever.
+   */
+  readonly repeatsUntilMs: number
 }
 
 /**
@@ -41,6 +46,7 @@ export class SaveWriter {
   /** The latest mark of this session that is known to be stored. */
   saved: SaveMark | undefined
   private attempt: Attempt | undefined
+  private hasAlerted = false
 
   constructor(
     private readonly parts: SaveParts,
@@ -51,6 +57,13 @@ export class SaveWriter {
 
   get isStalled(): boolean {
     return this.attempt?.isStalled === true
+  }
+
+  /** Whether the previous write may still replace the stored save. */
+  get mayLand(): boolean {
+    return (
+      this.attempt !== undefined && (this.attempt.isStalled || this.nowMs() < this.attempt.repeatsUntilMs)
+    )
   }
 
   /** Whether the outcome of the previous write is unknown. */
@@ -65,7 +78,7 @@ export class SaveWriter {
   async resolveDoubt(): Promise<void> {
     const { attempt } = this
     if (!attempt) return
-    if (!attempt.isStalled) await this.checkStored()
+    if (!this.mayLand) await this.checkStored()
     else if (this.options.comparesAndSwaps) await this.send(attempt.save)
     else throw this.stalledError()
     this.attempt = undefined
@@ -91,17 +104,20 @@ export class SaveWriter {
   }
 
   private async send(save: CapturedSave): Promise<void> {
-    const { comparesAndSwaps } = this.options
+    const { callbackTimeoutMs, comparesAndSwaps } = this.options
     const { mark, state } = save
     const replaces = await this.checkStored()
     if (this.saved?.text === mark.text) return
-    const attempt = this.attempt ?? { save, isStalled: false }
+    // A first write that lands late is harmless there, since no operation has followed it.
+    const repeatsUntilMs = comparesAndSwaps && this.saved ? this.nowMs() + callbackTimeoutMs : 0
+    const attempt = this.attempt ?? { save, isStalled: false, repeatsUntilMs }
     this.attempt = attempt
-    const write = async ({ signal }: SaveCallContext) => {
+    const write = async (context: SaveCallContext) => {
+      // A driver may reject at the signal while its query still runs, which only a fence can make up for.
+      const signal = comparesAndSwaps ? context.signal : this.game.stopped
       try {
         await this.options.write({ state, mark: mark.text }, { replaces, signal })
       } catch (error) {
-        // A driver may reject at the signal while its query still runs, so a store that can be fenced is fenced anyway.
         if (!comparesAndSwaps) attempt.isStalled = false
         throw error
       }
@@ -138,8 +154,20 @@ export class SaveWriter {
     else if (isForeign) {
       this.attempt = undefined
       throw this.session.overwrittenBy(stored.owner)
+    } else if (this.saved && text !== this.saved.text && !this.hasAlerted) {
+      this.hasAlerted = true
+      const advice = 'write() must resolve only once the save is stored, and read() must not use a cache'
+      const { key } = this.session
+      this.parts.alert(
+        { scope: key },
+        `the store does not hold the last save of ${key}, so items may be doubled or lost; ${advice}`,
+      )
     }
     return text
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
   }
 
   private confirm(mark: SaveMark): void {

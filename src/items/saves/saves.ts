@@ -6,12 +6,7 @@ import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../dur
 import { HandoverChannel } from './handover-channel.js'
 import { requireNotAborted, SaveLoader } from './save-loader.js'
 import type { SaveMark } from './save-mark.js'
-import {
-  type CheckedSaveOptions,
-  checkSaveOptions,
-  type InventorySaveOptions,
-  type SaveOptions,
-} from './save-options.js'
+import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import { SaveOwner } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 import { SaveSession } from './save-session.js'
@@ -46,6 +41,7 @@ export class Saves {
   readonly #stopped = new AbortController()
   #closingForStop: Promise<void> | undefined
   #hasWarnedOfRun = false
+  #hasWarnedOfMemory = false
 
   /** @internal */
   constructor(parts: SaveParts) {
@@ -67,12 +63,10 @@ export class Saves {
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
    */
-  open<State>(scope: CheckpointScope, options: InventorySaveOptions<State>): Promise<SaveSession>
-  /** Opens a session without an inventory, in which the game moves its own side and applies corrections itself. */
-  open<State>(scope: CheckpointScope, options: SaveOptions<State>): Promise<SaveSession>
-  async open(scope: CheckpointScope, options: object): Promise<SaveSession> {
+  async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
     const key = scopeKey(scope)
     const checked = checkSaveOptions(options)
+    if (checked.inventory) this.#warnOfMemory()
     const { signal, release } = eitherSignal(this.#stopping.signal, checked.signal)
     try {
       return await this.#openInTurn(key, { ...checked, signal })
@@ -161,6 +155,15 @@ export class Saves {
     this.#stopping.abort(reason)
     this.#stopped.abort(reason)
     for (const session of [...this.#sessions.values()]) session.end(reason)
+  }
+
+  #warnOfMemory(): void {
+    if (this.#parts.hasDisk || this.#hasWarnedOfMemory) return
+    this.#hasWarnedOfMemory = true
+    this.#parts.alert(
+      {},
+      'this node has no dataDir, so a restart forgets the moves that the saves of its sessions rely on',
+    )
   }
 
   async #closeWithin(timeoutMs: number): Promise<void> {

@@ -1,5 +1,7 @@
 import { InvalidArgumentError, SaveCallbackError, ScopeClosedError } from '../../base/model/errors.js'
+import { contentHash } from '../../base/util/content-hash.js'
 import { pause } from '../../base/util/deadline.js'
+import { isThenable } from '../../base/util/host-callback.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { beginMark } from '../checkpoints/marking.js'
@@ -50,6 +52,10 @@ export class SessionDriver implements HeldScope, WritingSession {
   /** A save that has not taken its snapshot yet, so that further callers can share it. */
   private queued: Promise<void> | undefined
   private closing: Promise<void> | undefined
+  /** Gives the capture that `close` has made at once, or throws what prevented it. */
+  private last: (() => Capture) | undefined
+  /** The game's state and the content of its inventory at the previous capture. */
+  private previous: { readonly state: string; readonly contents: string } | undefined
 
   constructor(
     private readonly parts: SaveParts,
@@ -153,8 +159,21 @@ export class SessionDriver implements HeldScope, WritingSession {
     this.closing = new Promise((resolve, reject) => {
       this.enqueue(() => this.writeLast(reject).finally(() => this.end(closed))).then(resolve, reject)
     })
+    if (this.inventory?.isMoving === false && this.gate.isIdle) this.captureLast()
     this.ending.abort(closed)
     return this.closing
+  }
+
+  /** A game reacts to the end of a session by discarding the player, which a later snapshot would save as empty. */
+  private captureLast(): void {
+    try {
+      const save = this.capture(true)
+      this.last = () => save
+    } catch (error) {
+      this.last = () => {
+        throw error
+      }
+    }
   }
 
   surrender(server: string): void {
@@ -182,10 +201,10 @@ export class SessionDriver implements HeldScope, WritingSession {
     return error
   }
 
-  /** Lets other sessions have the scope, at once unless a stalled write may still replace the save. */
+  /** Lets other sessions have the scope, at once unless a callback may still replace the save or the live state. */
   private async releaseScope(): Promise<void> {
     const { stopped } = this.events
-    while (this.writer.isStalled && !stopped.aborted) {
+    while ((this.writer.mayLand || this.game.isApplying) && !stopped.aborted) {
       await pause(this.parts.host.environment.scheduler, RETRY_MS, stopped)
       // The failure that ended the session has been reported, and only the end of the stall matters here.
       await this.writer.resolveDoubt().catch(() => undefined)
@@ -231,13 +250,13 @@ export class SessionDriver implements HeldScope, WritingSession {
   }
 
   /**
-   * A last save has no successor that would make up for it, so it outlasts a store that cannot be read for a moment,
+   * A last save has no successor that would make up for it, so it outlasts a store that is away for a moment,
    * and any stalled write. `giveUp` releases the caller of `close` from waiting for the latter.
    */
   private async writeLast(giveUp: (error: unknown) => void): Promise<void> {
     const { clock, scheduler } = this.parts.host.environment
     const save = await this.captureDurably(true)
-    let readsUntilMs: number | undefined
+    let retriesUntilMs: number | undefined
     for (;;) {
       const wasStalled = this.writer.isStalled
       const beganMs = clock.monotonicMs()
@@ -246,8 +265,9 @@ export class SessionDriver implements HeldScope, WritingSession {
       } catch (error) {
         if (wasStalled || this.writer.isStalled) giveUp(this.stalledError ?? error)
         else {
-          readsUntilMs ??= beganMs + this.options.callbackTimeoutMs
-          if (!(error instanceof SaveCallbackError) || beganMs >= readsUntilMs) throw error
+          retriesUntilMs ??= beganMs + this.options.callbackTimeoutMs
+          const mayPass = error instanceof SaveCallbackError || this.writer.mayLand
+          if (!mayPass || beganMs >= retriesUntilMs) throw error
         }
       }
       this.requireNotEnded()
@@ -256,7 +276,7 @@ export class SessionDriver implements HeldScope, WritingSession {
   }
 
   private async captureDurably(isLast: boolean): Promise<Capture> {
-    const save = await this.gate.whenIdle(() => this.capture(isLast), this.options.timeoutMs)
+    const save = await this.gate.whenIdle(() => this.last?.() ?? this.capture(isLast), this.options.timeoutMs)
     // After a power cut the storages must not be older than the save.
     await save.durable()
     this.requireNotEnded()
@@ -271,6 +291,7 @@ export class SessionDriver implements HeldScope, WritingSession {
     this.collectCompensations()
     this.inventory?.settle()
     const { json, state } = this.snapshot()
+    if (this.inventory) this.requireInventoryIn(state, this.inventory)
     if (isLast) log.fence.close(this.key, this.scope)
     // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
     const isSettled = unfinishedWithdrawals(this.key).length === 0
@@ -284,9 +305,19 @@ export class SessionDriver implements HeldScope, WritingSession {
   /** With an inventory the state is serialised at once, so that a game which returns its live objects is safe too. */
   private snapshot(): Pick<Capture, 'state' | 'json'> {
     const state = this.options.snapshot()
-    if (state === undefined || typeof (state as { then?: unknown } | null)?.then === 'function')
+    if (state === undefined || isThenable(state))
       throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
     return { state, json: this.inventory && strictJson(wrapState(state, this.inventory.debts())) }
+  }
+
+  /** Saving a state that ignores the inventory would make the storages' side of its moves final, and double or lose them. */
+  private requireInventoryIn(state: unknown, inventory: SessionInventory): void {
+    const now = { state: contentHash(JSON.stringify(state)), contents: inventory.fingerprint() }
+    if (now.state === this.previous?.state && now.contents !== this.previous.contents)
+      throw new InvalidArgumentError(
+        `not saved, because the inventory of ${this.key} has changed and snapshot() has not; it must return the same items that the inventory holds`,
+      )
+    this.previous = now
   }
 
   private alert(what: string, error: unknown): void {

@@ -1,10 +1,16 @@
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { contentHash } from '../../base/util/content-hash.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { checkActor, MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
 import { isUndecided } from '../../state/partition/provisional.js'
-import { type Container, checkContainer, GuardedContainer } from '../containers/container.js'
+import {
+  type Container,
+  type ContainerAudit,
+  checkContainer,
+  GuardedContainer,
+} from '../containers/container.js'
 import type { SaveDebt } from './save-envelope.js'
 import type { SaveParts } from './save-parts.js'
 
@@ -22,7 +28,8 @@ export class SessionInventory {
   /** One entry for each container and item that a correction has named, until it is settled. */
   private readonly owed = new Map<string, SaveDebt>()
   private timer: Timer | undefined
-  private isMoving = false
+  /** Whether a move is under way, so that a container and its storage may disagree. */
+  isMoving = false
   private hasAlerted = false
 
   constructor(
@@ -78,9 +85,32 @@ export class SessionInventory {
     )
   }
 
+  /** Describes what all containers hold, so that two moments can be compared. */
+  fingerprint(): string {
+    const { containers } = this
+    const names: (string | undefined)[] = containers instanceof Map ? [...containers.keys()] : [undefined]
+    const stacks = names.flatMap((by) =>
+      [...this.require(by).kinds().kinds].flatMap(([key, { amount }]) =>
+        amount > 0 ? [`${by} ${key} ${amount}`] : [],
+      ),
+    )
+    return contentHash(stacks.sort().join('\n'))
+  }
+
+  /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */
+  attached(by: string): GuardedContainer {
+    const container = this.containerOf(by)
+    return this.require(by, (exchange) => {
+      if (this.containerOf(by) === container) return this.exclusively(exchange)
+      throw new InvalidArgumentError(
+        `the container ${by} is no longer in the inventory of ${this.scope}; detach it`,
+      )
+    })
+  }
+
   /** @throws InvalidArgumentError unless `by` selects a container */
-  require(by: string | undefined): GuardedContainer {
-    const container = this.find(by)
+  require(by: string | undefined, during?: ContainerAudit['during']): GuardedContainer {
+    const container = this.find(by, during)
     if (container) return container
     throw new InvalidArgumentError(
       `the inventory of ${this.scope} is a map of containers, and by must be one of its names, not ${String(by)}`,
@@ -93,18 +123,25 @@ export class SessionInventory {
    * @throws ConflictError when called from one of the container's own methods, whose counts it would falsify
    */
   moving<Result>(by: string | undefined, move: (container: GuardedContainer) => Result): Result {
+    const container = this.require(by)
+    this.settle()
+    try {
+      return this.exclusively(() => move(container))
+    } finally {
+      this.settle()
+    }
+  }
+
+  private exclusively<Result>(move: () => Result): Result {
     if (this.isMoving)
       throw new ConflictError(
         `a method of the inventory of ${this.scope} must not move items through its session`,
       )
-    const container = this.require(by)
-    this.settle()
     this.isMoving = true
     try {
-      return move(container)
+      return move()
     } finally {
       this.isMoving = false
-      this.settle()
     }
   }
 
@@ -163,13 +200,21 @@ export class SessionInventory {
     })
   }
 
-  private find(by: string | undefined): GuardedContainer | undefined {
+  private containerOf(by: string | undefined): Container | undefined {
     const { containers } = this
-    const container: Container | undefined = containers instanceof Map ? containers.get(by) : containers
+    return containers instanceof Map ? containers.get(by) : (containers as Container)
+  }
+
+  private find(
+    by: string | undefined,
+    during: ContainerAudit['during'] = (exchange) => exchange(),
+  ): GuardedContainer | undefined {
+    const container = this.containerOf(by)
     if (!container) return undefined
     checkContainer('inventory', container)
     requireSynchronous(container)
     return new GuardedContainer(container, this.parts.prepare, {
+      during,
       stranded: ({ text }, amount) => this.owe({ text, amount: BigInt(amount), by }),
     })
   }

@@ -76,6 +76,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     alert: (fields, message) =>
       config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
     storage,
+    hasDisk: config.dataDir !== undefined,
     awaitsDisk: config.durability === 'sync',
     prepare,
     renamed: (item) => {

@@ -23,22 +23,27 @@ interface BackendType {
   readonly make: (place: BackendPlace) => Promise<Backend>
 }
 
-/** The built-in backends. Adding one takes a row here and no other change in this folder. */
+/**
+ * The built-in backends. Adding one takes a row here and no other change in this folder. Each `make` states its type, or
+ * the published declarations would import the optional drivers.
+ */
 export const BACKEND_TYPES = {
   redis: {
     schemes: ['redis:', 'rediss:'],
     syncType: 'REDIS',
-    make: async (place) => new (await import('../../backends/redis/redis-backend.js')).RedisBackend(place),
+    make: async (place): Promise<Backend> =>
+      new (await import('../../backends/redis/redis-backend.js')).RedisBackend(place),
   },
   nats: {
     schemes: ['nats:', 'tls:'],
     syncType: 'DATABASE',
-    make: async (place) => new (await import('../../backends/nats/nats-backend.js')).NatsBackend(place),
+    make: async (place): Promise<Backend> =>
+      new (await import('../../backends/nats/nats-backend.js')).NatsBackend(place),
   },
   postgres: {
     schemes: ['postgres:', 'postgresql:'],
     syncType: 'DATABASE',
-    make: async (place) => {
+    make: async (place): Promise<Backend> => {
       const { PostgresBackend } = await import('../../backends/sql/postgres/postgres-backend.js')
       return new PostgresBackend(withOneUrl(place))
     },
@@ -46,7 +51,7 @@ export const BACKEND_TYPES = {
   mariadb: {
     schemes: ['mariadb:', 'mysql:'],
     syncType: 'DATABASE',
-    make: async (place) => {
+    make: async (place): Promise<Backend> => {
       const { MariaBackend } = await import('../../backends/sql/mariadb/mariadb-backend.js')
       return new MariaBackend(withOneUrl(place))
     },
@@ -54,7 +59,7 @@ export const BACKEND_TYPES = {
   sqlite: {
     schemes: ['sqlite:'],
     syncType: 'DATABASE',
-    make: async (place) => {
+    make: async (place): Promise<Backend> => {
       const { sqliteAt } = await import('../../backends/sql/sqlite/sqlite-backend.js')
       return sqliteAt(withOneUrl(place))
     },

@@ -1,7 +1,7 @@
 import { Pool } from 'pg'
 import t from 'tap'
 import { CREATE_TABLE, saveRow } from '../../../docs/examples/sql-store.js'
-import type { MeshNode, SaveEnvelope } from '../../../src/index.js'
+import type { MeshNode } from '../../../src/index.js'
 import { Bag, type Items } from '../../items/saves/carrier.js'
 import { TestMesh } from '../../node/mesh.js'
 import { SHARED_URL, withoutPostgres } from './postgres-server.js'
@@ -20,7 +20,7 @@ t.test("the manual's store for a SQL table", { skip: withoutPostgres }, async (t
     const session = await node.saves.open<Items>(
       { player: 'steve' },
       {
-        ...saveRow<SaveEnvelope<Items>>(pool, 'steve'),
+        ...saveRow(pool, 'steve'),
         inventory: bag,
         apply: (saved) => Object.assign(bag.items, saved ?? { 'minecraft:diamond': 64 }),
         snapshot: () => bag.items,

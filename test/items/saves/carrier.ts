@@ -1,10 +1,10 @@
 import type {
   Container,
-  InventorySaveOptions,
   MeshNode,
   PreparedItem,
   SaveEnvelope,
   SaveSession,
+  SessionOptions,
   StoredSave,
 } from '../../../src/index.js'
 import { STEVE, twoServers } from './player.js'
@@ -50,10 +50,10 @@ export class Bag implements Container {
 export async function carrierOnTwoServers() {
   const world = await twoServers()
   const row: Row = { writes: 0 }
-  const optionsFor = (bag: Bag): InventorySaveOptions<Items> => ({
-    read: () => row.stored,
+  const optionsFor = (bag: Bag): SessionOptions<Items> => ({
+    read: () => row.stored as StoredSave<never> | undefined,
     write: (save) => {
-      row.stored = save
+      row.stored = save as never
       row.writes += 1
     },
     apply: (state) => {
@@ -62,11 +62,7 @@ export async function carrierOnTwoServers() {
     snapshot: () => bag.items,
     inventory: bag,
   })
-  const login = async (
-    node: MeshNode,
-    options: Partial<InventorySaveOptions<Items>> = {},
-    bag = new Bag(),
-  ) => {
+  const login = async (node: MeshNode, options: Partial<SessionOptions<Items>> = {}, bag = new Bag()) => {
     const session: SaveSession = await world.mesh.passUntil(
       node.saves.open(STEVE, { ...optionsFor(bag), ...options }),
     )

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { InventorySaveOptions, SaveCallContext } from '../../../src/index.js'
+import type { SaveCallContext, SessionOptions } from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
 import { carrierOnTwoServers, type Items, type Row, warningsOf } from './carrier.js'
 import { DIAMOND, inVault, Login, SaveFile, STEVE } from './player.js'
@@ -9,14 +9,22 @@ const QUICK = { callbackTimeoutMs: 1_000, timeoutMs: 2_000 }
 
 /** A store whose next write can be held back before or after it takes effect. */
 function stallable(row: Row, comparesAndSwaps: boolean) {
-  const control = { stall: undefined as 'before' | 'after' | undefined, resume: () => {} }
-  const write: InventorySaveOptions<Items>['write'] = async (save, { replaces }) => {
+  const control = {
+    stall: undefined as 'before' | 'after' | undefined,
+    resume: () => {},
+    signal: undefined as AbortSignal | undefined,
+  }
+  const write: SessionOptions<Items>['write'] = async (save, { replaces, signal }) => {
     const { stall } = control
     control.stall = undefined
-    const wait = () => new Promise<void>((resolve) => (control.resume = resolve))
+    const wait = () =>
+      new Promise<void>((resolve) => {
+        control.resume = resolve
+        control.signal = signal
+      })
     if (stall === 'before') await wait()
     if (comparesAndSwaps && (row.stored?.mark ?? null) !== replaces) throw new Error('outdated')
-    row.stored = save
+    row.stored = save as never
     if (stall === 'after') await wait()
   }
   return { control, options: { ...QUICK, write, comparesAndSwaps } }
@@ -34,9 +42,17 @@ t.test('a read that fails or stalls fails its step, and the save is not overwrit
   }
   await t.rejects(login(hub, { ...QUICK, read: stalling }), failed)
   t.ok(context?.signal.aborted)
-  await t.rejects(login(hub, { ...QUICK, apply: never }), { ...failed, message: /apply\(\) .* 1000 ms/ })
+  let finish = () => {}
+  const apply = () => new Promise<void>((resolve) => (finish = resolve))
+  await t.rejects(login(hub, { ...QUICK, apply }), { ...failed, message: /apply\(\) .* 1000 ms/ })
+  await t.rejects(
+    login(hub, QUICK),
+    { code: 'OVERLOADED' },
+    'the late apply could overwrite the next session',
+  )
+  finish()
   let failures = 0
-  const read = () => (failures-- > 0 ? Promise.reject(new Error('connection lost')) : row.stored)
+  const read = () => (failures-- > 0 ? Promise.reject(new Error('connection lost')) : (row.stored as never))
   const { session, vault } = await login(hub, { read })
   vault.insert('diamond', 4)
   failures = 1
@@ -65,6 +81,7 @@ t.test('a stalled write holds its scope until it settles, and the last save foll
   await t.rejects(login(hub, QUICK), { code: 'SAVE_OWNER_UNAVAILABLE', message: stalled.message })
   await t.rejects(login(game, QUICK), stalled)
   t.equal(inVault(hub), 15, 'nothing is undone')
+  t.notOk(control.signal?.aborted, 'no driver is told to give up a write that nothing can fence')
   control.resume()
   t.same([(await login(hub)).bag.items, inVault(hub)], [{ [DIAMOND]: 49 }, 15])
 })
@@ -105,10 +122,10 @@ t.test('a long outage does not push out the mark of a save whose write seemed to
   let isDown = false
   const { vault } = await login(game, {
     autosaveMs: 100,
-    read: () => (isDown ? Promise.reject(new Error('down')) : row.stored),
+    read: () => (isDown ? Promise.reject(new Error('down')) : (row.stored as never)),
     write(save) {
       isDown = row.stored !== undefined
-      row.stored = save
+      row.stored = save as never
       if (isDown) throw new Error('the answer was lost')
     },
   })
@@ -224,4 +241,36 @@ t.test('the errors of a mesh without a founder name the option found', async (t)
   }
   for (const [name, call] of Object.entries(calls))
     await t.rejects(mesh.passUntil(call()), /`found: true`/, name)
+})
+
+t.test('a store that loses writes, and a node without a disk, are reported', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { logger, warnings } = warningsOf()
+  const node = await world.mesh.start('third', { logger, dataDir: undefined as never })
+  const { session } = await world.login(node, { write: () => undefined })
+  await world.mesh.passUntil(session.close())
+  t.match(warnings.join('\n'), /has no dataDir.*\n.*does not hold the last save of player:steve/)
+})
+
+t.test('a last write whose connection was lost is repeated before anything is undone', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { game, hub, login, mesh, row } = world
+  const { options } = stallable(row, true)
+  let commit: (() => unknown) | undefined
+  let failures = 0
+  const write: SessionOptions<Items>['write'] = (save, context) => {
+    if (failures-- <= 0) return options.write(save, context)
+    commit ??= () => options.write(save, context)
+    throw new Error('connection lost')
+  }
+  const { session, vault } = await login(game, { ...options, write })
+  vault.insert('diamond', 64)
+  failures = 1
+  await mesh.passUntil(session.close())
+  await t.rejects(async () => commit?.(), /outdated/)
+  const second = await login(hub, { ...options, write })
+  t.same([second.bag.items, inVault(hub)], [{}, 64])
+  failures = Number.POSITIVE_INFINITY
+  await t.rejects(mesh.passUntil(second.session.close()), /connection lost/)
+  t.ok(await login(game), 'a store that keeps refusing does not hold the scope')
 })

@@ -278,7 +278,7 @@ t.test('the containers of a chunk are attached by their session, and corrected b
     const session = await mesh.passUntil(
       node.saves.open({ world: 'w/0,0' }, { ...optionsFor(hopper), inventory }),
     )
-    return { hopper, session }
+    return { hopper, inventory, session }
   }
   const { hopper, session } = await load(world.game)
   t.throws(() => world.game.containers.attach(new Bag(), { ...place, session }), /not part of the inventory/)
@@ -287,7 +287,71 @@ t.test('the containers of a chunk are attached by their session, and corrected b
   await mesh.pass(10_000)
   t.equal((await mesh.passUntil(hub.storage('vault').take('diamond', 24))).amount, 24n)
   mesh.crash('game')
-  const loaded = await load(await mesh.start('game'))
+  const restarted = await mesh.start('game')
+  const loaded = await load(restarted)
   await mesh.pass(1_000)
   t.same([loaded.hopper.items, inVault(hub)], [{ [DIAMOND]: 40 }, 0])
+  const attached = restarted.containers.attach(loaded.hopper, { ...place, session: loaded.session })
+  loaded.inventory.delete('hopper')
+  await mesh.pass(1_000)
+  t.match(attached.progress(), [
+    { state: 'failed', moved: 0n, error: { message: /no longer in the inventory/ } },
+  ])
 })
+
+t.test('a game may discard its player as soon as the session ends', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { game, hub, login, mesh, row } = world
+  const first = await login(game)
+  first.session.signal.addEventListener('abort', () => (first.bag.items = {}))
+  first.vault.insert('diamond', 10)
+  const second = await login(hub)
+  t.same(second.bag.items, { [DIAMOND]: 54 })
+  const saving = second.session.save()
+  second.vault.insert('diamond', 4)
+  const closing = second.session.close()
+  second.bag.items = {}
+  await mesh.passUntil(Promise.all([saving, closing]))
+  t.same([row.stored?.state.state, hub.saves.unreconciled()], [{ [DIAMOND]: 50 }, []])
+
+  const third = await login(hub)
+  third.bag.extract = (item, most) => {
+    const removed = Bag.prototype.extract.call(third.bag, item, most)
+    void third.session.close()
+    return removed
+  }
+  third.vault.insert('diamond', 5)
+  await mesh.passUntil(third.session.close())
+  t.same([row.stored?.state.state, inVault(hub)], [{ [DIAMOND]: 45 }, 19], 'a close in the middle of a move')
+})
+
+t.test('a snapshot that ignores the inventory is not saved', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { hub, login, mesh } = world
+  const { session, vault } = await login(hub, { snapshot: () => ({ [DIAMOND]: 64 }) })
+  vault.insert('diamond', 64)
+  await t.rejects(mesh.passUntil(session.close()), /has changed and snapshot\(\) has not/)
+  t.same([(await login(hub)).bag.items, inVault(hub)], [{ [DIAMOND]: 64 }, 0])
+})
+
+t.test(
+  'an insertion counts as far as the inventory shows it, under any key, and a promise counts once',
+  async (t) => {
+    await using world = await carrierOnTwoServers()
+    const { hub, login, mesh } = world
+    hub.storage('vault').deposit(EMERALD, 30)
+    const { bag, session, vault } = await login(hub)
+    bag.insert = (item, most) => bag.add(item, 1) * most
+    await t.rejects(vault.take('emerald', 30), /returned 30, but contents\(\) went from 0 to 1/)
+    bag.insert = (item, most) => bag.add({ text: `${item.text}{damage:0}` }, most)
+    t.equal((await vault.take('emerald', 9)).amount, 9n)
+    t.equal(vault.quantity('emerald'), 20n)
+    await mesh.passUntil(session.close())
+
+    const late = new Bag()
+    late.insert = (item, most) => Promise.resolve().then(() => late.add(item, most)) as never
+    await login(hub, { apply: (_state, { give }) => give('coal', 10) }, late)
+    await mesh.pass(5_000)
+    t.same(late.items, { 'minecraft:coal': 10 })
+  },
+)

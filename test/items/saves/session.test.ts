@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { StoredSave } from '../../../src/index.js'
+import type { CheckpointScope, SaveOptions, Saves, StoredSave } from '../../../src/index.js'
 import { MAX_SESSIONS } from '../../../src/items/saves/saves.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
@@ -208,3 +208,20 @@ t.test('sessions that fail to open give their place back', async (t) => {
   await world.mesh.passUntil(opening)
   t.equal((await world.login(world.game)).diamonds, 64)
 })
+
+t.test(
+  'a generic store and a wrapper that were written against SaveOptions still compile and run',
+  async (t) => {
+    await using world = await twoServers()
+    const inMemory = <State>(): Pick<SaveOptions<State>, 'read' | 'write'> => {
+      let stored: StoredSave<State> | undefined
+      return { read: () => stored, write: (save) => (stored = save) }
+    }
+    const saves: Pick<Saves, 'open'> = {
+      open: <State>(scope: CheckpointScope, options: SaveOptions<State>) =>
+        world.hub.saves.open(scope, options),
+    }
+    const opening = saves.open<number>(STEVE, { ...inMemory(), apply() {}, correct() {}, snapshot: () => 1 })
+    t.same((await world.mesh.passUntil(opening)).scope, STEVE)
+  },
+)
