@@ -73,6 +73,6 @@ function noNode(dataDir: string, cause?: unknown): NoNodeError {
       `no node on ${dataDir} can be asked: its last start had no control socket (${failure})`,
       { cause },
     )
-  const advice = `start it with: silo-mesh join --data-dir ${dataDir}`
+  const advice = `start it with \`silo-mesh up --data-dir ${dataDir}\`, or have the game that embeds it call serveAdmin()`
   return new NoNodeError(`no node runs on ${dataDir}; ${advice}`, { cause })
 }

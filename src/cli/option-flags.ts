@@ -46,12 +46,14 @@ export function addOptionFlags(command: Command, options: FlagOptions = {}): Com
   return command
 }
 
-/** The names that commander gives the flags that were given. */
-export function flagsGiven(given: object, without: readonly (keyof typeof NODE_OPTIONS)[] = []): string[] {
-  const values = given as Record<string, unknown>
-  return flagged(without)
-    .filter(([, option]) => values[option.attributeName()] !== undefined)
-    .map(([, option]) => option.long!)
+/** The flags that were given and say something else than the config, or all given flags if there is no config. */
+export function flagsAgainst(given: object, config: FileConfig | undefined): string[] {
+  const said: Record<string, unknown> = configOfFlags(given)
+  const stored: Record<string, unknown> = config ?? {}
+  return flagged(['clusterId', 'serverId']).flatMap(([name, option]) => {
+    const key = snakeCase(name)
+    return key in said && JSON.stringify(said[key]) !== JSON.stringify(stored[key]) ? [option.long!] : []
+  })
 }
 
 /** What the flags say, as keys of config.json. @throws UsageError */

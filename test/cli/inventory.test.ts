@@ -331,3 +331,14 @@ t.test(
     t.notMatch(stderr, /exported|\n +at /)
   },
 )
+
+t.test('insert respects the capacity, and take gives what there is', async (t) => {
+  const a = await servedAlone(t)
+  await a.node.storages.create({ id: 'vault', capacity: { items: 10 } })
+  t.match(await a.run(['storage', 'insert', 'vault', 'dirt', '64']), {
+    exitCode: 0,
+    stdout: /^inserted 10 of 64 dirt/,
+  })
+  const take = ['storage', 'take', 'vault', 'dirt', '64', '--operation-id', 'once']
+  for (const _attempt of [1, 2]) t.match(await a.json(take), { amount: '10', quantity: '0' })
+})

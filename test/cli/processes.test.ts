@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import t from 'tap'
+import { freePort } from '../../src/platform/free-port.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { RunningHere } from './running-here.js'
@@ -131,7 +132,7 @@ t.test('two servers on one machine, as an operator runs them', async (t) => {
   await first.exit
   t.equal(await onlooker.exit, 69, 'the node is gone')
   for (const command of [['status'], ['members'], ['storage', 'list'], ['invite'], ['watch']])
-    t.match(await silo([...command, ...one]), { exitCode: 69, stdout: '', stderr: /silo-mesh join/ })
+    t.match(await silo([...command, ...one]), { exitCode: 69, stdout: '', stderr: /silo-mesh up/ })
 
   const again = new RunningHere(t, ['join', '--json', ...one], { variables: { SILO_MESH_TOKEN: token! } })
   await again.next()
@@ -166,4 +167,25 @@ t.test('a newcomer that the mesh refuses says so to its operator', async (t) => 
   t.match(stranger.stderr, /may belong to another mesh/)
   t.notMatch(stranger.stderr, forged.slice(20, 60))
   t.match(await json(['status', ...one]), { links: 0, members: 1 })
+})
+
+t.test("a supervisor's command line works at a second start, and invite waits for the first", async (t) => {
+  const [first, second] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+  await silo(['init', '-c', 'sky', '-s', 'a', '-l', '127.0.0.1:0', '-d', first])
+  new Running(t, ['up', '--json', '-d', first])
+  const { stdout: token } = await silo(['invite', '--timeout-ms', '60000', '-d', first])
+  const flags = ['--server', 'b', '--listen', `127.0.0.1:${await freePort()}`, '--json', '-d', second]
+  for (const words of [
+    ['join', token.trim(), ...flags],
+    ['join', ...flags],
+  ]) {
+    const running = new Running(t, words)
+    t.match(await running.next(), { server_id: 'b' })
+    running.child.kill('SIGTERM')
+    await running.exit
+  }
+  t.match(await silo(['join', ...flags, '--listen', '127.0.0.1:1']), {
+    exitCode: 64,
+    stderr: /--listen goes with a token/,
+  })
 })

@@ -95,7 +95,7 @@ t.test('init founds once, with private files, and says what to do next', async (
   t.equal(await readFile(`${home}/mesh.key`, 'utf8'), key, 'the key stays')
   const nobody = await silo(['status', '--data-dir', home])
   t.equal(nobody.exitCode, 69)
-  t.match(nobody.stderr, `silo-mesh join --data-dir ${home}`, 'says how to start one')
+  t.match(nobody.stderr, `silo-mesh up --data-dir ${home}`, 'says how to start one')
 })
 
 t.test('init refuses names that a node would refuse, and leaves nothing behind', async (t) => {

@@ -65,6 +65,19 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
       const taken = await storage.withdraw(change.item, BigInt(amount), options)
       return { ...describeChange(storage, taken, change), kind: taken.kind, withdrawal_id: taken.id ?? null }
     },
+    insert: async ({ amount, timeout_ms: timeoutMs, by, operation_id: operationId, ...change }) => {
+      const storage = openStorage(node, change.storage, change.world)
+      const receipt = storage.insert(change.item, BigInt(amount), named(by, operationId))
+      await receipt.reached(change.level, { timeoutMs })
+      return describeChange(storage, receipt, change)
+    },
+    take: async ({ amount, timeout_ms: timeoutMs, by, operation_id: operationId, ...change }) => {
+      const storage = openStorage(node, change.storage, change.world)
+      const taken = await storage.take(change.item, BigInt(amount), { timeoutMs, ...named(by, operationId) })
+      // As in `withdraw`, a backed withdrawal is already final, so STRONG only adds a majority.
+      await taken.reached(change.level === 'STRONG' ? 'QUORUM' : change.level, { timeoutMs })
+      return describeChange(storage, taken, change)
+    },
     conflicts: each(() => node.withdrawals.conflicts()),
     conflict_resolve: async ({ id, decision }) => {
       if (!node.withdrawals.resolve(id, decision)) throw unknown('conflict', id, node)

@@ -98,6 +98,18 @@ export const itemRoutes = {
     { ...change, mode: v.exactOptional(v.picklist(['optimistic', 'backed'])) },
     v.object({ ...changed, kind: v.picklist(['backed', 'provisional']), withdrawal_id: nullableText }),
   ),
+  insert: call(
+    'POST /v1/storages/{storage}/insertions',
+    'Put as many items into a storage as its capacity admits',
+    change,
+    v.object(changed),
+  ),
+  take: call(
+    'POST /v1/storages/{storage}/takings',
+    'Take up to so many items out of a storage, borrowing their rights',
+    change,
+    v.object(changed),
+  ),
   conflicts: stream('GET /v1/conflicts', 'List the withdrawals that wait for a decision', {}, withdrawalCase),
   conflict_resolve: call(
     'POST /v1/conflicts/{id}/decision',

@@ -1,4 +1,7 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError, Option } from 'commander'
+import { NoNodeError } from '../../admin/errors.js'
+import type { Given } from '../../admin/routes.js'
+import { pause } from '../../base/util/deadline.js'
 import { describeSpan, SPAN_EXAMPLES, spanMs } from '../../base/util/span.js'
 import { SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
 import { readSecrets } from '../../mesh/trust/key-files.js'
@@ -26,6 +29,8 @@ interface InviteOptions extends TimedOptions {
   readonly uses?: number
   readonly ttl?: number
 }
+
+const LOOK_EVERY_MS = 100
 
 const HELP = `
 The token holds public keys of servers and a proof, and not the mesh secret. Making and spending one needs a majority
@@ -66,10 +71,32 @@ export function addInvite(program: Command, context: CommandContext): void {
   })
 }
 
+/** A script runs `invite` right after starting the server, which has no control socket yet. */
+async function membersOnceStarted(
+  context: CommandContext,
+  options: TimedOptions,
+): Promise<Given<'members'>[]> {
+  const { clock, scheduler } = context.environment
+  const untilMs = clock.monotonicMs() + options.timeoutMs
+  const letProcessEnd = context.environment.keepProcessAlive()
+  try {
+    for (;;) {
+      try {
+        return await askAll(context, options, 'members', {})
+      } catch (error) {
+        if (!(error instanceof NoNodeError) || clock.monotonicMs() >= untilMs) throw error
+        await pause(scheduler, LOOK_EVERY_MS)
+      }
+    }
+  } finally {
+    letProcessEnd()
+  }
+}
+
 async function invite(context: CommandContext, options: InviteOptions): Promise<void> {
   const { environment, stderr, stdout } = context
   const { role, timeoutMs, ttl, uses } = options
-  const members = await askAll(context, options, 'members', {})
+  const members = await membersOnceStarted(context, options)
   const dataDir = await findDataDir(options.dataDir, context)
   // An embedded node has no config file, and its token needs nothing from one.
   const hasFile = (await environment.disk.list(dataDir)).includes(CONFIG_NAME)

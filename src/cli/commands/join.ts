@@ -10,11 +10,11 @@ import type { CommandContext } from '../../terminal/context.js'
 import { createLogger, LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../terminal/logs.js'
 import { printJson } from '../../terminal/output.js'
 import { parseHostAndPort } from '../address.js'
-import { CONFIG_NAME, editConfig } from '../config-file.js'
+import { CONFIG_NAME, editConfig, loadConfig } from '../config-file.js'
 import { findDataDir, homeOf, requireConfig } from '../data-directory.js'
 import { DEFAULT_LISTEN, enter, type Home } from '../enter.js'
 import { UsageError } from '../errors.js'
-import { addOptionFlags, flagsGiven } from '../option-flags.js'
+import { addOptionFlags, flagsAgainst } from '../option-flags.js'
 import { loadSettings, type Settings } from '../settings.js'
 import { addSwarmFlags, type SwarmFlags } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
@@ -187,19 +187,23 @@ async function readAll(stdin: CommandContext['stdin']): Promise<string> {
   return decodeText(bytes).text
 }
 
+/** A supervisor repeats its first command line without the token, so flags that agree with the config are accepted. */
 async function returnHome(context: CommandContext, options: JoinOptions): Promise<Home> {
-  const swarmFlags = (['swarm', 'dht'] as const).filter((name) => options[name]).map((name) => `--${name}`)
-  for (const flag of [...flagsGiven(options, ['clusterId', 'serverId']), ...swarmFlags]) {
+  const { disk } = context.environment
+  const { server } = options
+  const named = server === undefined ? options.dataDir : homeOf(server, options.dataDir, context)
+  const known = named === undefined ? undefined : await loadConfig(disk, named)
+  const swarmFlags = [
+    options.swarm && !known?.swarm && '--swarm',
+    options.dht && String(options.dht) !== String(known?.swarm?.dht) && '--dht',
+  ]
+  const [flag] = [...flagsAgainst(options, known), ...swarmFlags].filter(Boolean)
+  if (flag)
     throw new UsageError(
       `${flag} goes with a token; for this server edit ${CONFIG_NAME} in its data directory`,
     )
-  }
-  const { server } = options
-  const dataDir =
-    server === undefined
-      ? await findDataDir(options.dataDir, context)
-      : homeOf(server, options.dataDir, context)
-  const config = await requireConfig(context.environment.disk, dataDir)
+  const dataDir = server === undefined ? await findDataDir(options.dataDir, context) : named!
+  const config = await requireConfig(disk, dataDir)
   if (server !== undefined && config.server_id !== server)
     throw new ConfigError(`${dataDir} belongs to server ${config.server_id}, not to ${server}`)
   return { dataDir, isFirstEntry: false }

@@ -41,6 +41,15 @@ interface ChangeOptions extends WorldOptions {
   readonly operationId?: string
 }
 
+const CHANGES = {
+  deposit: { description: 'Deposit items', verb: 'deposited', adds: true },
+  withdraw: { description: 'Withdraw items from a storage', verb: 'withdrew', adds: false },
+  insert: { description: 'Put in as many items as the capacity admits', verb: 'inserted', adds: true },
+  take: { description: 'Take as many items as there are, up to an amount', verb: 'took', adds: false },
+} as const
+
+type ChangeKind = keyof typeof CHANGES
+
 export function addStorage(program: Command, context: CommandContext): void {
   const storage = program.command('storage').description('Show storages; deposit and withdraw items')
   const list = storage.command('list').description('List all storages and how much they hold')
@@ -78,13 +87,13 @@ export function addStorage(program: Command, context: CommandContext): void {
   addWorld(addClientOptions(addItemFilter(show))).action((id: string, options: ShowOptions) =>
     showStorage(context, id, options),
   )
-  for (const kind of ['deposit', 'withdraw'] as const) addChange(storage, kind, context)
+  for (const kind of Object.keys(CHANGES) as ChangeKind[]) addChange(storage, kind, context)
   addInventory(storage, context)
   addRenames(storage, context)
 }
 
-function addChange(storage: Command, kind: 'deposit' | 'withdraw', context: CommandContext): void {
-  const description = kind === 'deposit' ? 'Deposit items' : 'Withdraw items from a storage'
+function addChange(storage: Command, kind: ChangeKind, context: CommandContext): void {
+  const { adds, description } = CHANGES[kind]
   const command = storage
     .command(kind)
     .description(description)
@@ -120,7 +129,7 @@ function addChange(storage: Command, kind: 'deposit' | 'withdraw', context: Comm
   addWorld(addClientOptions(command)).addHelpText(
     'after',
     `\nLOCAL: durable on this server; QUORUM: on a majority; STRONG: ${
-      kind === 'deposit' ? 'on all' : 'backed, and on a majority'
+      adds ? 'on all' : 'backed, and on a majority'
     }. Exit code 75 for a level that\nwas not reached in time: the operation is not undone; repeat it only with the same --operation-id.`,
   )
   command.action((id: string, item: string, amount: string, options: ChangeOptions) =>
@@ -204,7 +213,7 @@ function textOf(item: string): string {
 
 async function change(
   context: CommandContext,
-  kind: 'deposit' | 'withdraw',
+  kind: ChangeKind,
   { id, item, amount }: { id: string; item: string; amount: string },
   { level, timeoutMs, world, mode, by, operationId, ...options }: ChangeOptions,
 ): Promise<void> {
@@ -235,13 +244,15 @@ async function change(
     kind === 'withdraw'
       ? await ask(context, options, 'withdraw', { ...asked, mode }, extraMs).catch(explain)
       : undefined
-  const done = taken ?? (await ask(context, options, 'deposit', asked, extraMs))
+  const done = taken ?? (await ask(context, options, kind, asked, extraMs))
   if (options.json) {
     printJson(context.stdout, done)
     return
   }
-  const verb = kind === 'deposit' ? 'deposited' : 'withdrew'
-  context.stdout.write(`${verb} ${amount} ${plain(item)}; ${done.storage} now holds ${done.quantity}\n`)
+  const moved = done.amount === amount ? amount : `${done.amount} of ${amount}`
+  context.stdout.write(
+    `${CHANGES[kind].verb} ${moved} ${plain(item)}; ${done.storage} now holds ${done.quantity}\n`,
+  )
   if (taken?.kind === 'provisional')
     context.stdout.write(
       `provisional (${taken.withdrawal_id}): confirmed when the rights to it arrive; otherwise it is taken back, and ` +
