@@ -291,7 +291,7 @@ t.test("what a killed process left is no node, and in nobody's way", async (t) =
   t.ok(existsSync(`${directory}/control.sock`), 'a socket file without anybody behind it')
   await t.rejects(new ControlClient(routes, directory).call('poor', {}), {
     code: 'NO_NODE',
-    message: /silo-mesh join/,
+    message: /silo-mesh up/,
   })
   const control = await serveControl(directory, { routes, handlers, logger: silentLogger, scheduler })
   t.teardown(() => control.close())
