@@ -163,3 +163,11 @@ for (const [relayHosts, taken] of [
     t.same(amounts, taken)
   })
 }
+
+t.test('a signal that has already fired stops a withdrawal in either mode', async (t) => {
+  await using mesh = new TestMesh()
+  const [vault] = await vaults(mesh, 10)
+  for (const mode of ['optimistic', 'backed'] as const)
+    await t.rejects(vault.withdraw(COAL, 1, { mode, signal: AbortSignal.abort() }), { code: 'ABORTED' })
+  t.equal(vault.quantity(COAL), 10n)
+})

@@ -1,5 +1,5 @@
 import { checkAmount } from '../../base/model/checks.js'
-import { ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
+import { AbortedError, ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import type { Limit } from '../../base/util/deadline.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
@@ -341,7 +341,7 @@ export class Storage {
    * The promise resolves as soon as the items are taken. With durability 'sync' it waits until the journal holds the
    * withdrawal, and with a `level` until that level is reached.
    * @throws InvalidArgumentError, InsufficientQuantityError when fewer items can be had,
-   * InsufficientRightsError or AbortedError in mode 'backed', ConflictError, OverloadedError, NotRunningError, DiskFullError,
+   * InsufficientRightsError in mode 'backed', AbortedError, ConflictError, OverloadedError, NotRunningError, DiskFullError,
    * JournalFailedError: nothing was taken.
    * @throws OutcomeUnknownError with durability 'sync', and with a `level` what `Receipt.reached` throws: the items
    * are taken. Repeat the call only with the same `operationId`.
@@ -390,6 +390,8 @@ export class Storage {
     const call = withdrawCall(options.operationId, quantity, key)
     const known = this.#named.withdrawal(call, quantity)
     if (known) return known
+    if (signal?.aborted)
+      throw new AbortedError('the signal had fired before the withdrawal; nothing was taken')
     if (mode === 'optimistic') return this.#withdrawAtOnce(key, quantity, call, options)
     const entry = this.#knownEntry(key, quantity)
     // What no wait can mend is refused at once: a closed scope, or too few items.

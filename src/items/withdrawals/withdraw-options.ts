@@ -96,7 +96,7 @@ export function checkBorrowOptions(
   checkCaller(options)
   const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, ...operation } = options
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0))
-    throw new InvalidArgumentError(`${call}: timeoutMs must be a number of 0 or more`)
+    throw new InvalidArgumentError(`${call}: timeoutMs must be a finite number of 0 or more`)
   return { limit: { timeoutMs, signal }, operation }
 }
 
