@@ -135,6 +135,7 @@ export class SaveWriter {
    * @throws SaveCallbackError; ScopeClosedError if another session has written the save
    */
   private async checkStored(): Promise<string | null> {
+    const { saved } = this
     let text: string | null
     try {
       text = (await this.game.read())?.mark ?? null
@@ -146,6 +147,8 @@ export class SaveWriter {
       )
       return (this.saved ?? this.loaded)?.text ?? null
     }
+    // A stalled write has answered during the read, which may therefore show the save before it.
+    if (this.saved !== saved) return text
     const stored = parseSaveMark(text)
     const sent = this.attempt?.save.mark
     const isForeign = stored && stored.session !== this.session.id && stored.text !== this.loaded?.text
