@@ -30,7 +30,7 @@ interface FreeingWrite {
 export class FreedIds {
   /**
    * By scope, oldest first, and then by partition and writer. An entry is removed when all hosts turn out to hold its
-   * write, or when it is the oldest of too many.
+   * write, when another server has taken the save over, or when it is the oldest of too many.
    */
   private readonly scopes = new Map<string, Map<string, FreeingWrite>>()
 
@@ -74,6 +74,11 @@ export class FreedIds {
     }
   }
 
+  /** Leaves the tracking to the save's next owner. For a world that is not hosted here, nothing else would end it. */
+  handedOver(scope: string): void {
+    this.scopes.delete(scope)
+  }
+
   /** Returns what the next server has to wait for, or undefined while a write has no number yet. */
   positionsOf(scope: string): WritePosition[] | undefined {
     const positions = [...(this.scopes.get(scope)?.values() ?? [])].map(({ position }) => position)
@@ -101,7 +106,8 @@ export class FreedIds {
       if (!write.group || write.isBeingChecked) return
       write.isBeingChecked = true
       try {
-        await this.parts.host.reached(write.group, 'STRONG', { timeoutMs: SPREAD_TIMEOUT_MS })
+        if (!this.isFolded(write))
+          await this.parts.host.reached(write.group, 'STRONG', { timeoutMs: SPREAD_TIMEOUT_MS })
       } finally {
         write.isBeingChecked = false
       }
@@ -110,6 +116,14 @@ export class FreedIds {
     })
     // A write that has not reached every host simply stays tracked.
     await Promise.allSettled(checks)
+  }
+
+  /** A replica is released once every host holds its fold. No server reports its position after that. */
+  private isFolded({ position }: FreeingWrite): boolean {
+    return (
+      position !== undefined &&
+      this.parts.partition(position.partition)?.folds.isReleased(position.replica) === true
+    )
   }
 }
 

@@ -133,8 +133,10 @@ export class SaveOwner {
   }
 
   private release(checkpoint: MarkFacts): HandoverAnswer {
-    const { journal, log } = this.parts
+    const { freedIds, journal, log } = this.parts
     const { isKept, kind } = log.require(checkpoint)
+    // A session here has either reopened the save or is taking it back, and still needs the positions.
+    if (!this.sessionOf(checkpoint.scope)) freedIds.handedOver(checkpoint.scope)
     if (isKept && kind === 'sealed') changeMarks(journal, [log.releasing(checkpoint)])
     return DONE
   }

@@ -41,7 +41,14 @@ async function paidOnA(t: Test) {
     await mesh.passUntil(login.session.close())
     return [login.diamonds, chestOf(b).quantity(DIAMOND)]
   }
-  return { mesh, b, c, lobby, file, logIn, restartA, cutC, payOnceMore }
+  /** Logs in and out, and returns whether the save was closed cleanly. */
+  const visit = async (node: MeshNode) => {
+    const { session } = await logIn(node)
+    await mesh.pass(2_000)
+    await mesh.passUntil(session.close())
+    return /:closed:/.test(String(file.stored?.mark))
+  }
+  return { mesh, b, c, lobby, file, logIn, restartA, cutC, payOnceMore, visit }
 }
 
 const WAITS = { code: 'SAVE_OWNER_UNAVAILABLE', message: /undo of its operations in nether has not arrived/ }
@@ -74,4 +81,28 @@ t.test('an operation that is settled by a correction frees its id too', async (t
   await mesh.passUntil(chestOf(b).withdraw(DIAMOND, 6, { mode: 'backed' }))
   await restartA()
   t.same(await payOnceMore(b), [64 - 6 - 10, 10n])
+})
+
+t.test('a server that does not host the world saves cleanly again after a host has', async (t) => {
+  const { mesh, b, cutC, lobby, restartA, visit } = await paidOnA(t)
+  cutC()
+  await restartA()
+  t.notOk(await visit(lobby))
+  mesh.heal()
+  await mesh.pass(20_000)
+  t.same([await visit(b), await visit(lobby)], [true, true])
+})
+
+t.test('saves are clean again once the server that made the undo has been folded', async (t) => {
+  const { mesh, b, cutC, restartA, visit } = await paidOnA(t)
+  cutC()
+  await restartA()
+  t.notOk(await visit(b))
+  mesh.heal()
+  await mesh.pass(20_000)
+  mesh.crash('a')
+  await mesh.pass(40_000)
+  await mesh.passUntil(b.members.retire(['a']))
+  await mesh.pass(120_000)
+  t.ok(await visit(b))
 })
