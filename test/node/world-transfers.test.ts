@@ -271,3 +271,19 @@ t.test('items return when the target anchor opens another storage', async (t) =>
   await mesh.pass(20_000)
   t.equal(held(b, { storage: 'barrel', world: 'nether' }), 100n)
 })
+
+for (const end of ['delivered', 'returned'] as const) {
+  t.test(`items that are renamed while they wait in transit are still ${end}`, async (t) => {
+    await using mesh = new TestMesh()
+    const { a, id, mine, chest } = await blocked(mesh, { items: 10 })
+    mine.deposit('grass', 8)
+    await mesh.pass(15_000)
+    t.equal(countInTransit(coreOf(a)), 8n)
+    await mesh.passUntil(a.renames.create('grass', 'short_grass'))
+    await mesh.pass(10_000)
+    if (end === 'delivered') chest.tryWithdraw('dirt', 10)
+    else await mesh.passUntil(a.transfers.delete(id))
+    await mesh.pass(10_000)
+    t.equal((end === 'delivered' ? chest : mine).quantity('short_grass'), 8n)
+  })
+}

@@ -3,6 +3,7 @@ import type { StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { EncodedDelta } from '../../durable/commit/committer.js'
+import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { transitName } from '../../state/table/namespace.js'
@@ -181,11 +182,16 @@ export class TransferRunner {
   /** Own writes have become durable. */
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void {
     const mover = this.movers.moverOf(partition)
-    if (!mover) return
+    let isArrival = false
     for (const { delta } of deltas) {
-      for (const { kind, namespace, key } of delta.cells) if (kind === 0) mover.changedAt(namespace, key)
+      for (const { kind, namespace, key } of delta.cells) {
+        if (kind !== CellKind.counter) continue
+        mover?.changedAt(namespace, key)
+        // A rename moves items in transit to another entry by a write of this server, which no merge announces.
+        if (this.arrivals.changedAt(namespace, key)) isArrival = true
+      }
     }
-    this.schedule()
+    if (mover || isArrival) this.schedule()
   }
 
   private roomIn(partition: Partition, place: StoragePlace): Room {

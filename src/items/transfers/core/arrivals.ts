@@ -67,6 +67,13 @@ export class Arrivals {
     return true
   }
 
+  /** As `changed`, for a cell of any partition. */
+  changedAt(namespace: string, item: string): boolean {
+    if (transitOf(namespace) === undefined) return false
+    const entry = this.ports.partition.table.findNamespace(CellKind.counter, namespace)?.entries.get(item)
+    return entry !== undefined && this.changed(entry)
+  }
+
   /** One slice of work. */
   step(nowUs: number): void {
     if (this.dueUs === undefined || this.dueUs > nowUs) return
