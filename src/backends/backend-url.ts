@@ -58,24 +58,32 @@ export function isOff(value: string): boolean {
  * @throws ConfigError
  */
 export function checkParameters(
-  { searchParams }: URL,
+  { hash, searchParams }: URL,
   what: string,
   known: readonly string[],
   protection: Protection,
 ): string[] {
   const warnings = new Set<string>()
-  for (const [name, value] of searchParams) {
-    if (known.includes(name)) continue
-    // An odd name may be a part of a password.
-    const parameter = /^[\w.-]{1,40}$/.test(name) ? `the URL parameter ${name}` : 'a URL parameter'
+  const refuseIfUnsafe = (parameter: string, name: string, value: string) => {
     const asks = ABOUT_TLS.test(name) && !WAIVER.test(name) && !isOff(value)
     const asksToVerify = ABOUT_VERIFICATION.test(name) || /verify/i.test(value)
     if (asks && (protection === 'none' || (protection === 'unverified' && asksToVerify)))
       throw new ConfigError(
         `${what}: ${parameter} asks for ${protection === 'none' ? 'TLS' : 'a check of the certificate'}, but this backend does not act on it. docs/guide/backends.md says how to turn that on`,
       )
+  }
+  for (const [name, value] of searchParams) {
+    if (known.includes(name)) continue
+    // An odd name may be a part of a password.
+    const parameter = /^[\w.-]{1,40}$/.test(name) ? `the URL parameter ${name}` : 'a URL parameter'
+    refuseIfUnsafe(parameter, name, value)
     warnings.add(`${parameter} has no effect: remove it`)
   }
+  // A # in the value of one parameter turns all that follow it into the fragment.
+  for (const [, name, value] of hash.matchAll(/([^#?&=]+)=([^#&]*)/g))
+    refuseIfUnsafe('a parameter after the # in the URL', name!, value!)
+  if (hash !== '')
+    warnings.add('what follows the # in the URL has no effect: remove it, or write the # as %23')
   return [...warnings]
 }
 

@@ -40,6 +40,9 @@ t.test(
       t.throws(() => postgres(query), refused, query)
     for (const query of ['?tls=true', '?useSSL=maybe', '?sslMode=some'])
       t.throws(() => maria(query), refused, query)
+    t.throws(() => postgres('?application_name=game#1&sslmode=verify-full'), /after the # .* asks for TLS/)
+    t.throws(() => maria('?password=ab#cd&useSSL=true'), refused)
+    t.throws(() => redis('redis://db/0#?tls=true'), refused)
     t.throws(() => redis('redis://a,b'), refused)
     t.throws(() => sqliteAt({ url: 'sqlite://folder/absent.sqlite' }), refused)
   },
@@ -48,7 +51,8 @@ t.test(
 t.test('no parameter is ignored without a word', async (t) => {
   for (const [url, database] of [
     ['redis://db/2?pool_size=5', 2],
-    ['redis://db?ssl=false#cache', 0],
+    ['redis://db?ssl=false', 0],
+    ['redis://db#secure-cache', 0],
     ['rediss://db?ssl_cert_reqs=required', 0],
     ['redis://db/game', 0],
     ['redis://db/1?db=2', 1],
@@ -68,6 +72,7 @@ t.test('no parameter is ignored without a word', async (t) => {
   ])
     t.equal(postgres(query).warnings.length, 1, query)
   t.same(postgres('?sslmode=required').config.ssl, { rejectUnauthorized: true })
+  t.match(maria('?verifyServerCertificate=true').warnings, [/TLS is not turned on/])
   t.match(maria('?currentSchema=game').warnings, [/currentSchema has no effect/])
   t.equal(maria('?useSSL=no&sslMode=off').config.ssl, undefined)
   t.match(maria('?useSSL=yes').config.ssl, { rejectUnauthorized: true })

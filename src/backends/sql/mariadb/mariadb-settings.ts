@@ -82,7 +82,11 @@ function tlsOf(
     throw new ConfigError(`${WHAT}: ${name}: disable, trust, verify-ca or verify-full expected`)
   })
   const wanted = [...wishes, ofOptions].filter(Boolean)
-  if (wanted.length === 0) return undefined
+  if (wanted.length === 0) {
+    if (given.get('verifyServerCertificate') === 'true' || given.get('trustServerCertificate') === 'false')
+      warnings.push('the URL asks for a check of the certificate, but TLS is not turned on: add ssl=true')
+    return undefined
+  }
   if (wishes.includes(false))
     warnings.push('the URL turns TLS off, but another setting turns it on, so TLS is used')
   const profile = wanted.findLast((each) => typeof each === 'string')
