@@ -10,8 +10,6 @@ import type { NewSave, StoredSave } from '../items/saves/save-options.js'
 import { createRealDisk } from '../platform/real-disk.js'
 
 const MAX_SAVE_FILE_BYTES = 256 * 1024 * 1024
-/** A shutdown saves thousands of sessions at once, and a process may often open only 1,024 files. */
-const MAX_OPEN_FILES = 32
 
 /**
  * Keeps a save in a JSON file; spread the result into the options of `Saves.open()`. A write replaces the file
@@ -33,7 +31,7 @@ export function saveFile(path: string): {
     new InvalidArgumentError(`${file}: a save of ${size} bytes, at most ${MAX_SAVE_FILE_BYTES} fit in a file`)
   return {
     async read<State>() {
-      const bytes = await withFileSlot(() => readFileBytes(disk, file, MAX_SAVE_FILE_BYTES, tooLarge))
+      const bytes = await readFileBytes(disk, file, MAX_SAVE_FILE_BYTES, tooLarge)
       return bytes && (parseSave(bytes, file) as StoredSave<State>)
     },
     async write({ mark, state }) {
@@ -41,10 +39,8 @@ export function saveFile(path: string): {
       if (bytes.length > MAX_SAVE_FILE_BYTES) throw tooLarge(bytes.length)
       // Each server has one temporary name, so its next write removes what a crash has left.
       const writer = contentHash(parseSaveMark(mark)?.owner ?? '').slice(0, 8)
-      await withFileSlot(async () => {
-        await disk.makeDirectory(dirname(file))
-        await writeTextFile(disk, { directory: dirname(file), name: basename(file), writer }, bytes)
-      })
+      await disk.makeDirectory(dirname(file))
+      await writeTextFile(disk, { directory: dirname(file), name: basename(file), writer }, bytes)
     },
   }
 }
@@ -67,22 +63,4 @@ function parseSave(bytes: Uint8Array, file: string): object {
     if (!isHalf) return { state: save, mark: null }
   }
   throw new SaveDamagedError(file, 'it must have the form { "state": …, "mark": … }')
-}
-
-let openFiles = 0
-/** The reads and writes that wait for a slot, oldest first. Each leaves when a slot is passed to it. */
-const waiting = new Set<() => void>()
-
-async function withFileSlot<Result>(work: () => Promise<Result>): Promise<Result> {
-  if (openFiles < MAX_OPEN_FILES) openFiles += 1
-  else await new Promise<void>((start) => waiting.add(start))
-  try {
-    return await work()
-  } finally {
-    const [next] = waiting
-    if (next) {
-      waiting.delete(next)
-      next()
-    } else openFiles -= 1
-  }
 }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { saveFile } from '../../src/index.js'
@@ -35,15 +35,4 @@ t.test('a file that an editor has saved loads, and a damaged one is never a firs
     writeFileSync(path, damaged)
     await t.rejects(read(), { code: 'SAVE_DAMAGED', message: /steve\.json/ })
   }
-})
-
-t.test('many saves at once all arrive', async (t) => {
-  const directory = t.testdir()
-  const numbers = Array.from({ length: 200 }, (_, number) => number)
-  const pathOf = (number: number) => join(directory, `${number}.json`)
-  await Promise.all(numbers.map((state) => saveFile(pathOf(state)).write({ state, mark: 'mark' })))
-  t.same(
-    numbers.map((number) => JSON.parse(readFileSync(pathOf(number), 'utf8')).state),
-    numbers,
-  )
 })

@@ -80,7 +80,10 @@ export class SaveLoader {
   private async read(): Promise<StoredSave<unknown> | undefined> {
     this.requireWanted()
     // Reading has no side effects, so an abort need not wait for a store that hangs.
-    return this.game.read(this.options.signal).finally(() => this.requireWanted())
+    const { signal = this.game.stopped } = this.options
+    return this.parts.storeTurns
+      .take(() => this.game.read(signal), signal)
+      .finally(() => this.requireWanted())
   }
 
   /** Sends the next request, and waits a moment if it brought no progress. */

@@ -5,6 +5,7 @@ import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
 import type { Storage } from '../storage/storage.js'
 import type { FreedIds } from './freed-ids.js'
+import type { StoreTurns } from './store-turns.js'
 
 /** The parts of a node that save sessions depend on. */
 export interface SaveParts extends CheckpointParts {
@@ -27,6 +28,7 @@ export interface SaveParts extends CheckpointParts {
   /** The present key and the full text of an item that may have been renamed. */
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
   readonly freedIds: FreedIds
+  readonly storeTurns: StoreTurns
   readonly linkTo: (server: string) => PeerLink | undefined
   /** 'departed': it was retired or has left for good. 'unknown': this server has never heard of it. */
   readonly standingOf: (server: string) => 'member' | 'departed' | 'unknown'

@@ -75,7 +75,11 @@ export class SaveWriter {
    * Establishes what became of the previous write. A write that reported a failure may have succeeded all the same.
    * @throws as `write`
    */
-  async resolveDoubt(): Promise<void> {
+  resolveDoubt(): Promise<void> {
+    return this.parts.storeTurns.take(() => this.resolveInTurn(), this.game.stopped)
+  }
+
+  private async resolveInTurn(): Promise<void> {
     const { attempt } = this
     if (!attempt) return
     if (!this.mayLand) await this.checkStored()
@@ -85,9 +89,11 @@ export class SaveWriter {
   }
 
   /** @throws SaveCallbackError, SaveWriteStalledError, ScopeClosedError, and what the game's `write` throws */
-  async write(save: CapturedSave): Promise<void> {
-    if (this.attempt) await this.resolveDoubt()
-    if (this.saved?.text !== save.mark.text) await this.send(save)
+  write(save: CapturedSave): Promise<void> {
+    return this.parts.storeTurns.take(async () => {
+      if (this.attempt) await this.resolveInTurn()
+      if (this.saved?.text !== save.mark.text) await this.send(save)
+    }, this.game.stopped)
   }
 
   stalledError(): SaveWriteStalledError {

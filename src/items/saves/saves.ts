@@ -169,7 +169,9 @@ export class Saves {
   async #closeWithin(timeoutMs: number): Promise<void> {
     const { clock, scheduler } = this.#parts.host.environment
     const untilMs = clock.monotonicMs() + timeoutMs
-    for (const session of [...this.#sessions.values()])
+    // Players go first, since only they have to wait for this server if their last save is missing.
+    const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
+    for (const session of [...this.#sessions.values()].sort((one, other) => isWorld(one) - isWorld(other)))
       if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)
     while (this.#sessions.size > 0 && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
     const keys = [...this.#sessions.keys()]

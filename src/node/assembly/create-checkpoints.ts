@@ -7,6 +7,7 @@ import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import { FreedIds } from '../../items/saves/freed-ids.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
+import { StoreTurns } from '../../items/saves/store-turns.js'
 import type { ItemSettings } from '../../items/storage/amounts.js'
 import { RENAMES_KEY } from '../../structure/registry/keys.js'
 import type { NodeCore } from '../node-core.js'
@@ -76,6 +77,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     alert: (fields, message) =>
       config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
     storage,
+    storeTurns: new StoreTurns(environment.scheduler),
     hasDisk: config.dataDir !== undefined,
     awaitsDisk: config.durability === 'sync',
     prepare,

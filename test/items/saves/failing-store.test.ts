@@ -1,7 +1,9 @@
 import t from 'tap'
-import type { SaveCallContext, SessionOptions } from '../../../src/index.js'
+import { pause } from '../../../src/base/util/deadline.js'
+import type { CheckpointScope, NewSave, SaveCallContext, SessionOptions } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing.js'
-import { carrierOnTwoServers, type Items, type Row, warningsOf } from './carrier.js'
+import { Bag, carrierOnTwoServers, type Items, type Row, warningsOf } from './carrier.js'
 import { DIAMOND, inVault, Login, SaveFile, STEVE } from './player.js'
 
 const never = () => new Promise<never>(() => {})
@@ -274,3 +276,32 @@ t.test('a last write whose connection was lost is repeated before anything is un
   await t.rejects(mesh.passUntil(second.session.close()), /connection lost/)
   t.ok(await login(game), 'a store that keeps refusing does not hold the scope')
 })
+
+t.test(
+  'a stop saves thousands of chunks through a slow store, players first, and none counts as stalled',
+  async (t) => {
+    await using world = await carrierOnTwoServers()
+    const { mesh, optionsFor } = world
+    const { logger, warnings } = warningsOf()
+    const node = await mesh.start('third', { logger })
+    const { scheduler } = coreOf(node).environment
+    const closed: string[] = []
+    let disk: Promise<unknown> = Promise.resolve()
+    const open = (scope: CheckpointScope) => {
+      let stored: NewSave<Items> | undefined
+      const write = async (save: NewSave<Items>) => {
+        disk = disk.then(() => pause(scheduler, 5))
+        await disk
+        stored = save
+        if (save.mark.includes(':closed:')) closed.push(Object.values(scope).join())
+      }
+      return node.saves.open(scope, { ...optionsFor(new Bag()), ...QUICK, read: () => stored, write })
+    }
+    await mesh.passUntil(
+      Promise.all(Array.from({ length: 2_000 }, (_, chunk) => open({ world: `w/${chunk}` }))),
+    )
+    await mesh.passUntil(open(STEVE))
+    await mesh.passUntil(node.stop({ saveTimeoutMs: 30_000 }))
+    t.same([closed.length, closed[0], warnings], [2_001, 'steve', []])
+  },
+)
