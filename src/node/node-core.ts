@@ -366,6 +366,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       recorder: this.recorder,
       canWrite: () => this.isWritable,
       succession: {
+        restoredAs: () => this.retirements.restoredAs(),
         due: (partition: Partition) => this.retirements.due(partition),
         ended: (partition: Partition, last: ReplicaId) => this.retirements.ended(partition, last),
       },

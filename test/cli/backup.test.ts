@@ -154,4 +154,16 @@ t.test('one storage goes back after showing the difference and asking, also acro
     exitCode: 77,
     stderr: /no storage valt/,
   })
+
+  const stash = a.node.storage('stash')
+  stash.deposit('emerald', 900)
+  const emptying = ['backup', 'restore-storage', backup, 'stash']
+  t.match(await a.run(emptying), { exitCode: 77, stderr: /no storage stash, so it goes back to being empty/ })
+  t.match(await a.run([...emptying, '--world', 'nether', '--yes']), {
+    exitCode: 77,
+    stderr: /no world nether/,
+  })
+  t.equal(stash.quantity('emerald'), 900n)
+  t.match(await a.run([...emptying, '--yes']), { exitCode: 0 })
+  t.equal(stash.quantity('emerald'), 0n)
 })

@@ -87,7 +87,12 @@ export const CHECKS = {
         'Keep the log, restart the server, and report it.',
       )
     else if (status.strongProblem !== undefined)
-      yield warning(status.strongProblem, 'See `silo-mesh raft peers` and `silo-mesh home show`.')
+      yield warning(
+        status.strongProblem,
+        raft?.groupId === ''
+          ? 'A leader adds this server within seconds of linking. Only if `silo-mesh raft peers` shows a group on no server, see `silo-mesh raft recover --help`.'
+          : 'See `silo-mesh raft peers` and `silo-mesh home show`.',
+      )
     else if (raft && raft.peers.length > 0 && raft.leader === undefined)
       yield warning(
         'the strong group has no leader',

@@ -19,6 +19,9 @@ const RECOVERY_MS = 300_000
 const LOOK_MS = 50
 const PROBE_MS = 2_000
 
+export const WITHOUT_GROUP =
+  'Restore it without --whole-mesh, start it, and run `silo-mesh take-over` and `silo-mesh members retire`'
+
 export interface RestoreOptions {
   readonly dataDir?: string
   readonly wholeMesh?: boolean
@@ -59,8 +62,7 @@ export async function restoreBackup(
       dataDir,
       names.filter((name) => name !== CONFIG_NAME),
     )
-    if (options.wholeMesh)
-      await recoverMesh(environment, dataDir, manifest, retired, options.keep === undefined)
+    if (options.wholeMesh) await recoverMesh(environment, dataDir, manifest, retired, !options.keep?.length)
     await copyFiles(
       disk,
       backup,
@@ -74,6 +76,16 @@ export async function restoreBackup(
   return { manifest, dataDir, retired }
 }
 
+/** The members that a backup knows, and the end of its Raft log if it has one. */
+export function surveyBackup(environment: Environment, backup: string, manifest: Manifest) {
+  return withBackupNode(environment, backup, manifest, async (node) => {
+    const { raftDisk } = coreOf(node).durableState
+    raftDisk.resumeFormer()
+    const hasGroup = node.home.view().place === 'mesh' && raftDisk.belongsTo !== ''
+    return { members: node.members.list(), log: hasGroup ? raftDisk.stamp : undefined }
+  })
+}
+
 /** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
 async function confirmLoss(
   context: CommandContext,
@@ -82,17 +94,15 @@ async function confirmLoss(
   { keep = [], yes }: RestoreOptions,
 ): Promise<string[]> {
   const { environment, stderr } = context
-  const { members, hasGroup } = await withBackupNode(environment, backup, manifest, async (node) => ({
-    members: node.members.list(),
-    hasGroup: node.home.view().place === 'mesh' && coreOf(node).durableState.raftDisk.belongsTo !== '',
-  }))
-  if (!hasGroup)
-    throw new UsageError(
-      'this backup has no Raft group to recover. Restore it without --whole-mesh, start it, and run `silo-mesh take-over` and `silo-mesh members retire`',
-    )
+  const { members, log } = await surveyBackup(environment, backup, manifest)
+  if (!log) throw new UsageError(`this backup has no Raft group to recover. ${WITHOUT_GROUP}`)
   const others = members.filter(({ self }) => !self)
   const answers = await Promise.all(others.map(({ address }) => isAnswering(environment, address)))
   const alive = others.find((_, index) => answers[index])
+  if (alive && keep.includes(alive.serverId))
+    throw new RefusedError(
+      `a server answers at ${alive.address}, the address of ${alive.serverId}. If it was restored a moment ago, stop it until this restore is done. Otherwise the mesh is not lost: restore without --whole-mesh`,
+    )
   if (alive)
     throw new RefusedError(
       `a server answers at ${alive.address}, the address of ${alive.serverId}, so the mesh is not lost: restore without --whole-mesh`,
@@ -112,6 +122,10 @@ async function confirmLoss(
     `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}. Items that players have withdrawn since then exist twice.\n` +
       `${manifest.server_id} takes over the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
   )
+  if (keep.length > 0)
+    stderr.write(
+      `The backups of ${plain(keep.join(', '))} add the deposits and withdrawals that they hold. Anchors, capacities and transfers come from this backup alone.\n`,
+    )
   await confirm(context, 'Are all servers of this mesh gone for good?', yes)
   return names
 }
@@ -140,15 +154,20 @@ async function recoverMesh(
   others: readonly string[],
   staysAlone: boolean,
 ): Promise<void> {
+  await leaveReplica(environment, dataDir, manifest)
   const recovering = await startOffline(environment, dataDir, manifest, { recoverRaft: 'accept-data-loss' })
   try {
     await until(environment, 'this server does not lead', () => recovering.raft.view()?.role === 'leader')
-    // Any strong write commits the recovered log, even if there is nobody to retire.
-    await recovering.locks.executeAtomic('silo-mesh:recovery', () => undefined, { timeoutMs: RECOVERY_MS })
     for (let from = 0; from < others.length; from += MAX_RETIRED_AT_ONCE)
       await recovering.members.retire(others.slice(from, from + MAX_RETIRED_AT_ONCE), {
         timeoutMs: RECOVERY_MS,
       })
+    const hasLeft = () => recovering.members.list().every(({ serverId }) => !others.includes(serverId))
+    await until(environment, 'the other servers are not retired', hasLeft)
+    // This write comes last, because it journals the commit index of the retirements. The next start would otherwise
+    // wait for the retired servers.
+    const { durableState, retirements } = coreOf(recovering)
+    await retirements.markRestored(durableState.incarnation.replica, RECOVERY_MS)
   } finally {
     await recovering.stop()
   }
@@ -160,6 +179,22 @@ async function recoverMesh(
     await until(environment, 'the items of the other servers are not taken over', isDone)
   } finally {
     await alone.stop()
+  }
+}
+
+/**
+ * Continues as a new incarnation, because a newer backup of another server may hold later writes of the present one.
+ * If the server learnt that only from its peer, it would change its incarnation then, and the recovered group would
+ * lose its only voter.
+ */
+async function leaveReplica(environment: Environment, dataDir: string, manifest: Manifest): Promise<void> {
+  const node = await startOffline(environment, dataDir, manifest)
+  try {
+    const { durableState } = coreOf(node)
+    durableState.committer.holdNumbering()
+    await durableState.takeNewIncarnation([])
+  } finally {
+    await node.stop()
   }
 }
 

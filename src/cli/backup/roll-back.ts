@@ -53,7 +53,12 @@ export async function rollBackStorage(
     )
   const place = { storage, world }
   const held = await readBackup(context, backup, manifest, place)
-  const differences = await compare(client, place, held, timeoutMs)
+  const differences = await compare(client, place, held ?? [], timeoutMs)
+  if (!held && differences.length === 0)
+    throw new NotFoundError(
+      `the backup has no storage ${storage}, and the mesh has no items in one: check its name and --world`,
+    )
+  if (!held) stderr.write(`The backup has no storage ${plain(storage)}, so it goes back to being empty.\n`)
   const changes = differences.map(({ inBackup, key, now }) => ({
     item: key,
     now: `${now}`,
@@ -92,17 +97,24 @@ export async function rollBackStorage(
 
 type Place = { readonly storage: string; readonly world: string | undefined }
 
-/** A storage that the backup never saw is refused, because a typo would otherwise empty a live one. */
+/**
+ * Returns undefined for a storage that did not exist yet.
+ * @throws NotFoundError for a world that the backup lacks, since it cannot tell what the storages there held
+ */
 function readBackup(
   { environment }: CommandContext,
   backup: string,
   manifest: Manifest,
   place: Place,
-): Promise<Held[]> {
+): Promise<Held[] | undefined> {
+  if (place.world !== undefined && !manifest.worlds.includes(place.world))
+    throw new NotFoundError(
+      `the backup has no world ${place.world}: check --world, or use the backup of a server that hosts it`,
+    )
   return withBackupNode(environment, backup, manifest, async (node) => {
     const storage = node.storage(place.storage, place.world === undefined ? {} : { world: place.world })
     if (!node.storageIds().some(({ id, world }) => id === storage.id && world === storage.world))
-      throw new NotFoundError(`the backup has no storage ${place.storage}: check its name and --world`)
+      return undefined
     return [...storage.items()].map(({ item, quantity }) => ({
       key: item,
       text: node.item(item).text,

@@ -3,7 +3,8 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import type { Manifest } from '../backup/manifest.js'
-import type { RestoreOptions } from '../backup/restore.js'
+import type { Restored } from '../backup/restore.js'
+import type { RestoreSeveralOptions } from '../backup/restore-several.js'
 import type { RollBackOptions } from '../backup/roll-back.js'
 import { findDataDir } from '../data-directory.js'
 import { addClientOptions, addDataDir, addJson, addTimeout, appended, type CommonOptions } from './common.js'
@@ -14,7 +15,9 @@ config file, so keep it as secret as the server. It holds all shared storages an
 
 const RESTORING = `
 Without --whole-mesh the server rejoins its peers and gets from them what happened since. With it, every server is taken
-to be lost: this one becomes the only member, with all items of the backup, and the others join again with new tokens.`
+to be lost: this one becomes the only member, with all items of the backup, and the others join again with new tokens.
+Given one backup of each of several servers, it works out which of them recovers the Raft group, and keeps the others.
+Restore each server where it will run: give every machine the same backups, and name its server with --server.`
 
 export function addBackup(program: Command, context: CommandContext): void {
   const backup = program.command('backup').description('Create, verify and restore backups')
@@ -39,8 +42,9 @@ export function addBackup(program: Command, context: CommandContext): void {
   const restore = backup
     .command('restore')
     .description('Make a data directory from a backup')
-    .argument('<backup>')
-    .option('--whole-mesh', 'all servers are lost: continue the mesh from this backup alone')
+    .argument('<backup...>')
+    .option('--whole-mesh', 'all servers are lost: continue the mesh from these backups alone')
+    .option('--server <name>', 'with several backups: restore only this server here; default: all')
     .option(
       '--keep <server>',
       'with --whole-mesh: a server that comes back from its own backup (repeatable)',
@@ -49,7 +53,9 @@ export function addBackup(program: Command, context: CommandContext): void {
     .option('-y, --yes', 'do not ask')
   addJson(addDataDir(restore, 'it must be empty; default: ./data/<server>'))
     .addHelpText('after', RESTORING)
-    .action((path: string, options: RestoreOptions & CommonOptions) => restoreServer(context, path, options))
+    .action((paths: string[], options: RestoreSeveralOptions & CommonOptions) =>
+      restoreServers(context, paths, options),
+    )
 
   const storage = backup
     .command('restore-storage')
@@ -65,15 +71,34 @@ export function addBackup(program: Command, context: CommandContext): void {
   })
 }
 
-async function restoreServer(
+async function restoreServers(
   context: CommandContext,
-  path: string,
-  options: RestoreOptions & CommonOptions,
+  paths: readonly string[],
+  options: RestoreSeveralOptions & CommonOptions,
 ): Promise<void> {
-  const { restoreBackup } = await import('../backup/restore.js')
-  const { dataDir, manifest, retired } = await restoreBackup(context, path, options)
+  if (paths.length === 1 && options.server === undefined) {
+    const { restoreBackup } = await import('../backup/restore.js')
+    const restored = await restoreBackup(context, paths[0]!, options)
+    describeRestored(context, options, restored, options.wholeMesh ?? false)
+    return
+  }
+  const { restoreSeveral } = await import('../backup/restore-several.js')
+  for await (const restored of restoreSeveral(context, paths, options))
+    describeRestored(context, options, restored, restored.hasGroup)
+}
+
+function describeRestored(
+  context: CommandContext,
+  options: CommonOptions,
+  { dataDir, manifest, retired }: Restored,
+  hasGroup: boolean,
+): void {
   describe(context, options, `restored ${dataDir}`, manifest, { data_dir: dataDir, retired: [...retired] })
-  const then = options.wholeMesh
+  if (!hasGroup)
+    context.stderr.write(
+      `After take-over, items that players withdrew at ${plain(manifest.server_id)} since ${manifest.made_at} exist twice, unless another server knows of the withdrawal.\n`,
+    )
+  const then = hasGroup
     ? `silo-mesh invite --data-dir ${dataDir}       a token for each server that joins again, with an empty directory`
     : `silo-mesh take-over --data-dir ${dataDir}    once it is linked, if the original directory is gone for good`
   context.stderr.write(

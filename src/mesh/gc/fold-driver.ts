@@ -79,6 +79,9 @@ interface Work {
  * A server may keep restarting more often than the grace period. The period therefore also counts as over if another
  * live server, which the unknown one could have contacted, has run that long, and the former replica ended that long
  * ago. Its end is read from the timestamp in its successor's id.
+ *
+ * Replicas from before a restore of the whole mesh need no grace period, because the operator has confirmed that no
+ * unknown server is left. Waiting would lock the items of the retired servers, whose heir must fold its own first.
  */
 export class FoldDriver {
   private readonly work = new WeakMap<Partition, Work>()
@@ -128,7 +131,9 @@ export class FoldDriver {
     const { canWrite, partitions } = this.options
     const replicas = this.replicas()
     const hasFormers = replicas.length > 1
-    const last = hasFormers ? latest(endedBefore(replicas, this.oldestStart())) : undefined
+    const last = hasFormers
+      ? latest([...endedBefore(replicas, this.oldestStart()), ...this.beforeRestore(replicas)])
+      : undefined
     for (const partition of partitions.values()) {
       if (canWrite()) this.moveOn(partition, hasFormers, last)
       const gone = partition.removeDropped(CELLS_PER_TURN)
@@ -197,6 +202,15 @@ export class FoldDriver {
       replicas.add(partition.ownReplica.replica)
     }
     return [...replicas].sort()
+  }
+
+  /** Returns the former replicas that began before the last restore of the whole mesh. */
+  private beforeRestore(replicas: readonly ReplicaId[]): ReplicaId[] {
+    const restored = this.options.succession.restoredAs()
+    if (restored === undefined) return []
+    return replicas
+      .slice(0, -1)
+      .filter((replica) => incarnationOfReplica(replica) < incarnationOfReplica(restored))
   }
 
   /** Returns the mesh time before which a replica must have ended for its grace period to be over. */

@@ -6,7 +6,12 @@ import type { Partitions } from '../../durable/commit/partitions.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { StrongStore, StrongTransaction } from '../../structure/group/strong-store.js'
-import { HOLDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../structure/kv/group-keys.js'
+import {
+  GROUP_RESTORED_KEY,
+  HOLDING_PREFIX,
+  RETIREMENT_PREFIX,
+  RETIREMENTS_KEY,
+} from '../../structure/kv/group-keys.js'
 import type { KeyValue } from '../../structure/kv/key-value-store.js'
 import { hasAll } from './core/host-entry.js'
 import {
@@ -135,6 +140,17 @@ export class Retirements implements Succession {
     )
     if (shares.some(({ isDone }, place) => isDone && !entry.shares[place]!.isDone))
       this.writeSoon(server, { ...entry, shares })
+  }
+
+  /** Records that every server was lost, and that the mesh goes on from a backup with this replica. */
+  async markRestored(replica: ReplicaId, timeoutMs: number): Promise<void> {
+    const put = { kind: 'put', key: GROUP_RESTORED_KEY, value: Buffer.from(replica), lease: 0 } as const
+    await this.options.store.transact({ comparisons: [], success: [put] }, { timeoutMs })
+  }
+
+  restoredAs(): ReplicaId | undefined {
+    const stored = this.options.store.get(GROUP_RESTORED_KEY)
+    return stored && Buffer.from(stored.value).toString()
   }
 
   /** Applies a change in the strong store at once, and schedules any steps that follow from it. */

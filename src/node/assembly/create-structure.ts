@@ -247,6 +247,7 @@ export function checkGroupEntry(
   { raftDisk }: DurableState,
   isFirstStart: boolean,
 ): void {
+  if (recoverRaft) raftDisk.resumeFormer()
   const { belongsTo } = raftDisk
   const isInFirstHome = belongsTo !== '' && homeOfGroup(belongsTo) === FIRST_HOME
   if (isInFirstHome && (belongsTo === BACKEND_GROUP) !== (strongKeys === 'backend')) {
@@ -256,7 +257,9 @@ export function checkGroupEntry(
     )
   }
   if (recoverRaft && raftDisk.belongsTo === '') {
-    throw new ConfigError('recoverRaft: this server belongs to no strong group that could be recovered')
+    throw new ConfigError(
+      'recoverRaft: this server belongs to no strong group that could be recovered. Try another server, or `silo-mesh backup restore --whole-mesh`',
+    )
   }
   const goesOn = recoverRaft && committedState(raftDisk).get(GROUP_ENDED_KEY)
   if (goesOn) {

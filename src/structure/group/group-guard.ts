@@ -193,6 +193,8 @@ export class GroupGuard {
     const elsewhere = [...this.signs].flatMap(([server, sign]) => (isElsewhere(own, sign) ? [server] : []))
     if (elsewhere.length > 0)
       return `this mesh has two strong homes: the strong keys of ${elsewhere.join(', ')} are in a different store. Unless a move is under way, ${SAME_HOME}`
+    if (groupId === '' && this.options.disk.past.mayHaveBelonged)
+      return 'this server is in no strong group any more, so it has no anchors, capacities, transfers or locks'
     const { others } = this
     if (others.length === 0) return undefined
     const servers = others.map((other) => `${other.serverId} (${other.groupId})`).join(', ')

@@ -36,6 +36,14 @@ export interface RecoveredLog {
   readonly members: number | undefined
 }
 
+/** What one member has stored of one group. */
+interface MemberLog {
+  readonly group: GroupRecord
+  readonly hardState: HardState
+  readonly image: SnapshotImage | undefined
+  readonly entries: readonly Entry[]
+}
+
 /**
  * What the journal holds of this server's part in the Raft group. Replaying the records fills it, and each append
  * updates it. It is written out again when a journal snapshot replaces old segments.
@@ -54,6 +62,11 @@ export class RaftDisk {
    */
   private arriving = new ImageAssembly()
   private own = new ImageAssembly()
+  /**
+   * The log of an earlier incarnation, which only a recovery reads. If all voters change their incarnations, as after
+   * a restore of each, no other trace of the group is left. It is dropped when this server enters a group.
+   */
+  private former: MemberLog | undefined
 
   /** Returns false for records that are not about Raft. */
   replay(type: number, tuple: WireTuple): boolean {
@@ -160,8 +173,26 @@ export class RaftDisk {
     return this.entries.filter(({ index }) => index <= this.hardState.commit)
   }
 
-  /** Enters a group and discards all earlier Raft state. Append the returned record before any other. */
+  /** Takes up the log of an earlier incarnation, if this server has been in no group since. Call before `recover`. */
+  resumeFormer(): void {
+    if (!this.former) return
+    const { entries, group, hardState, image } = this.former
+    this.enterGroup(group)
+    this.hardState = hardState
+    this.image = image
+    this.entries = [...entries]
+  }
+
+  private get log(): MemberLog {
+    const { entries, group, hardState, image } = this
+    return { group, hardState, image, entries: [...entries] }
+  }
+
+  /** Enters a group with an empty log. Append the returned record before any other. */
   enterGroup(group: GroupRecord): Uint8Array {
+    const isNewIncarnation = group.groupId === '' && group.node !== '' && group.node !== this.group.node
+    if (!isNewIncarnation) this.former = undefined
+    else if (this.belongsTo !== '') this.former = this.log
     if (this.group.groupId !== '' && this.group.groupId !== group.groupId) this.past.leftGroup()
     this.group = group
     this.hardState = joining().hardState
@@ -260,20 +291,15 @@ export class RaftDisk {
 
   /** Everything a restart needs, for a journal snapshot. Taken at once, encoded as it is read. */
   records(): Iterable<Uint8Array> {
-    const { group, hardState, image, past } = this
-    const entries = [...this.entries]
+    const { former, log, past } = this
     const pastRecord = past.record()
     // Include the received pieces of an incomplete snapshot, because the segments that hold them are about to be
     // removed.
     const arriving = this.arriving.pieces()
     return (function* () {
       yield pastRecord
-      if (group.groupId === '' && hardState.term === 0) return
-      yield groupToRecord(group)
-      if (image) for (const piece of piecesOf(image, true)) yield pieceToRecord(piece)
-      for (const piece of arriving) yield pieceToRecord(piece)
-      yield* entriesToRecords(entries)
-      yield hardStateToRecord(hardState)
+      if (former) yield* logToRecords(former, [])
+      if (former || log.group.groupId !== '' || log.hardState.term > 0) yield* logToRecords(log, arriving)
     })()
   }
 
@@ -282,4 +308,15 @@ export class RaftDisk {
     while (this.entries.length > 0 && this.entries.at(-1)!.index >= first) this.entries.pop()
     this.entries.push(...entries)
   }
+}
+
+function* logToRecords(
+  { entries, group, hardState, image }: MemberLog,
+  arriving: Iterable<SnapshotPiece>,
+): Iterable<Uint8Array> {
+  yield groupToRecord(group)
+  if (image) for (const piece of piecesOf(image, true)) yield pieceToRecord(piece)
+  for (const piece of arriving) yield pieceToRecord(piece)
+  yield* entriesToRecords(entries)
+  yield hardStateToRecord(hardState)
 }

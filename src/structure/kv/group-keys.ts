@@ -5,6 +5,7 @@
  *     group/ended        id of the group that goes on instead; from then on this one executes nothing
  *     group/home         the home of these keys, after the first move: see structure/home/core/home.ts
  *     group/moved        the next home and its mover; from then on this one executes nothing
+ *     group/restored     the replica that recovered this group when all servers were lost: see `FoldDriver`
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
  *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
@@ -17,6 +18,7 @@ export const GROUP_MEMBERS_KEY = `${GROUP_PREFIX}members`
 export const GROUP_ENDED_KEY = `${GROUP_PREFIX}ended`
 export const GROUP_HOME_KEY = `${GROUP_PREFIX}home`
 export const GROUP_MOVED_KEY = `${GROUP_PREFIX}moved`
+export const GROUP_RESTORED_KEY = `${GROUP_PREFIX}restored`
 export const RETIREMENTS_KEY = 'retired'
 export const RETIREMENT_PREFIX = `${RETIREMENTS_KEY}/`
 export const HOLDING_PREFIX = 'retired-held/'

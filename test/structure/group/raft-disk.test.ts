@@ -10,7 +10,7 @@ import { requestToTuple } from '../../../src/structure/kv/command-codec.js'
 import { withoutSession } from '../../../src/structure/kv/commands.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY } from '../../../src/structure/kv/group-keys.js'
 import { StateMachine } from '../../../src/structure/kv/state-machine.js'
-import { founding } from '../../../src/structure/raft/raft-node.js'
+import { founding, joining } from '../../../src/structure/raft/raft-node.js'
 import type { Entry } from '../../../src/structure/raft/types.js'
 
 const NODE = 'a@1'
@@ -46,6 +46,26 @@ t.test("a snapshot of one's own between two pieces of a leader's does not stop t
   t.equal(disk.image?.metadata.index, 9)
   t.same(disk.restored(NODE).entries, [])
 })
+
+t.test(
+  'the log of an earlier incarnation survives compaction, until the server enters a group',
+  async (t) => {
+    const entries = [entry(1, 1), entry(2, 1)]
+    const disk = diskWith(entries, 1)
+    const start = joining().snapshot
+    for (const node of ['a@2', 'a@3']) disk.enterGroup({ groupId: '', epoch: 0, node, start })
+    const replayed = new RaftDisk()
+    for (const tuple of [...disk.records()].map((record) => decodeTuple(record)))
+      replayed.replay(tuple[0] as number, tuple)
+    t.same([replayed.belongsTo, replayed.group.node], ['', 'a@3'])
+    replayed.resumeFormer()
+    t.same([replayed.belongsTo, replayed.restored(NODE).entries], ['g', entries])
+
+    disk.enterGroup({ groupId: 'h', epoch: 1, node: 'a@3', start })
+    disk.resumeFormer()
+    t.same([disk.group.groupId, disk.lastIndex], ['h', 0])
+  },
+)
 
 t.test('a disk keeps a promise when it holds the vote and the last entry of it', async (t) => {
   const entries = [entry(1, 1), entry(2, 1), entry(3, 2)]
