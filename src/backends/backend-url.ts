@@ -43,7 +43,7 @@ export function hostOf({ hostname }: URL): string {
 export type Protection = 'none' | 'unverified' | 'verified'
 
 /** How other clients ask for TLS, and for a check of the certificate. */
-const ABOUT_TLS = /ssl|tls|secur|encrypt|cert|verif/i
+const ABOUT_TLS = /ssl|tls|secur|encrypt|cert|verif|gssenc/i
 const ABOUT_VERIFICATION = /verif|check|cert|ca$|ca_?(file|path)/i
 const WAIVER = /insecure|skip|disable|trust|no_?verif/i
 
@@ -73,6 +73,9 @@ export function checkParameters(
       )
   }
   for (const [name, value] of searchParams) {
+    // A second ? or a ; in place of an & makes the next parameter a part of this value.
+    for (const [, inner, innerValue] of value.matchAll(/[?;](\w+)=([^?;]*)/g))
+      refuseIfUnsafe('a parameter after a ? or ; that should be an &', inner!, innerValue!)
     if (known.includes(name)) continue
     // An odd name may be a part of a password.
     const parameter = /^[\w.-]{1,40}$/.test(name) ? `the URL parameter ${name}` : 'a URL parameter'

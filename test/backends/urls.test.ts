@@ -41,6 +41,8 @@ t.test(
     for (const query of ['?tls=true', '?useSSL=maybe', '?sslMode=some'])
       t.throws(() => maria(query), refused, query)
     t.throws(() => postgres('?application_name=game#1&sslmode=verify-full'), /after the # .* asks for TLS/)
+    for (const query of ['?pgbouncer=true?sslmode=require', '?a=b;sslmode=require', '?gssencmode=require'])
+      t.throws(() => postgres(query), refused, query)
     t.throws(() => maria('?password=ab#cd&useSSL=true'), refused)
     t.throws(() => redis('redis://db/0#?tls=true'), refused)
     t.throws(() => redis('redis://a,b'), refused)

@@ -127,11 +127,20 @@ t.test('a backed withdrawal outwaits a split, unless its signal fires', async (t
 t.test('a backed withdrawal that ran out of time fetches the rights for its retry', async (t) => {
   await using mesh = new TestMesh()
   const [, b] = await vaults(mesh, 64)
-  const attempt = () => b.withdraw(COAL, 10, { mode: 'backed', timeoutMs: 0 })
+  const attempt = () => b.withdraw(COAL, 10, { mode: 'backed', timeoutMs: 0.01 })
   await t.rejects(mesh.passUntil(attempt()), { code: 'INSUFFICIENT_RIGHTS' })
   await mesh.pass(500)
   t.equal((await attempt()).amount, 10n)
 })
+
+t.test(
+  'a backed withdrawal with a timeout of 0 still gets rights that are one round trip away',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const [, b] = await vaults(mesh, 64)
+    t.equal((await mesh.passUntil(b.withdraw(COAL, 10, { mode: 'backed', timeoutMs: 0 }))).amount, 10n)
+  },
+)
 
 t.test("with durability 'sync', what a drain has removed stays removed after a crash", async (t) => {
   await using mesh = new TestMesh()

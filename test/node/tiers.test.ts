@@ -198,3 +198,23 @@ for (const frozen of ['s1', 's2', 's3'])
       [],
     )
   })
+
+t.test('a take outlasts the moment in which a frozen hub hides the holder of its rights', async (t) => {
+  await using mesh = new TestMesh({ seed: 1 })
+  const nodes: MeshNode[] = []
+  for (let number = 0; number < 12; number++)
+    nodes.push(await mesh.start(`s${number}`, { tiersAbove: 6, raft: { maxVoters: 3 } }))
+  await mesh.pass(30_000)
+  const edges = nodes.slice(7)
+  for (const [index, node] of edges.entries()) node.storage('vault').deposit(`ore_${index}`, 1_000)
+  await mesh.pass(3_000)
+  const thawed = mesh.freeze('s0', 20_000)
+  const takes = edges.map((node, index) =>
+    node.storage('vault').take(`ore_${(index + 1) % edges.length}`, 5, { timeoutMs: 8_000 }),
+  )
+  await thawed
+  t.same(
+    (await mesh.passUntil(Promise.all(takes))).map(({ amount }) => amount),
+    [5n, 5n, 5n, 5n, 5n],
+  )
+})

@@ -133,8 +133,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
 }
 
 /** The options of a session without an inventory, whose callbacks need no context. See `SessionOptions`. */
-export interface SaveOptions<State>
-  extends Pick<SessionOptions<State>, 'snapshot' | 'accept' | 'timeoutMs' | 'signal'> {
+export interface SaveOptions<State> {
   /** As `SaveStore.read`. */
   readonly read: () => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
   /** As `SaveStore.write`. */
@@ -143,6 +142,14 @@ export interface SaveOptions<State>
   readonly apply: (state: State | undefined) => unknown
   /** As `SessionOptions.correct`. */
   readonly correct: (corrections: readonly SaveCorrection[]) => unknown
+  /** As `SessionOptions.snapshot`. */
+  readonly snapshot: () => State
+  /** As `SessionOptions.accept`. */
+  readonly accept?: string | undefined
+  /** As `SessionOptions.timeoutMs`. */
+  readonly timeoutMs?: number | undefined
+  /** As `SessionOptions.signal`. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** The options with their defaults. */

@@ -43,6 +43,9 @@ import type { PartitionParts, StorageParts } from './storage-parts.js'
 import { readOnce } from './stored-key.js'
 import { whenDurable } from './when-durable.js'
 
+/** A backed withdrawal with a timeout of 0 still asks for rights once, and waits this long for them. */
+const ONE_ROUND_TRIP_MS = 100
+
 /**
  * A named collection of items. All servers that host its partition share it. Its calls move only the storage's side; to
  * move items to or from an inventory that the game saves, use `SaveSession.storage()`.
@@ -400,9 +403,12 @@ export class Storage {
     this.#withdrawals.dryRun(place, quantity, 'optimistic')
     const wanted = { items: [{ entry, amount: quantity }], acceptsFewer: false, waitsForUnreachable: true }
     const taken = await this.#named.alone(call, () =>
-      this.#withdrawals.acquisitions.acquire(wanted, { timeoutMs, signal }, () =>
-        // Another server's attempt may arrive while this one waits for rights, often along with them.
-        call && this.#named.isUsed(call) ? undefined : this.#withdrawBacked(key, quantity, call, options),
+      this.#withdrawals.acquisitions.acquire(
+        wanted,
+        { timeoutMs: timeoutMs || ONE_ROUND_TRIP_MS, signal },
+        () =>
+          // Another server's attempt may arrive while this one waits for rights, often along with them.
+          call && this.#named.isUsed(call) ? undefined : this.#withdrawBacked(key, quantity, call, options),
       ),
     )
     return taken ?? this.#withdrawInMode(key, quantity, options)

@@ -1,5 +1,5 @@
 import { AbortedError, OverloadedError } from '../../base/model/errors.js'
-import type { Scheduler } from '../../base/ports/environment.js'
+import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { armLimit, type Limit } from '../../base/util/deadline.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -15,8 +15,15 @@ export interface RightsWanted {
   readonly waitsForUnreachable?: boolean
 }
 
+/** How long a call goes on waiting for a holder that has gone out of reach, as it does while a frozen hub is replaced. */
+const REROUTE_MS = 3_000
+
 interface Acquisition {
   readonly wanted: RightsWanted
+  /** How many of the missing rights were out of reach when the call began. */
+  readonly unreachable: bigint
+  /** Set once more rights have gone out of reach. */
+  rerouting?: { readonly timer: Timer; isOver: boolean }
   /** Releases the claims and runs the caller's write, or rejects with the error. */
   readonly end: (error?: Error) => void
 }
@@ -57,6 +64,7 @@ export class Acquisitions {
       const owner = ++this.lastOwner
       const end = (error?: Error) => {
         disarm()
+        this.waiting.get(owner)?.rerouting?.timer.cancel()
         this.waiting.delete(owner)
         for (const { entry } of wanted.items) settlement.release(entry, owner)
         claimsChanged()
@@ -68,7 +76,7 @@ export class Acquisitions {
         }
       }
       const disarm = armLimit(scheduler, limit, (why) => end(why === 'aborted' ? aborted() : undefined))
-      this.waiting.set(owner, { wanted, end })
+      this.waiting.set(owner, { wanted, end, unreachable: this.unreachable(wanted) })
       for (const { amount, entry } of wanted.items)
         settlement.claim(entry, owner, { amount, acceptsFewer: wanted.acceptsFewer })
       claimsChanged()
@@ -78,11 +86,31 @@ export class Acquisitions {
   /** The core has looked at an item that this owner claims. */
   review(owner: number): void {
     const acquisition = this.waiting.get(owner)
-    if (acquisition && this.isOver(acquisition.wanted)) acquisition.end()
+    if (!acquisition || !this.isOver(acquisition.wanted)) return
+    const hasLostReach = this.unreachable(acquisition.wanted) > acquisition.unreachable
+    if (!hasLostReach || acquisition.rerouting?.isOver) acquisition.end()
+    else
+      acquisition.rerouting ??= {
+        isOver: false,
+        timer: this.ports.scheduler.after(REROUTE_MS, () => {
+          acquisition.rerouting!.isOver = true
+          this.review(owner)
+        }),
+      }
   }
 
   rejectAll(error: Error): void {
     for (const { end } of [...this.waiting.values()]) end(error)
+  }
+
+  private unreachable({ items }: RightsWanted): bigint {
+    const settlement = this.ports.settlement()
+    return items.reduce((sum, { amount, entry: claimed }) => {
+      const entry = settlement.entries.current(claimed)
+      if (settlement.spendable(entry) >= amount) return sum
+      const beyond = BigInt(settlement.entries.total(entry)) - BigInt(settlement.withinReach(entry))
+      return beyond > 0n ? sum + beyond : sum
+    }, 0n)
   }
 
   /** Whether further waiting cannot improve the outcome. */

@@ -61,7 +61,7 @@ export function postgresSettings({ driver, password, url: text }: SqlPlace): Pos
   const binding = given.get('channel_binding') ?? 'disable'
   if (binding === 'require')
     warnings.push(
-      'channel_binding=require: the driver uses channel binding if the server offers it, but cannot insist',
+      'channel_binding=require: the driver uses channel binding if the server offers it, but cannot insist. It does not turn TLS on, which takes sslmode',
     )
   const seconds = Number(given.get('connect_timeout') ?? 0)
   if (!(seconds >= 0)) warnings.push('connect_timeout has no effect: give a number of seconds')
