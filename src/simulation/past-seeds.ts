@@ -91,4 +91,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [4, 'membership', 'a founder in a mesh with tiers is refused by the members that it knows'],
   [115383540350976, 'lost-disk-hunt', 'a new incarnation reports its anchors as deleted and created'],
   [59584747077632, 'renames', 'an edge takes a server for departed although its feeder hears it'],
+  [7, 'backends', 'a state that is put back at a lower index gives a live session to another server'],
 ]

@@ -35,6 +35,10 @@ export class Sessions {
     return this.#sessions.size
   }
 
+  has(id: number): boolean {
+    return this.#sessions.has(id)
+  }
+
   open(id: number, name: string): void {
     this.restore({ id, name, floor: 1, results: new Map() })
     if (this.#sessions.size > this.#maxSessions) {

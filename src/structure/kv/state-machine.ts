@@ -170,10 +170,13 @@ export class StateMachine {
 
   /**
    * The id of a new lease or session. It includes the epoch, because a recovery reuses log indexes of lost voters
-   * but never their revisions.
+   * but never their revisions. A state that is put back into a backend reuses indexes within one epoch, so an id
+   * that is still in use moves half an epoch up, beyond any index.
    */
   #idAt(index: number): number {
-    return index + Math.floor(this.revision / EPOCH_REVISIONS) * EPOCH_REVISIONS
+    let id = index + Math.floor(this.revision / EPOCH_REVISIONS) * EPOCH_REVISIONS
+    while (this.#sessions.has(id) || this.#leases.get(id)) id += EPOCH_REVISIONS / 2
+    return id
   }
 
   /**

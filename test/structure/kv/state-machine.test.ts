@@ -549,3 +549,29 @@ t.test('a group that has ended executes nothing, and knows what it had executed'
   t.equal(driven.machine.revision, 2)
   t.same(new Driven(machine).run(put('b')), { status: 'refused', reason: 'group-ended' })
 })
+
+t.test('a state that continues at a lower index gives no live session or lease away again', async (t) => {
+  const open = (driven: Driven) =>
+    (driven.run({ kind: 'open-session', name: 's' }) as { session: number }).session
+  const grant = (driven: Driven) =>
+    (driven.run({ kind: 'grant-lease', ttlMs: 10_000 }) as { lease: number }).lease
+  const before = new Driven()
+  before.index = 19
+  t.same([open(before), grant(before)], [20, 21])
+  before.run(transact(put('lock', 'held', 21)))
+
+  // A server puts its state back after entry 19 of a backend that has lost the rest.
+  const [header, ...chunks] = [...before.machine.snapshot()]
+  const restore = new SnapshotRestore()
+  for (const chunk of [header!.with(2, 19), ...chunks]) restore.add(chunk)
+  const after = new Driven(restore.finish())
+  const revoke = (session: number, sequence: number, lease: number) =>
+    after.request({ session, sequence, oldestPending: sequence, command: { kind: 'revoke-lease', lease } })
+
+  const [session, lease] = [open(after), grant(after)]
+  t.equal(after.machine.sessionCount, 2)
+  t.equal(after.machine.leases().length, 2)
+  revoke(session, 60, lease)
+  t.equal(after.machine.lease(21)?.id, 21, 'the end of the new lease leaves the old one alone')
+  t.match(revoke(20, 1, 21), { status: 'done', deleted: 1 }, 'the old session keeps its own sequences')
+})
