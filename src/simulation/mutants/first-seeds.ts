@@ -8,7 +8,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-founder-without-a-disk-hands-over-in-two-steps': 39,
   'a-founder-without-a-disk-keeps-its-vote': 14,
   'a-line-is-written-before-its-operation-is-durable': 29,
-  'a-player-overtakes-the-undo': 48,
   'a-renamed-item-moves-in-two-steps': 8,
   'a-request-that-comes-again-grants-again': 3,
   'a-restart-begins-the-running-time-anew': 4,

@@ -73,6 +73,8 @@ export const retryMutants: readonly Mutant[] = [
   {
     ...ofWorlds,
     name: 'a-player-overtakes-the-undo',
+    // Random faults disturb the one cut and crash that the workload's hunt prepares.
+    weather: {},
     apply(run) {
       run.override(FreedIds.prototype, 'lagging', () => () => undefined)
     },
