@@ -163,7 +163,15 @@ export const backendMutants: readonly Mutant[] = [
     invariant: 'RAFT-13',
     alsoInvariants: ['B2', 'RAFT-14', 'RAFT-15', 'RAFT-16', 'C3'],
     withinSeeds: 12,
-    replaceOptions: (drawn) => ({ ...only(TWO_LOSSES)(drawn), operationsPerSecond: 20 }),
+    replaceOptions(drawn) {
+      // The defect shows only if the first server to reconnect lacks a write, so each run gets many chances.
+      const losses = Array.from(
+        { length: 6 },
+        (_, number) =>
+          ({ ...trouble, kind: 'store-older', atMs: 6_000 + 4_000 * number, forMs: 300 }) as const,
+      )
+      return { ...only(losses)(drawn), operationsPerSecond: 20, safetyMs: 30_000 }
+    },
     apply(run) {
       run.override(StoreEpochs.prototype, 'isOpen', () => (record) => record !== undefined)
     },
