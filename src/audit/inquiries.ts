@@ -3,20 +3,18 @@ import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
 import type { Environment, Timer } from '../base/ports/environment.js'
 import { armLimit, type Limit } from '../base/util/deadline.js'
-import type { LedgerEntry } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
-import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import {
   type Inquiry,
   inquiryFromTuple,
   inquiryToTuple,
   type LedgerSearch,
-  MAX_ANSWER_BYTES,
   type Reply,
   replyFromTuple,
   replyToTuple,
 } from './core/inquiry-messages.js'
+import { searchLedger } from './ledger-search.js'
 
 /** The most ledger searches that run for other servers at once, and one for each. Further askers repeat their question. */
 export const MAX_SEARCHES = 4
@@ -25,6 +23,8 @@ const REASK_MS = 1_000
 export interface InquiriesOptions {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly ledger: () => Ledger | undefined
+  /** Hands the ledger what has only been added up so far. */
+  readonly writeSums: () => void
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
@@ -86,6 +86,12 @@ export class Inquiries {
     return true
   }
 
+  /** This server's own answer. @throws DiskError */
+  searchHere(search: LedgerSearch): Promise<Extract<Reply, { type: 'ledger' }>> {
+    this.options.writeSums()
+    return searchLedger(this.options.ledger(), search)
+  }
+
   stop(): void {
     for (const { end } of [...this.open.values()]) end()
   }
@@ -94,7 +100,7 @@ export class Inquiries {
     if (this.searchingFor.has(server) || this.searchingFor.size >= MAX_SEARCHES) return
     this.searchingFor.add(server)
     try {
-      const reply = await searchLedger(this.options.ledger(), search)
+      const reply = await this.searchHere(search)
       this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
     } catch {
       // The files cannot be read. The asker names this server as one that did not answer.
@@ -102,16 +108,4 @@ export class Inquiries {
       this.searchingFor.delete(server)
     }
   }
-}
-
-async function searchLedger(ledger: Ledger | undefined, search: LedgerSearch): Promise<Reply> {
-  if (!ledger) return { type: 'ledger', lines: undefined, isTruncated: false }
-  const found: LedgerEntry[] = []
-  for await (const entry of ledger.entries({ ...search, follow: false, signal: undefined })) found.push(entry)
-  let bytes = 0
-  const lastLeftOut = found.findLastIndex((entry) => {
-    bytes += entryBytes(entry)
-    return bytes > MAX_ANSWER_BYTES
-  })
-  return { type: 'ledger', lines: encodeLines(found.slice(lastLeftOut + 1)), isTruncated: lastLeftOut >= 0 }
 }

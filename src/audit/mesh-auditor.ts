@@ -41,6 +41,7 @@ export interface AuditProgress {
 }
 
 export interface MeshAuditorOptions {
+  readonly writeSums: () => void
   readonly environment: Environment
   readonly serverId: string
   readonly durableState: DurableState
@@ -102,6 +103,7 @@ export class MeshAuditor {
     this.inquiries = new Inquiries({
       environment: options.environment,
       ledger: () => durableState.ledger,
+      writeSums: options.writeSums,
       linkTo: (server) => this.linkTo(server),
     })
   }

@@ -1,8 +1,8 @@
-import type { Limit } from '../base/util/deadline.js'
-import type { LedgerEntry } from '../durable/ledger/entry.js'
+import { InvalidArgumentError } from '../base/model/errors.js'
+import { type LedgerEntry, passes } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
-import type { LedgerSearch } from './core/inquiry-messages.js'
-import type { Inquiries } from './inquiries.js'
+import { type LedgerGroup, type LedgerSum, LedgerSums } from '../durable/ledger/sums.js'
+import type { LedgerDetails, LedgerSearch, Reply } from './core/inquiry-messages.js'
 
 /** A ledger entry, with the server whose ledger holds it. */
 export type MeshLedgerEntry = LedgerEntry & {
@@ -16,12 +16,14 @@ export interface LedgerSource {
   readonly serverId: string
   /**
    * - 'answered': its newest matching lines are included.
-   * - 'truncated': its answer was too large, so older lines are left out.
+   * - 'truncated': its answer was too large, so older lines or the smallest sums are left out.
    * - 'no-ledger': it keeps no ledger.
    * - 'unreachable': this server has no link to it.
    * - 'silent': it did not answer in time, or runs a version that does not know the question.
    */
   readonly state: 'answered' | 'truncated' | 'no-ledger' | 'unreachable' | 'silent'
+  /** Set if the search reaches back further than its ledger: the time before which it has removed its lines. */
+  readonly keptSinceMs?: number
 }
 
 /** The result of `node.ledger.search()`. */
@@ -30,34 +32,125 @@ export interface MeshLedger {
   readonly entries: readonly MeshLedgerEntry[]
   /** Every server that can write, this one included. */
   readonly servers: readonly LedgerSource[]
+  /** Set if there are older entries. The same search with this value as `before` returns them. */
+  readonly next: string | undefined
+}
+
+/** The result of `node.ledger.sums()`. */
+export interface MeshLedgerSums {
+  /** The largest net deposit comes first, and the largest net withdrawal last. */
+  readonly sums: readonly LedgerSum[]
+  /** How many sums there are, including those beyond the limit. */
+  readonly total: number
+  /** How many gaps the ledgers have in the time range. The sums lack whatever those hide. */
+  readonly gaps: number
+  /** Every server that can write, this one included. */
+  readonly servers: readonly LedgerSource[]
 }
 
 export interface ServerLedger extends LedgerSource {
   readonly entries: readonly LedgerEntry[]
+  readonly details?: LedgerDetails | undefined
 }
 
-export async function askForLedger(
-  inquiries: Inquiries,
+/** For each server, the position before which the next page lies. */
+export type PageCursor = ReadonlyMap<string, number>
+
+/** In a cursor, marks a server of version 0.2 that has older lines but cannot page. */
+export const UNPAGED = -1
+
+export function readReply(
   serverId: string,
   search: LedgerSearch,
-  limit: Limit,
-): Promise<ServerLedger> {
-  const reply = await inquiries.ask(serverId, { type: 'ledger', ...search }, limit)
+  reply: Extract<Reply, { type: 'ledger' }> | undefined,
+): ServerLedger {
   if (!reply?.lines) return { serverId, state: reply ? 'no-ledger' : 'silent', entries: [] }
-  const entries = [...linesIn(reply.lines)].flatMap(({ line }) => {
-    const read = decodeLine(line)
-    return typeof read === 'object' && 'timeMs' in read ? [read] : []
-  })
-  return { serverId, state: reply.isTruncated ? 'truncated' : 'answered', entries }
+  const { details } = reply
+  const read = [...linesIn(reply.lines)].map(({ line }) => decodeLine(line))
+  const isEntry = (line: (typeof read)[number] | undefined) => typeof line === 'object' && 'timeMs' in line
+  const entries = read.filter(isEntry)
+  if (!details) {
+    const state = reply.isTruncated || read.length >= search.limit ? 'truncated' : 'answered'
+    return { serverId, state, entries: entries.filter((entry) => passes(entry, search)) }
+  }
+  const { keptSinceMs = Number.NEGATIVE_INFINITY } = details
+  return {
+    serverId,
+    state: reply.isTruncated ? 'truncated' : 'answered',
+    ...(keptSinceMs > (search.sinceMs ?? 0) && { keptSinceMs }),
+    entries,
+    details: { ...details, positions: details.positions.filter((_, index) => isEntry(read[index])) },
+  }
 }
 
-/** The sort is stable, so lines of one server with equal times keep their order. */
-export function mergeLedgers(ledgers: readonly ServerLedger[], limit: number): MeshLedger {
-  const entries = ledgers
-    .flatMap(({ entries, serverId }) => entries.map((entry) => ({ ...entry, serverId })))
-    .sort((left, right) => left.timeMs - right.timeMs)
-  return {
-    entries: entries.slice(-limit),
-    servers: ledgers.map(({ serverId, state }) => ({ serverId, state })),
+/**
+ * Makes one page of the servers' answers. It takes entries from the end of each answer, so that one position for each
+ * server separates this page from the next even if times repeat or a clock has stepped back.
+ */
+export function mergeLedgers(
+  ledgers: readonly ServerLedger[],
+  limit: number,
+  before: PageCursor,
+): MeshLedger {
+  const piles = ledgers.map((ledger) => ({ ...ledger, left: ledger.entries.length }))
+  const topMs = ({ entries, left }: (typeof piles)[number]) =>
+    entries[left - 1]?.timeMs ?? Number.NEGATIVE_INFINITY
+  const page: MeshLedgerEntry[] = []
+  while (page.length < limit) {
+    const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
+    if (pile.left === 0) break
+    page.push({ ...pile.entries[--pile.left]!, serverId: pile.serverId })
+    // That server's next line may be newer than all that are left here.
+    if (pile.left === 0 && pile.details?.hasOlder) break
   }
+  const cursor = new Map(before)
+  const servers = piles.map(({ details, left, ...pile }) => {
+    const state = !details && left > 0 ? 'truncated' : pile.state
+    if (details) cursor.set(pile.serverId, details.positions[left] ?? (details.positions.at(-1) ?? -1) + 1)
+    else if (state === 'truncated') cursor.set(pile.serverId, UNPAGED)
+    else if (state === 'answered') cursor.set(pile.serverId, 0)
+    return sourceOf({ ...pile, state })
+  })
+  const hasOlder = piles.some(({ details, left }) => details && (left > 0 || details.hasOlder))
+  return {
+    // The sort is stable, so lines of one server with equal times keep their order.
+    entries: page.reverse().sort((left, right) => left.timeMs - right.timeMs),
+    servers,
+    next: hasOlder ? Buffer.from(JSON.stringify([...cursor])).toString('base64url') : undefined,
+  }
+}
+
+/** @throws InvalidArgumentError */
+export function readCursor(text: string | undefined): PageCursor {
+  if (text === undefined) return new Map()
+  try {
+    const cursor = new Map<string, number>(JSON.parse(Buffer.from(text, 'base64url').toString()))
+    if ([...cursor.values()].every((each) => Number.isSafeInteger(each) && each >= UNPAGED)) return cursor
+  } catch {
+    // Refused below, like a cursor with bad positions.
+  }
+  throw new InvalidArgumentError('ledger: before is the value `next` of an earlier page')
+}
+
+/** Adds up the servers' sums, and the lines of those that cannot sum. An item counts under its present key. */
+export function mergeSums(
+  ledgers: readonly ServerLedger[],
+  groupBy: readonly LedgerGroup[],
+  presentKey: (item: string) => string,
+): MeshLedgerSums {
+  const all = new LedgerSums(groupBy)
+  const servers = ledgers.map((ledger) => {
+    all.isTruncated = false
+    all.gaps += ledger.details?.gaps ?? 0
+    for (const sum of ledger.details?.sums ?? []) all.add({ ...sum, item: presentKey(sum.item) })
+    for (const entry of ledger.entries)
+      all.addEntry(entry.type === 'gap' ? entry : { ...entry, item: presentKey(entry.item) })
+    return sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger)
+  })
+  const sums = all.list()
+  return { sums, total: sums.length, gaps: all.gaps, servers }
+}
+
+function sourceOf({ keptSinceMs, serverId, state }: LedgerSource): LedgerSource {
+  return { serverId, state, ...(keptSinceMs !== undefined && { keptSinceMs }) }
 }

@@ -78,6 +78,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly transfers: TransferRunner
   readonly retirements: Retirements
   readonly departedNames: DepartedNames
+  readonly itemNames = new RenamedIds()
   readonly settlements: WithdrawalDrivers
   readonly duplicates: DuplicateWatch
   readonly auditor: MeshAuditor
@@ -114,7 +115,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   ) {
     // The order matters: a step may read the parts built before it, and reaches later parts only through callbacks.
     const { shared } = durableState.partitions
-    const names = new RenamedIds()
+    const names = this.itemNames
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
     this.readiness = new Readiness(this.emitter, environment.clock, (server) => this.view.isHeard(server))
@@ -349,6 +350,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       groups,
       settlements,
       view,
+      writeSums: () => this.recorder?.writeSums(),
     })
   }
 

@@ -3,6 +3,7 @@ import type { OverdrawnEntry, ServerAudit } from '../../audit/mesh-audit.js'
 import type { AuditProgress } from '../../audit/mesh-auditor.js'
 import { NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
+import type { LedgerSumOptions } from '../../node/api/ledger-view.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { countInTransit } from '../../node/status/storage-scan.js'
@@ -74,12 +75,16 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
         in_transit: toWire(countInTransit(coreOf(node))),
       })
     },
-    ledger: async ({ since_ms: sinceMs, ...query }, send, signal) => {
-      const entries = node.ledger.entries({ ...query, ...(sinceMs !== undefined && { sinceMs }), signal })
-      for await (const entry of entries) await send(toWire(entry))
+    ledger: async (query, send, signal) => {
+      for await (const entry of node.ledger.entries({ ...withRange(query), signal }))
+        await send(toWire(entry))
     },
-    ledger_mesh: async ({ since_ms: sinceMs, timeout_ms: timeoutMs, ...query }) =>
-      toWire(await node.ledger.search({ ...query, ...(sinceMs !== undefined && { sinceMs }), timeoutMs })),
+    ledger_mesh: async ({ timeout_ms: timeoutMs, ...query }) =>
+      toWire(await node.ledger.search({ ...withRange(query), timeoutMs })),
+    ledger_sums: async ({ group_by: groups, timeout_ms: timeoutMs, ...query }) => {
+      const groupBy = (groups ? groups.split(',') : []) as NonNullable<LedgerSumOptions['groupBy']>
+      return toWire(await node.ledger.sums({ ...withRange(query), groupBy, timeoutMs }))
+    },
     duplicates: async (_, send) => {
       for (const duplicate of node.duplicates.list()) await send(toWire(duplicate))
     },
@@ -93,6 +98,11 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     },
     watch: watch(node, scheduler),
   }
+}
+
+function withRange<Query extends { since_ms?: number; until_ms?: number }>(query: Query) {
+  const { since_ms: sinceMs, until_ms: untilMs, ...rest } = query
+  return { ...rest, ...(sinceMs !== undefined && { sinceMs }), ...(untilMs !== undefined && { untilMs }) }
 }
 
 function describeSums({ rightsSum: rights, ...sums }: AuditEntry) {

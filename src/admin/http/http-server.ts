@@ -24,6 +24,7 @@ export const DASHBOARD_ROUTES = [
   'storages_page',
   'storage_rights',
   'ledger_mesh',
+  'ledger_sums',
   'attention',
   'anchors_page',
   'transfers_page',

@@ -177,13 +177,21 @@ const ledgerLine = {
   group: v.number(),
   outcome: v.string(),
   code: nullableText,
+  undoes: v.nullish(v.object({ by: nullableText, time_ms: v.number() })),
 }
+
+const ledgerSource = v.object({
+  server_id: v.string(),
+  state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent']),
+  kept_since_ms: v.nullish(v.number()),
+})
 
 const ledgerFilter = {
   item: optionalText,
   storage: optionalText,
   by: optionalText,
   since_ms: optionalNumber,
+  until_ms: optionalNumber,
   loose: flag,
   limit: optionalNumber,
 }
@@ -291,7 +299,7 @@ export const reportRoutes = {
   ledger_mesh: call(
     'GET /v1/ledger/mesh',
     'Search the ledgers of all servers, and merge the newest operations by time',
-    { ...ledgerFilter, timeout_ms: timeoutMs },
+    { ...ledgerFilter, before: optionalText, timeout_ms: timeoutMs },
     v.object({
       entries: v.array(
         v.variant('type', [
@@ -299,12 +307,29 @@ export const reportRoutes = {
           v.object({ ...ledgerLine, server_id: v.string() }),
         ]),
       ),
-      servers: v.array(
+      servers: v.array(ledgerSource),
+      next: v.optional(nullableText),
+    }),
+  ),
+  ledger_sums: call(
+    'GET /v1/ledger/sums',
+    'Add up the ledgers of all servers for each item; group_by adds `by`, `storage` or `by,storage`',
+    { ...ledgerFilter, group_by: optionalText, offset: optionalNumber, timeout_ms: timeoutMs },
+    v.object({
+      sums: v.array(
         v.object({
-          server_id: v.string(),
-          state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent']),
+          by: nullableText,
+          storage: nullableText,
+          world: nullableText,
+          item: v.string(),
+          deposited: quantity,
+          withdrawn: quantity,
+          net: quantity,
         }),
       ),
+      total: v.number(),
+      gaps: v.number(),
+      servers: v.array(ledgerSource),
     }),
   ),
   duplicates: stream(

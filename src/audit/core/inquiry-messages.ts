@@ -1,24 +1,47 @@
-import { expectBoolean, expectBytes, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import {
+  expectArray,
+  expectBoolean,
+  expectBytes,
+  expectString,
+  expectTuple,
+  expectUint,
+} from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
+import type { LedgerFilter } from '../../durable/ledger/entry.js'
+import type { LedgerGroup, LedgerSum } from '../../durable/ledger/sums.js'
 import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
 
 /** The most ledger lines that one server sends to another. Encoding them takes a few milliseconds. */
 export const MAX_LINES_ASKED = 2_000
 /** The size limit of those lines. The oldest are left out beyond it. */
 export const MAX_ANSWER_BYTES = 2 * 1024 * 1024
+/** The most sums that one server sends to another. Those nearest to zero are left out beyond it. */
+export const MAX_SUMS_SENT = 20_000
 
 /** Inquiries travel as audit messages, under question numbers that servers of earlier versions ignore. */
 const CLOCK = 16
 const LEDGER = 17
+const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
-export interface LedgerSearch {
-  readonly item?: string | undefined
-  readonly storage?: string | undefined
-  readonly by?: string | undefined
-  readonly sinceMs?: number | undefined
-  readonly loose?: boolean | undefined
+export interface LedgerSearch extends LedgerFilter {
   readonly limit: number
+  /** Only entries before this position. */
+  readonly before?: number | undefined
+  /** Asks for sums instead of lines. */
+  readonly groupBy?: readonly LedgerGroup[] | undefined
+}
+
+/** What a server of version 0.2 leaves out of its answer. It ignores `untilMs`, `before` and `groupBy` as well. */
+export interface LedgerDetails {
+  /** The position of each line. */
+  readonly positions: readonly number[]
+  readonly hasOlder: boolean
+  readonly keptSinceMs: number | undefined
+  readonly sums: readonly Omit<LedgerSum, 'net'>[]
+  /** The number of gaps among the summed entries. */
+  readonly gaps: number
 }
 
 /** A question that one message answers. */
@@ -31,12 +54,16 @@ export type Reply =
       /** The lines in the format of the ledger's files, or undefined if the server keeps no ledger. */
       readonly lines: Uint8Array | undefined
       readonly isTruncated: boolean
+      readonly details?: LedgerDetails | undefined
     }
 
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
   const { by = null, item = null, limit, loose = false, sinceMs = 0, storage = null } = inquiry
-  return [MessageType.audit, id, LEDGER, item, storage, by, Math.max(0, Math.floor(sinceMs)), loose, limit]
+  const { before = null, groupBy, untilMs, withUndos = false } = inquiry
+  const groups = groupBy ? groupBy.map((group) => GROUPS.indexOf(group)) : null
+  const added = [timeToWire(untilMs), withUndos, before, groups]
+  return [MessageType.audit, id, LEDGER, item, storage, by, timeToWire(sinceMs), loose, limit, ...added]
 }
 
 /** Undefined for any other audit message. @throws FrameError */
@@ -45,6 +72,7 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
   const id = expectUint(tuple[1], 'inquiry.id')
   if (tuple[2] === CLOCK) return { id, inquiry: { type: 'clock' } }
   const [, , , item, storage, by, sinceMs, loose, limit] = expectTuple(tuple, 9, 'inquiry')
+  const [untilMs = null, withUndos = false, before = null, groups = null] = tuple.slice(9)
   const inquiry = {
     type: 'ledger',
     item: nameOf(item),
@@ -53,6 +81,10 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     sinceMs: expectUint(sinceMs, 'inquiry.since'),
     loose: expectBoolean(loose, 'inquiry.loose'),
     limit: Math.max(1, expectUint(limit, 'inquiry.limit', MAX_LINES_ASKED)),
+    untilMs: numberOf(untilMs),
+    withUndos: expectBoolean(withUndos, 'inquiry.undos'),
+    before: numberOf(before),
+    groupBy: groups === null ? undefined : expectArray(groups, GROUPS.length, 'inquiry.groups').map(groupOf),
   } as const
   return { id, inquiry }
 }
@@ -60,7 +92,14 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
 export function replyToTuple(id: number, reply: Reply): WireTuple {
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
-    : [MessageType.auditAnswer, id, LEDGER, reply.lines ?? null, reply.isTruncated]
+    : [
+        MessageType.auditAnswer,
+        id,
+        LEDGER,
+        reply.lines ?? null,
+        reply.isTruncated,
+        detailsToWire(reply.details),
+      ]
 }
 
 /** Undefined for any other answer of an audit. @throws FrameError */
@@ -69,7 +108,65 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
   const id = expectUint(tuple[1], 'reply.id')
   if (tuple[2] === CLOCK) return { id, reply: { type: 'clock', wallMs: expectUint(tuple[3], 'reply.time') } }
   const lines = tuple[3] === null ? undefined : expectBytes(tuple[3], MAX_ANSWER_BYTES, 'reply.lines')
-  return { id, reply: { type: 'ledger', lines, isTruncated: expectBoolean(tuple[4], 'reply.truncated') } }
+  const isTruncated = expectBoolean(tuple[4], 'reply.truncated')
+  return { id, reply: { type: 'ledger', lines, isTruncated, details: detailsOf(tuple[5] ?? null) } }
+}
+
+function detailsToWire(details: LedgerDetails | undefined): WireValue {
+  if (!details) return null
+  const { gaps, hasOlder, keptSinceMs, positions } = details
+  const sums = details.sums.map(({ by = null, deposited, item, storage = null, withdrawn, world = null }) => [
+    by,
+    storage,
+    world,
+    item,
+    String(deposited),
+    String(withdrawn),
+  ])
+  return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps]
+}
+
+function detailsOf(value: WireValue): LedgerDetails | undefined {
+  if (value === null) return undefined
+  const [positions, hasOlder, keptSinceMs, sums, gaps] = expectTuple(value, 5, 'reply.details')
+  return {
+    positions: expectArray(positions, MAX_LINES_ASKED, 'reply.positions').map((each) =>
+      expectUint(each, 'reply.position'),
+    ),
+    hasOlder: expectBoolean(hasOlder, 'reply.older'),
+    keptSinceMs: numberOf(keptSinceMs),
+    sums: expectArray(sums, MAX_SUMS_SENT, 'reply.sums').map(sumOf),
+    gaps: expectUint(gaps, 'reply.gaps'),
+  }
+}
+
+function sumOf(value: WireValue): Omit<LedgerSum, 'net'> {
+  const [by, storage, world, item, deposited, withdrawn] = expectTuple(value, 6, 'reply.sum')
+  return {
+    by: nameOf(by),
+    storage: nameOf(storage),
+    world: nameOf(world),
+    item: expectString(item, MAX_KEY_LENGTH, 'reply.item'),
+    deposited: integerOf(deposited),
+    withdrawn: integerOf(withdrawn),
+  }
+}
+
+function integerOf(value: WireValue | undefined): bigint {
+  if (typeof value === 'string' && /^-?\d{1,200}$/.test(value)) return BigInt(value)
+  throw new FrameError('reply.sum: a decimal integer expected')
+}
+
+function groupOf(value: WireValue): LedgerGroup {
+  return GROUPS[expectUint(value, 'inquiry.group', GROUPS.length - 1)]!
+}
+
+function timeToWire(timeMs: number | undefined): number | null {
+  return timeMs === undefined ? null : Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.floor(timeMs)))
+}
+
+function numberOf(value: WireValue | undefined): number | undefined {
+  return value === null ? undefined : expectUint(value, 'inquiry.number')
 }
 
 function nameOf(value: WireValue | undefined): string | undefined {

@@ -42,6 +42,8 @@ export interface LedgerLine {
   readonly outcome: 'durable' | 'confirmed' | 'compensated' | 'kept' | 'parked' | 'refused'
   /** Code of the error with which it was refused. */
   readonly code: string | undefined
+  /** On the lines of an undo: the actor and the time of the operation that a save has forgotten. */
+  readonly undoes?: { readonly by: string | undefined; readonly timeMs: number }
 }
 
 /** Marks a place where ledger lines are missing. */
@@ -74,13 +76,18 @@ export interface LedgerFilter {
   readonly by?: string | undefined
   /** Wall time. */
   readonly sinceMs?: number | undefined
+  /** Wall time, exclusive. */
+  readonly untilMs?: number | undefined
   /** See `LedgerOptions.loose`. */
   readonly loose?: boolean | undefined
+  /** Whether `by` also finds the undos of that actor's operations. A loose search always does. */
+  readonly withUndos?: boolean | undefined
 }
 
 export function passes(entry: LedgerEntry, filter: LedgerFilter): boolean {
-  const { item, storage, by, sinceMs, loose } = filter
+  const { item, storage, by, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
+  if (untilMs !== undefined && entry.timeMs >= untilMs) return false
   if (entry.type === 'gap') return true
   if (loose)
     return SEARCHED_FIELDS.every((field) => {
@@ -89,7 +96,7 @@ export function passes(entry: LedgerEntry, filter: LedgerFilter): boolean {
     })
   if (item !== undefined && entry.item !== item) return false
   if (storage !== undefined && entry.storage !== storage) return false
-  return by === undefined || entry.by === by
+  return by === undefined || entry.by === by || (withUndos === true && entry.undoes?.by === by)
 }
 
 export const SEARCHED_FIELDS = ['item', 'storage', 'by'] as const
@@ -104,7 +111,16 @@ export function searchTerms(line: LedgerLine, field: (typeof SEARCHED_FIELDS)[nu
   const whole = line[field]
   if (whole === undefined) return []
   if (field === 'storage') return [folded(whole)]
-  const part = field === 'item' ? whole.slice(0, endOfItemId(whole)) : whole.slice(whole.indexOf(':') + 1)
+  if (field === 'item') return termsOf(whole, whole.slice(0, endOfItemId(whole)))
+  const undone = line.undoes?.by
+  return undone === undefined ? actorTerms(whole) : [...actorTerms(whole), ...actorTerms(undone)]
+}
+
+function actorTerms(by: string): string[] {
+  return termsOf(by, by.slice(by.indexOf(':') + 1))
+}
+
+function termsOf(whole: string, part: string): string[] {
   return part === whole ? [folded(whole)] : [folded(whole), folded(part)]
 }
 

@@ -7,7 +7,7 @@ import { encodeLines, encodeMark } from './lines.js'
 import { SegmentCursor } from './segment-cursor.js'
 import { SegmentDigest } from './segment-digest.js'
 import { type FoundSegments, listSegments, type Segment, segmentPath } from './segments.js'
-import type { LedgerCursor, LedgerStore } from './store.js'
+import { type LedgerCursor, type LedgerStore, newestOf, type PlacedEntry } from './store.js'
 
 export interface FileStoreOptions {
   readonly disk: Disk
@@ -29,6 +29,8 @@ export const MAX_SEGMENT_BYTES = 4 * 1024 * 1024
 export const MAX_SEGMENTS = 1_000
 /** `maxBytes` is spread over at least this many files, so that removing one loses little. */
 const SEGMENTS_IN_MAX_BYTES = 8
+/** An entry's position is made of its file's number and its place in that file. */
+const POSITIONS_A_FILE = 2 ** 24
 
 interface Written {
   readonly number: number
@@ -81,14 +83,25 @@ export class FileStore implements LedgerStore {
     return this.cursor(this.all)
   }
 
-  async newest(limit: number, filter: LedgerFilter) {
+  atEnd(): LedgerCursor {
+    return SegmentCursor.atEnd(this.options.disk, this.options.directory, this.all)
+  }
+
+  async *backwards(filter: LedgerFilter, before: number): AsyncGenerator<PlacedEntry[]> {
     const { directory, disk } = this.options
-    const cursor = SegmentCursor.atEnd(disk, directory, this.all)
-    const entries = await newestEntries(disk, directory, this.segments, limit, filter, this.digests)
-    // Drop the digests of files that were removed during the read.
-    const oldest = this.segments[0]?.number ?? 0
-    for (const number of this.digests.keys()) if (number < oldest) this.digests.delete(number)
-    return { entries, cursor }
+    try {
+      yield* filesBackwards(disk, directory, this.segments, filter, before, this.digests)
+    } finally {
+      // Drop the digests of files that were removed during the read.
+      const oldest = this.segments[0]?.number ?? 0
+      for (const number of this.digests.keys()) if (number < oldest) this.digests.delete(number)
+    }
+  }
+
+  async keptSinceMs(): Promise<number | undefined> {
+    if ((this.segments[0]?.number ?? 1) === 1) return undefined
+    for await (const entry of entriesOf(this.oldest())) if (entry.timeMs > 0) return entry.timeMs
+    return this.options.clock.wallMs()
   }
 
   async close(): Promise<void> {
@@ -216,41 +229,40 @@ export async function readLedger(
   const older = wantedOf(binaryEntries(disk, directory), filter)
   if (limit === undefined)
     return joined(older, wantedOf(entriesOf(new SegmentCursor(disk, directory, () => segments)), filter))
-  const newest = await newestEntries(disk, directory, segments, limit, filter)
+  const placed = await newestOf(filesBackwards(disk, directory, segments, filter), limit)
+  const newest = placed.map(({ entry }) => entry)
   return joined(newest.length < limit ? await lastOf(older, limit - newest.length) : [], newest)
 }
 
 /**
- * Returns the last `limit` matching entries, oldest first. It reads back only as far as needed, and skips files
- * whose digest rules out a match. Each file that it reads gets a digest.
+ * Yields the matching entries of each file, beginning with the newest file. It skips files whose digest rules out a
+ * match, and each file that it reads to its end gets a digest.
  */
-async function newestEntries(
+async function* filesBackwards(
   disk: Disk,
   directory: string,
   segments: readonly Segment[],
-  limit: number,
   filter: LedgerFilter,
+  before = Number.POSITIVE_INFINITY,
   digests = new Map<number, SegmentDigest>(),
-): Promise<LedgerEntry[]> {
-  let newest: LedgerEntry[] = []
+): AsyncGenerator<PlacedEntry[]> {
   for (const segment of segments.map((each) => ({ ...each })).reverse()) {
-    if (newest.length >= limit) break
     const { number } = segment
     const known = digests.get(number)
-    if (known?.mayHold(filter) === false) continue
+    let position = number * POSITIONS_A_FILE
+    if (position >= before || known?.mayHold(filter) === false) continue
     const digest = known ?? new SegmentDigest()
-    let found: LedgerEntry[] = []
+    const found: PlacedEntry[] = []
     for await (const entry of entriesOf(new SegmentCursor(disk, directory, () => [segment], number))) {
+      position += 1
       if (!known) digest.add(entry)
-      if (!passes(entry, filter)) continue
-      found.push(entry)
-      if (found.length > 2 * limit) found = found.slice(-limit)
+      else if (position >= before) break
+      if (position < before && passes(entry, filter)) found.push({ entry, position })
     }
     // A file without a digest was written by an earlier process, so it no longer grows.
     digests.set(number, digest)
-    newest = [...found, ...newest].slice(-limit)
+    yield found
   }
-  return newest
 }
 
 async function* entriesOf(cursor: LedgerCursor): AsyncGenerator<LedgerEntry> {

@@ -1,13 +1,13 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
-import { type LedgerEntry, type LedgerGap, type LedgerLine, passes } from './entry.js'
+import { type LedgerEntry, type LedgerFilter, type LedgerGap, type LedgerLine, passes } from './entry.js'
 import { FileStore } from './file-store.js'
 import { LineCounts } from './line-counts.js'
 import { entryBytes } from './lines.js'
 import { MemoryStore } from './memory-store.js'
 import type { LedgerQuery } from './query.js'
-import type { LedgerStore } from './store.js'
+import { type LedgerStore, newestOf, type PlacedEntry } from './store.js'
 
 export interface LedgerSettings {
   readonly retentionMs: number
@@ -91,9 +91,9 @@ export class Ledger {
     await this.flush()
     let cursor = this.store.oldest()
     if (limit !== undefined) {
-      const newest = await this.store.newest(limit, query)
-      yield* newest.entries
-      cursor = newest.cursor
+      cursor = this.store.atEnd()
+      const newest = await newestOf(this.store.backwards(query, Number.POSITIVE_INFINITY), limit)
+      for (const { entry } of newest) yield entry
       if (!follow) return
     }
     while (!signal?.aborted) {
@@ -107,6 +107,20 @@ export class Ledger {
       if (!follow || this.closed) return
       if (this.appends === appends) await this.more(signal)
     }
+  }
+
+  /** See `LedgerStore.backwards`. What was recorded before the call is among the entries. */
+  async *backwards(
+    filter: LedgerFilter,
+    before = Number.POSITIVE_INFINITY,
+  ): AsyncGenerator<readonly PlacedEntry[]> {
+    await this.flush()
+    yield* this.store.backwards(filter, before)
+  }
+
+  /** The wall time before which entries have been removed, or undefined if none has. */
+  keptSinceMs(): Promise<number | undefined> {
+    return this.store.keptSinceMs()
   }
 
   /** Writes the queued entries, unless the disk refuses them. */

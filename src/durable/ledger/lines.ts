@@ -68,7 +68,7 @@ export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Arr
 export function entryBytes(entry: LedgerEntry): number {
   if (entry.type === 'gap') return 96
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
-  const texts = [storage, world, item, by, operationId, withdrawalId]
+  const texts = [storage, world, item, by, operationId, withdrawalId, entry.undoes?.by]
   const length = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0)
   return 3 * length + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
@@ -86,7 +86,22 @@ function entryToJson(entry: LedgerEntry): object {
     entry
   const ids = { operation_id: operationId, withdrawal_id: withdrawalId }
   const quantity = amount.toString()
-  return { type, time_ms, outcome, storage, world, item, amount: quantity, by, ...ids, kind, group, code }
+  const undoes = entry.undoes && { by: entry.undoes.by, time_ms: entry.undoes.timeMs }
+  return {
+    type,
+    time_ms,
+    outcome,
+    storage,
+    world,
+    item,
+    amount: quantity,
+    by,
+    ...ids,
+    kind,
+    group,
+    code,
+    undoes,
+  }
 }
 
 type Fields = Readonly<Record<string, never>>
@@ -107,6 +122,7 @@ function gapFrom(timeMs: number, { reason, missing }: Fields): LedgerGap | 'unkn
 }
 
 function lineFrom(timeMs: number, fields: Fields): LedgerLine {
+  const undoes = fields.undoes as Fields | undefined
   return {
     type: fields.type!,
     timeMs,
@@ -121,5 +137,6 @@ function lineFrom(timeMs: number, fields: Fields): LedgerLine {
     kind: fields.kind,
     group: fields.group!,
     code: fields.code,
+    ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
   }
 }

@@ -1,5 +1,5 @@
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
-import type { LedgerCursor, LedgerStore } from './store.js'
+import type { LedgerCursor, LedgerStore, PlacedEntry } from './store.js'
 
 /** Entries that a server without a disk keeps. */
 export const MAX_ENTRIES_IN_MEMORY = 10_000
@@ -26,12 +26,20 @@ export class MemoryStore implements LedgerStore {
     return this.cursorAt(Math.max(this.dropped, this.end - MAX_ENTRIES_IN_MEMORY))
   }
 
-  async newest(limit: number, filter: LedgerFilter) {
+  atEnd(): LedgerCursor {
+    return this.cursorAt(this.end)
+  }
+
+  async *backwards(filter: LedgerFilter, before: number): AsyncGenerator<PlacedEntry[]> {
     const kept = this.entries.slice(-MAX_ENTRIES_IN_MEMORY)
-    return {
-      entries: kept.filter((entry) => passes(entry, filter)).slice(-limit),
-      cursor: this.cursorAt(this.end),
-    }
+    const first = this.end - kept.length + 1
+    yield kept
+      .map((entry, index) => ({ entry, position: first + index }))
+      .filter(({ entry, position }) => position < before && passes(entry, filter))
+  }
+
+  async keptSinceMs(): Promise<number | undefined> {
+    return this.end > MAX_ENTRIES_IN_MEMORY ? this.entries.at(-MAX_ENTRIES_IN_MEMORY)!.timeMs : undefined
   }
 
   async close(): Promise<void> {}

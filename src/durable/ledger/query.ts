@@ -23,6 +23,8 @@ export interface LedgerOptions {
   readonly loose?: boolean
   /** Only entries from this wall time on, in milliseconds since the Unix epoch. */
   readonly sinceMs?: number
+  /** Only entries before this wall time. */
+  readonly untilMs?: number
   /** Only the newest entries, at most so many: 1 to 100,000. Default: all. */
   readonly limit?: number
   /** Continue with new entries as they are written; default false. */
@@ -40,9 +42,13 @@ export interface LedgerQuery extends LedgerFilter {
 
 /** @throws InvalidArgumentError */
 export function checkQuery(options: LedgerOptions, itemNamespace?: string): LedgerQuery {
-  const { item, storage, by, sinceMs, limit, follow = false, loose = false, signal } = options
+  const { item, storage, by, sinceMs, untilMs, limit, follow = false, loose = false, signal } = options
   if (sinceMs !== undefined && !Number.isFinite(sinceMs))
     throw new InvalidArgumentError('ledger: sinceMs is a time in milliseconds')
+  if (untilMs !== undefined && !Number.isFinite(untilMs))
+    throw new InvalidArgumentError('ledger: untilMs is a time in milliseconds')
+  if (sinceMs !== undefined && untilMs !== undefined && untilMs < sinceMs)
+    throw new InvalidArgumentError('ledger: the time range ends before it begins')
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1 && limit <= MAX_LIMIT))
     throw new InvalidArgumentError(`ledger: a limit of 1 to ${MAX_LIMIT}`)
   if (typeof follow !== 'boolean') throw new InvalidArgumentError('ledger: follow is true or false')
@@ -52,6 +58,7 @@ export function checkQuery(options: LedgerOptions, itemNamespace?: string): Ledg
     storage: storage === undefined ? undefined : checkStorageId(storage),
     by: by === undefined ? undefined : checkActor(by),
     sinceMs,
+    untilMs,
     loose,
     limit,
     follow,

@@ -21,6 +21,7 @@ const HASHES = 4
  * filter only causes an unnecessary read.
  */
 export class SegmentDigest {
+  private earliestMs = Number.POSITIVE_INFINITY
   private latestMs = Number.NEGATIVE_INFINITY
   private hasGaps = false
   /** Consecutive lines often share a name, which then need not be hashed again. */
@@ -28,6 +29,7 @@ export class SegmentDigest {
   private readonly bits = new Uint32Array(FILTER_BITS / 32)
 
   add(entry: LedgerEntry): void {
+    this.earliestMs = Math.min(this.earliestMs, entry.timeMs)
     this.latestMs = Math.max(this.latestMs, entry.timeMs)
     if (entry.type === 'gap') {
       this.hasGaps = true
@@ -35,14 +37,15 @@ export class SegmentDigest {
     }
     // The terms of a loose search include the whole folded name, so they serve exact searches too.
     for (const field of SEARCHED_FIELDS)
-      if (entry[field] !== this.previous?.[field])
+      if (entry[field] !== this.previous?.[field] || entry.undoes)
         for (const term of searchTerms(entry, field)) this.put(field, term)
     this.previous = entry
   }
 
   /** Returns false only if no entry in the file can match. */
-  mayHold({ item, storage, by, sinceMs }: LedgerFilter): boolean {
+  mayHold({ item, storage, by, sinceMs, untilMs }: LedgerFilter): boolean {
     if (sinceMs !== undefined && this.latestMs < sinceMs) return false
+    if (untilMs !== undefined && this.earliestMs >= untilMs) return false
     // Gaps match every filter.
     if (this.hasGaps) return true
     return this.has('item', item) && this.has('storage', storage) && this.has('by', by)

@@ -6,6 +6,12 @@ export interface LedgerCursor {
   next(): Promise<readonly LedgerEntry[] | undefined>
 }
 
+/** An entry with its position, a positive number that grows along the ledger and never changes. */
+export interface PlacedEntry {
+  readonly entry: LedgerEntry
+  readonly position: number
+}
+
 /** Where a ledger keeps its entries. One `append` at a time. */
 export interface LedgerStore {
   /** @throws DiskFullError, DiskError: then none of them is kept. */
@@ -14,11 +20,25 @@ export interface LedgerStore {
   sync(): Promise<void>
   /** From the oldest entry on. */
   oldest(): LedgerCursor
-  /** The last `limit` entries that pass, oldest first, and a cursor behind the last entry of all. */
-  newest(
-    limit: number,
-    filter: LedgerFilter,
-  ): Promise<{ readonly entries: readonly LedgerEntry[]; readonly cursor: LedgerCursor }>
+  /** Behind the last entry that exists now. */
+  atEnd(): LedgerCursor
+  /** The entries that pass and lie before a position, in runs. The newest run comes first, and each is oldest first. */
+  backwards(filter: LedgerFilter, before: number): AsyncIterable<readonly PlacedEntry[]>
+  /** The wall time before which entries have been removed, or undefined if none has. */
+  keptSinceMs(): Promise<number | undefined>
   /** Marks a proper end. */
   close(): Promise<void>
+}
+
+/** The last `limit` entries of such runs, oldest first. It reads back only as far as needed. */
+export async function newestOf(
+  runs: AsyncIterable<readonly PlacedEntry[]>,
+  limit: number,
+): Promise<PlacedEntry[]> {
+  let newest: PlacedEntry[] = []
+  for await (const run of runs) {
+    newest = [...run, ...newest].slice(-limit)
+    if (newest.length >= limit) break
+  }
+  return newest
 }

@@ -106,7 +106,8 @@ export class Undo {
     for (const { entry } of prepared) host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     this.unsynced.push(group)
-    recorder?.madeTogether(operationsOf(place, writes), { by: `undo:${operation.id}` }, group)
+    const undoes = { by: operation.by, timeMs: operation.madeAtMs }
+    recorder?.madeTogether(operationsOf(place, writes), { by: `undo:${operation.id}`, undoes }, group)
     return true
   }
 

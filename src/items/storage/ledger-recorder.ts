@@ -23,6 +23,7 @@ export interface Attribution {
   readonly by?: string | undefined
   readonly operationId?: string | undefined
   readonly scope?: ScopeOption['scope'] | undefined
+  readonly undoes?: LedgerLine['undoes']
 }
 
 /** The ledger's view of an operation on one item. */
@@ -188,6 +189,7 @@ export class LedgerRecorder {
       group: rest.group ?? 0,
       outcome: rest.outcome,
       code: rest.code,
+      ...(who?.undoes && { undoes: who.undoes }),
     }
   }
 

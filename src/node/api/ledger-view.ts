@@ -1,10 +1,21 @@
 import { MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
-import { askForLedger, type MeshLedger, mergeLedgers, type ServerLedger } from '../../audit/mesh-ledger.js'
+import {
+  type MeshLedger,
+  type MeshLedgerSums,
+  mergeLedgers,
+  mergeSums,
+  readCursor,
+  type ServerLedger,
+  UNPAGED,
+} from '../../audit/mesh-ledger.js'
 import { AbortedError, ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
-import type { LedgerEntry } from '../../durable/ledger/entry.js'
-import { checkQuery, type LedgerOptions, type LedgerQuery } from '../../durable/ledger/query.js'
+import { type LedgerEntry, SEARCHED_FIELDS } from '../../durable/ledger/entry.js'
+import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
+import type { LedgerGroup } from '../../durable/ledger/sums.js'
+import { askLedger } from '../ask-ledger.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Options of `node.ledger.search()`. */
@@ -13,6 +24,18 @@ export interface LedgerSearchOptions extends Omit<LedgerOptions, 'follow' | 'lim
   readonly limit?: number
   /** How long to wait for the other servers, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number
+  /** The `next` of the previous page, to continue with older entries. */
+  readonly before?: string
+}
+
+/** Options of `node.ledger.sums()`. */
+export interface LedgerSumOptions extends Omit<LedgerSearchOptions, 'before' | 'limit'> {
+  /** What the sums are kept apart by. Different items always are. Default: by nothing else. */
+  readonly groupBy?: readonly LedgerGroup[]
+  /** How many sums to return, from 1 to 100,000. Default 100. */
+  readonly limit?: number
+  /** How many of the first sums to leave out. Default 0. */
+  readonly offset?: number
 }
 
 const FILTERS = {
@@ -20,6 +43,7 @@ const FILTERS = {
   storage: true,
   by: true,
   sinceMs: true,
+  untilMs: true,
   loose: true,
   limit: true,
   signal: true,
@@ -59,37 +83,65 @@ export class LedgerView {
 
   /**
    * Searches the ledgers of all servers, and merges their newest matching entries by time. The result says which
-   * servers did not answer or keep no ledger, since their lines are then missing.
+   * servers did not answer or keep no ledger, since their lines are then missing, and whether older entries follow.
    * @throws InvalidArgumentError, AbortedError, DiskError
    */
   async search(options: LedgerSearchOptions = {}): Promise<MeshLedger> {
-    requireKnownOptions('ledger.search', options, { ...FILTERS, timeoutMs: true })
-    const { limit = 100, signal, timeoutMs = 5_000 } = options
+    requireKnownOptions('ledger.search', options, { ...FILTERS, timeoutMs: true, before: true })
+    const { limit = 100 } = options
     if (limit > MAX_LINES_ASKED)
       throw new InvalidArgumentError(
         `ledger: a search of all servers has a limit of at most ${MAX_LINES_ASKED}`,
       )
-    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
-      throw new InvalidArgumentError('ledger: timeoutMs is above 0')
     const query = { ...checkQuery(options, this.#itemNamespace), limit }
-    const { auditor, config, gossip, view } = this.#core
-    const ask = async (serverId: string): Promise<ServerLedger> => {
-      if (serverId === config.serverId) return this.#searchHere(query)
-      if (!gossip.linkTo(serverId)) return { serverId, state: 'unreachable', entries: [] }
-      return askForLedger(auditor.inquiries, serverId, query, { timeoutMs, signal })
-    }
-    const ledgers = await Promise.all(view.knownServers().sort().map(ask))
-    if (signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
-    const { entries, servers } = mergeLedgers(ledgers, limit)
-    return { entries: entries.map(jsonSafe), servers }
+    const cursor = readCursor(options.before)
+    const ledgers = await this.#askAll(options, async (serverId, wait) => {
+      const before = cursor.get(serverId)
+      if (before === UNPAGED) return { serverId, state: 'truncated', entries: [] }
+      if (before === 0) return { serverId, state: 'answered', entries: [] }
+      return askLedger(this.#core, serverId, { ...query, before }, wait)
+    })
+    const { entries, ...rest } = mergeLedgers(ledgers, limit, cursor)
+    return { entries: entries.map(jsonSafe), ...rest }
   }
 
-  async #searchHere(query: LedgerQuery): Promise<ServerLedger> {
-    const { config, durableState, recorder } = this.#core
-    const entries: LedgerEntry[] = []
-    recorder?.writeSums()
-    for await (const entry of durableState.ledger?.entries(query) ?? []) entries.push(entry)
-    return { serverId: config.serverId, state: durableState.ledger ? 'answered' : 'no-ledger', entries }
+  /**
+   * Adds up the matching deposits and withdrawals in the ledgers of all servers, for each item and optionally for each
+   * actor and storage. Every server sums its own lines, and the result says whatever is missing.
+   * @throws InvalidArgumentError, AbortedError, DiskError
+   */
+  async sums(options: LedgerSumOptions = {}): Promise<MeshLedgerSums> {
+    requireKnownOptions('ledger.sums', options, { ...FILTERS, timeoutMs: true, groupBy: true, offset: true })
+    const { groupBy: asked = [], limit = 100, offset = 0 } = options
+    if (!Array.isArray(asked) || !asked.every((group) => SEARCHED_FIELDS.includes(group)))
+      throw new InvalidArgumentError("ledger: groupBy is a list of 'by', 'item' and 'storage'")
+    if (!(Number.isSafeInteger(offset) && offset >= 0))
+      throw new InvalidArgumentError('ledger: offset is a whole number')
+    const groupBy = [...new Set(asked)]
+    // A server of version 0.2 answers with its newest lines, up to this limit.
+    const search = {
+      ...checkQuery(options, this.#itemNamespace),
+      limit: MAX_LINES_ASKED,
+      groupBy,
+      withUndos: true,
+    }
+    const ledgers = await this.#askAll(options, (serverId, wait) =>
+      askLedger(this.#core, serverId, search, wait),
+    )
+    const { sums, ...rest } = mergeSums(ledgers, groupBy, (item) => this.#core.itemNames.current(item))
+    return { sums: sums.slice(offset, offset + limit).map(jsonSafe), ...rest }
+  }
+
+  async #askAll(
+    { signal, timeoutMs = 5_000 }: Pick<LedgerSearchOptions, 'signal' | 'timeoutMs'>,
+    ask: (serverId: string, wait: Limit) => Promise<ServerLedger>,
+  ): Promise<ServerLedger[]> {
+    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
+      throw new InvalidArgumentError('ledger: timeoutMs is above 0')
+    const servers = this.#core.view.knownServers().sort()
+    const ledgers = await Promise.all(servers.map((serverId) => ask(serverId, { timeoutMs, signal })))
+    if (signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
+    return ledgers
   }
 }
 

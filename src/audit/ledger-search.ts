@@ -1,0 +1,57 @@
+import type { Ledger } from '../durable/ledger/ledger.js'
+import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
+import { newestOf } from '../durable/ledger/store.js'
+import { type LedgerGroup, type LedgerSum, LedgerSums } from '../durable/ledger/sums.js'
+import { type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT, type Reply } from './core/inquiry-messages.js'
+
+type LedgerReply = Extract<Reply, { type: 'ledger' }>
+
+/** Answers a search from this server's ledger. @throws DiskError */
+export async function searchLedger(ledger: Ledger | undefined, search: LedgerSearch): Promise<LedgerReply> {
+  if (!ledger) return { type: 'ledger', lines: undefined, isTruncated: false }
+  const { entries, isTruncated, ...found } = search.groupBy
+    ? await sumsOf(ledger, search, search.groupBy)
+    : await pageOf(ledger, search)
+  const details = { ...found, keptSinceMs: await ledger.keptSinceMs() }
+  return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }
+}
+
+async function pageOf(ledger: Ledger, search: LedgerSearch) {
+  const found = await newestOf(ledger.backwards(search, search.before), search.limit + 1)
+  const wanted = found.slice(-search.limit)
+  let bytes = 0
+  const lastLeftOut = wanted.findLastIndex(({ entry }) => {
+    bytes += entryBytes(entry)
+    return bytes > MAX_ANSWER_BYTES
+  })
+  const page = wanted.slice(lastLeftOut + 1)
+  return {
+    entries: page.map(({ entry }) => entry),
+    positions: page.map(({ position }) => position),
+    isTruncated: lastLeftOut >= 0,
+    hasOlder: page.length < found.length,
+    sums: [],
+    gaps: 0,
+  }
+}
+
+async function sumsOf(ledger: Ledger, search: LedgerSearch, groupBy: readonly LedgerGroup[]) {
+  const all = new LedgerSums(groupBy)
+  for await (const run of ledger.backwards(search)) for (const { entry } of run) all.addEntry(entry)
+  const listed = all.list()
+  const sums = largestOf(listed)
+  const isTruncated = all.isTruncated || sums.length < listed.length
+  return { entries: [], positions: [], isTruncated, hasOlder: false, sums, gaps: all.gaps }
+}
+
+/** Takes sums from both ends of the sorted list for as long as they fit into an answer. */
+function largestOf(sorted: readonly LedgerSum[]): LedgerSum[] {
+  const largest: LedgerSum[] = []
+  let [first, last, bytes] = [0, sorted.length - 1, 0]
+  while (first <= last && largest.length < MAX_SUMS_SENT && bytes < MAX_ANSWER_BYTES) {
+    const sum = sorted[first]!.net >= -sorted[last]!.net ? sorted[first++]! : sorted[last--]!
+    bytes += Buffer.byteLength(Object.values(sum).join())
+    largest.push(sum)
+  }
+  return largest
+}

@@ -1,0 +1,80 @@
+import type { LedgerEntry, LedgerLine } from './entry.js'
+
+/** The most sums that one search holds in memory. Lines that would need another are left out, and the result says so. */
+export const MAX_SUMS = 200_000
+
+/** A field by which lines are summed. */
+export type LedgerGroup = 'by' | 'item' | 'storage'
+
+/**
+ * What was deposited and withdrawn in one group of lines. Refused operations do not count, and an undo or a compensation
+ * is subtracted from the sum of the original actor.
+ */
+export interface LedgerSum {
+  /** The actor. Undefined for lines without one, and unless the sums are grouped by actor. */
+  readonly by: string | undefined
+  /** Undefined unless the sums are grouped by storage. */
+  readonly storage: string | undefined
+  /** The storage's world, or undefined for a shared storage. */
+  readonly world: string | undefined
+  /** Canonical item key. Different items are never added up. */
+  readonly item: string
+  /** How many items went in. */
+  readonly deposited: bigint
+  /** How many items came out. */
+  readonly withdrawn: bigint
+  /** `deposited` minus `withdrawn`. */
+  readonly net: bigint
+}
+
+/** What a line adds to the deposits and withdrawals of its actor, or undefined if it moved nothing. */
+export function effectOf(line: LedgerLine): Pick<LedgerSum, 'deposited' | 'withdrawn'> | undefined {
+  const { amount, outcome, type, undoes } = line
+  if (outcome === 'compensated') return { deposited: 0n, withdrawn: -amount }
+  if (outcome !== 'durable') return undefined
+  if (type === 'deposit') return { deposited: undoes ? 0n : amount, withdrawn: undoes ? -amount : 0n }
+  return { deposited: undoes ? -amount : 0n, withdrawn: undoes ? 0n : amount }
+}
+
+/** Adds up ledger entries, or the sums of several ledgers. */
+export class LedgerSums {
+  /** How many gaps were among the entries. */
+  gaps = 0
+  /** Whether `MAX_SUMS` was too few. */
+  isTruncated = false
+  private readonly sums = new Map<string, LedgerSum>()
+
+  constructor(private readonly groupBy: readonly LedgerGroup[]) {}
+
+  addEntry(entry: LedgerEntry): void {
+    if (entry.type === 'gap') {
+      this.gaps += 1
+      return
+    }
+    const effect = effectOf(entry)
+    const { item, storage, world } = entry
+    if (effect) this.add({ by: (entry.undoes ?? entry).by, storage, world, item, ...effect })
+  }
+
+  add(sum: Omit<LedgerSum, 'net'>): void {
+    const { item } = sum
+    const by = this.groupBy.includes('by') ? sum.by : undefined
+    const { storage, world }: Partial<LedgerSum> = this.groupBy.includes('storage') ? sum : {}
+    const key = `${by ?? ''}\n${storage ?? ''}\n${world ?? ''}\n${item}`
+    const known = this.sums.get(key)
+    if (!known && this.sums.size >= MAX_SUMS) {
+      this.isTruncated = true
+      return
+    }
+    const deposited = sum.deposited + (known?.deposited ?? 0n)
+    const withdrawn = sum.withdrawn + (known?.withdrawn ?? 0n)
+    this.sums.set(key, { by, storage, world, item, deposited, withdrawn, net: deposited - withdrawn })
+  }
+
+  /** The largest net deposit comes first, and the largest net withdrawal last. */
+  list(): LedgerSum[] {
+    return [...this.sums.values()].sort(({ net: left }, { net: right }) =>
+      left === right ? 0 : left < right ? 1 : -1,
+    )
+  }
+}

@@ -1,0 +1,16 @@
+import type { LedgerSearch } from '../audit/core/inquiry-messages.js'
+import { readReply, type ServerLedger } from '../audit/mesh-ledger.js'
+import type { Limit } from '../base/util/deadline.js'
+import type { NodeCore } from './node-core.js'
+
+/** Searches the ledger of one server, which may be this one. @throws DiskError from this server's ledger */
+export async function askLedger(
+  { auditor: { inquiries }, config, gossip }: NodeCore,
+  serverId: string,
+  search: LedgerSearch,
+  limit: Limit,
+): Promise<ServerLedger> {
+  if (serverId === config.serverId) return readReply(serverId, search, await inquiries.searchHere(search))
+  if (!gossip.linkTo(serverId)) return { serverId, state: 'unreachable', entries: [] }
+  return readReply(serverId, search, await inquiries.ask(serverId, { type: 'ledger', ...search }, limit))
+}
