@@ -25,6 +25,7 @@ export class ServedNode {
     const core = coreOf(node)
     this.environment = core.environment
     this.monitor = new Monitor(core)
+    core.monitor = this.monitor
     node.on('stopped', () => this.monitor.stop())
   }
 

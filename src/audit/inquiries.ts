@@ -25,14 +25,18 @@ export interface InquiriesOptions {
   readonly ledger: () => Ledger | undefined
   /** Hands the ledger what has only been added up so far. */
   readonly writeSums: () => void
+  /** Runs this server's health checks, and gives their findings as JSON. */
+  readonly findings: () => Promise<string>
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
-/** Asks other servers for their clock or their ledger, and answers the same questions. */
+/** Asks other servers for their clock, their health or their ledger, and answers the same questions. */
 export class Inquiries {
   /** The open questions of this server by id. Each ends with its answer or its timeout. */
   private readonly open = new Map<number, { server: string; end: (reply?: Reply) => void }>()
   private readonly searchingFor = new Set<string>()
+  /** The health check under way, which answers every question that arrives meanwhile. */
+  private checking: Promise<string> | undefined
   private lastId = 0
 
   constructor(private readonly options: InquiriesOptions) {}
@@ -79,6 +83,7 @@ export class Inquiries {
     if (!asked) return false
     const { id, inquiry } = asked
     if (inquiry.type === 'ledger') void this.search(server, id, inquiry)
+    else if (inquiry.type === 'health') void this.checkHealth(server, id)
     else {
       const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
       this.options.linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, reply)))
@@ -94,6 +99,17 @@ export class Inquiries {
 
   stop(): void {
     for (const { end } of [...this.open.values()]) end()
+  }
+
+  private async checkHealth(server: string, id: number): Promise<void> {
+    this.checking ??= this.options.findings().finally(() => {
+      this.checking = undefined
+    })
+    // If the node stops meanwhile, the asker names it as a server that did not answer.
+    const findings = await this.checking.catch(() => undefined)
+    if (findings === undefined) return
+    const reply = replyToTuple(id, { type: 'health', findings })
+    this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
   }
 
   private async search(server: string, id: number, search: LedgerSearch): Promise<void> {

@@ -16,7 +16,7 @@ import { answerFromTuple, answerToTuple, askFromTuple, askToTuple } from './core
 import { concludeAudit } from './core/report.js'
 import { AuditSessions } from './core/sessions.js'
 import { Survey } from './core/survey.js'
-import { Inquiries } from './inquiries.js'
+import { Inquiries, type InquiriesOptions } from './inquiries.js'
 import { type AuditEntry, auditItems } from './item-audit.js'
 import { describeAudit, type MeshAudit, type OtherGroupMember } from './mesh-audit.js'
 
@@ -40,8 +40,7 @@ export interface AuditProgress {
   readonly total: number
 }
 
-export interface MeshAuditorOptions {
-  readonly writeSums: () => void
+export interface MeshAuditorOptions extends Pick<InquiriesOptions, 'findings' | 'writeSums'> {
   readonly environment: Environment
   readonly serverId: string
   readonly durableState: DurableState
@@ -104,6 +103,7 @@ export class MeshAuditor {
       environment: options.environment,
       ledger: () => durableState.ledger,
       writeSums: options.writeSums,
+      findings: options.findings,
       linkTo: (server) => this.linkTo(server),
     })
   }

@@ -10,17 +10,10 @@ import { writeTextFile } from '../base/util/text-file.js'
 import type { BackendSettings } from '../node/config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions } from '../node/config/config.js'
 import { LEDGER_OPTIONS, NODE_OPTIONS } from '../node/config/node-options.js'
-import { describeIssue } from '../node/config/option-table.js'
+import { describeIssue, snakeCase } from '../node/config/option-table.js'
 import { replaceSources } from '../node/config/text-source.js'
 import { refuseSecrets } from './backend-flag.js'
-import {
-  defaultsInFile,
-  describeKeys,
-  type FileOf,
-  fileSchema,
-  optionsInFile,
-  snakeCase,
-} from './config-keys.js'
+import { defaultsInFile, describeKeys, type FileOf, fileSchema, optionsInFile } from './config-keys.js'
 import { editConfigText, readConfigText } from './config-text.js'
 
 export const CONFIG_NAME = 'config.json'

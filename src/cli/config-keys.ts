@@ -1,14 +1,10 @@
 import * as v from 'valibot'
-import { describeOptions, type Table } from '../node/config/option-table.js'
+import { describeOptions, snakeCase, type Table } from '../node/config/option-table.js'
 
-/** `syncIntervalMs` → `sync_interval_ms`, as types and as text. */
+/** `syncIntervalMs` → `sync_interval_ms`, as a type. */
 export type SnakeCase<Name extends string> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
   : Name
-
-export function snakeCase(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
-}
 
 type InFile<T> = { [Name in keyof T]: T[Name] extends { readonly inFile: unknown } ? Name : never }[keyof T] &
   string

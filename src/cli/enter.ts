@@ -3,6 +3,8 @@ import { pause } from '../base/util/deadline.js'
 import { SECRET_NAME } from '../mesh/trust/key-files.js'
 import { type RedeemedOptions, type RedeemOptions, redeemInvite } from '../node/api/redeem-invite.js'
 import { decodeToken, encodeToken, type TokenContent } from '../node/api/token.js'
+import { MESH_SETTINGS } from '../node/config/mesh-settings.js'
+import { snakeCase } from '../node/config/option-table.js'
 import type { CommandContext } from '../terminal/context.js'
 import type { CommonOptions } from './commands/common.js'
 import {
@@ -48,11 +50,17 @@ export async function enter(context: CommandContext, token: string, options: Ent
   const redeemed = await (existing ? redeemAgain(context, how) : redeem(context, how))
   const { observer: before = false, ...rest } = planned
   const observer = redeemed?.observer ?? before
-  const config = { ...rest, ...(observer && { observer }) }
+  const config = { ...inheritedBy(redeemed), ...rest, ...(observer && { observer }) }
   if (!existing) await saveConfig(environment.disk, dataDir, config)
   else if (observer !== before)
     await editConfig(environment.disk, dataDir, ['observer'], observer || undefined)
   return { dataDir, isFirstEntry: !existing }
+}
+
+/** The mesh's settings as keys of config.json. */
+function inheritedBy(redeemed: RedeemedOptions | undefined): Partial<FileConfig> {
+  const given = MESH_SETTINGS.filter((name) => redeemed?.[name] !== undefined)
+  return Object.fromEntries(given.map((name) => [snakeCase(name), redeemed?.[name]]))
 }
 
 async function configOf(

@@ -56,11 +56,14 @@ import type { NodeParts } from './assembly/node-parts.js'
 import { NodeTrust } from './assembly/node-trust.js'
 import { type OpenParts, openParts } from './assembly/open-parts.js'
 import type { NodeConfig } from './config/config.js'
+import { describeSkew, findSettingSkews, summarizeSettings } from './config/mesh-settings.js'
+import { answerDoctor } from './health/mesh-health.js'
 import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
 import { shutDown } from './lifecycle/shut-down.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
+import type { Monitor } from './status/monitor.js'
 
 /**
  * Wires the parts of a node together, from durable state up to gossip and links. `MeshNode` is its public facade.
@@ -105,6 +108,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly overlay: Overlay
   /** Wakes what waits for other servers, after the members or the ways to them have changed. */
   readonly reachable: Coalesced
+  /** It exists while the node is served to operators. */
+  monitor: Monitor | undefined
   stopping: Promise<void> | undefined
 
   private constructor(
@@ -264,6 +269,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         this.presence.verified()
       },
       onReady: () => {
+        for (const skew of findSettingSkews(this.directory.members()))
+          config.logger.warn({}, describeSkew(skew))
         this.readiness.reach(undefined)
         this.consistency.membersMayDiffer()
       },
@@ -315,6 +322,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       // A backend and the swarm offer a link to every server, and have no addresses by which to choose among them.
       hub: isPlain && config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? config.hub : undefined,
       secretGeneration: () => opened.ring.generation,
+      settings: summarizeSettings(config),
       decidesAlone: () => this.strong.decidesAlone,
     })
   }
@@ -351,6 +359,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       settlements,
       view,
       writeSums: () => this.recorder?.writeSums(),
+      findings: () => answerDoctor(this),
     })
   }
 
@@ -436,10 +445,14 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return !this.stopping && !this.returned.error && !this.config.observer && this.durableState.takesWrites
   }
 
+  /** Why this server refuses writes although its disk works: it was retired, or has not finished leaving. */
+  get membershipError(): SiloMeshError | undefined {
+    return this.returned.error ?? this.leave?.error
+  }
+
   requireWritable(): void {
     if (this.stopping) throw new NotRunningError('the node is stopping')
-    if (this.returned.error) throw this.returned.error
-    if (this.leave?.error) throw this.leave.error
+    if (this.membershipError) throw this.membershipError
     if (this.config.observer) throw new ObserverError()
     this.durableState.requireWritable()
   }
@@ -510,6 +523,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.reachable.ask()
     this.overlay.membersChanged()
     this.gossip.inquiries.membersChanged()
+    this.startupCheck.membersChanged()
   }
 
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void {

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { CHECKS } from '../../src/admin/health/checks.js'
-import { judge } from '../../src/admin/health/verdict.js'
-import type { HealthFacts } from '../../src/node/status/health-facts.js'
+import { CHECKS } from '../../src/node/health/checks.js'
+import type { HealthFacts } from '../../src/node/health/health-facts.js'
+import { judge } from '../../src/node/health/verdict.js'
 
 const GIB = 2 ** 30
 const server = (serverId: string, facts = {}) => ({
@@ -35,11 +35,15 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
     withdrawals: { open: 1, oldestMs: 500, conflicts: 0, compensations: 0 },
     duplicates: 0,
     warnings: [],
+    refusals: [],
+    settingSkews: [],
+    locked: new Map(),
     ...rest,
   } as unknown as HealthFacts
 }
 
 const dead = { status: 'dead' }
+const wrongSecret = { serverId: '', dialled: '', by: 'local', reason: 'wrong-secret', detail: 'they differ' }
 const away = { name: 'redis', connected: false }
 const CASES: [given: Record<string, unknown>, found: string][] = [
   [{}, ''],
@@ -60,6 +64,13 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   ],
   [{ status: { journal: 'full' } }, 'failure journal'],
   [{ status: { crowdedOut: 'b has no link left' } }, 'failure links'],
+  [{ refusals: [wrongSecret] }, ''],
+  [{ refusals: [wrongSecret], b: dead }, 'warning links, warning members'],
+  [{ refusals: [{ ...wrongSecret, dialled: 'ws://elsewhere:1' }] }, 'warning links'],
+  [{ refusals: [{ ...wrongSecret, serverId: 'b' }], b: { linked: true } }, ''],
+  [{ writesRefused: 'it was retired' }, 'failure identity'],
+  [{ locked: new Map([['d', 5n]]) }, 'warning rights'],
+  [{ settingSkews: [{ name: 'tiersAbove', values: [] }] }, 'warning settings'],
   [{ status: { nameRefused: 'b' } }, 'failure identity'],
   [{ status: { strongStopped: 'defect' } }, 'failure strong_group'],
   [{ raft: { peers: voters('a', 'b', 'c') } }, 'warning strong_group'],
@@ -94,4 +105,22 @@ t.test('each condition gives its finding, and the worst is the verdict', async (
     for (const { check } of findings) seen.add(check)
   }
   t.same([...seen].sort(), Object.keys(CHECKS).sort(), 'every check has a case')
+})
+
+t.test('a destructive step is advised only when nothing else explains an absence', async (t) => {
+  const advised = (given: Record<string, unknown>) =>
+    judge(facts(given)).findings.flatMap(
+      ({ remedy }) => remedy.match(/members retire \w|raft recover/g) ?? [],
+    )
+  const both = { b: dead, c: dead }
+  t.same(advised(both), ['raft recover', 'members retire b', 'members retire c'])
+  t.same(advised({ ...both, refusals: [wrongSecret] }), [])
+  t.same(advised({ ...both, refusals: [{ ...wrongSecret, serverId: 'b', reason: 'old-secret' }] }), [
+    'members retire c',
+  ])
+  t.same(advised({ b: { ...dead, hasSilentLink: true } }), [])
+  t.same(advised({ b: { ...dead, address: '' }, status: { backend: away } }), [])
+  t.same(advised({ b: dead, raft: { groupId: '', peers: [] }, status: { strongProblem: 'no group' } }), [
+    'members retire b',
+  ])
 })

@@ -52,12 +52,15 @@ t.test('two processes without a link between them, on one Redis', { skip: withou
   t.match(locked.stderr, /does not accept the user name or the password/)
 
   const variables = { [VARIABLE]: 'secret-word' }
+  await writeFile(`${root}/one/config.json`, JSON.stringify({ ...config, item_scales: { 'shop:coins': 2 } }))
   const first = new Running(t, ['join', '--json', ...one], variables)
   t.match(await first.next(), { server_id: 'one', address: '' })
   const { token } = await json(['invite', ...one])
   t.notMatch(Buffer.from(String(token).split('.')[1]!, 'base64url').toString(), /secret-word/)
   const second = new Running(t, ['join', '-', '--server', 'two', '--json', ...two], variables, `${token}\n`)
   t.match(await second.next(), { server_id: 'two', address: '' })
+  const inherited = JSON.parse(await readFile(`${root}/two/config.json`, 'utf8'))
+  t.same(inherited.item_scales, { 'shop:coins': 2 }, 'the token carries the settings')
 
   const alive = async () => {
     const { members } = await json(['members', ...two])

@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap'
-import { judge } from '../../src/admin/health/verdict.js'
 import type { MeshNode } from '../../src/index.js'
+import { judge } from '../../src/node/health/verdict.js'
 import { coreOf } from '../../src/node/internals.js'
 import { Monitor } from '../../src/node/status/monitor.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'

@@ -1,11 +1,12 @@
 import { ConfigError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import { callHost } from '../../base/util/host-callback.js'
+import { isAway } from '../../node/health/absences.js'
+import type { HealthFacts } from '../../node/health/health-facts.js'
+import { judgeMesh, type MeshFinding } from '../../node/health/mesh-health.js'
+import { type Finding, type Health, judge } from '../../node/health/verdict.js'
 import { coreOf } from '../../node/internals.js'
-import type { HealthFacts } from '../../node/status/health-facts.js'
 import type { Handlers } from '../handler.js'
-import { isAway } from '../health/checks.js'
-import { judge } from '../health/verdict.js'
 import type { healthRoutes } from '../routes/health.js'
 import type { ServedNode } from '../served-node.js'
 import { toWire } from '../wire.js'
@@ -14,8 +15,9 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
   const { environment, monitor, node, onStop } = served
   return {
     health: async ({ fresh }) => {
-      if (fresh) await monitor.survey()
-      return describeHealth(monitor.facts())
+      if (!fresh) return describeHealth(monitor.facts())
+      const { facts, health } = await judgeMesh(coreOf(node), monitor)
+      return describeHealth(facts, health)
     },
     overview: async () => {
       const facts = monitor.facts()
@@ -44,7 +46,10 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
   }
 }
 
-function describeHealth(facts: HealthFacts) {
+function describeHealth(
+  facts: HealthFacts,
+  { findings, verdict }: Health<Finding & Partial<MeshFinding>> = judge(facts),
+) {
   const { disk, inTransit, items, loopDelayMs, raft, status, storages } = facts
   const servers = facts.servers.map((server) => {
     const { serverId, self, status, version, lag, clockOffsetMs, outOfReach, linkedWith } = server
@@ -61,7 +66,14 @@ function describeHealth(facts: HealthFacts) {
     }
   })
   return toWire({
-    ...judge(facts),
+    verdict,
+    findings: findings.map(({ check, foundOn = [status.serverId], message, remedy, severity }) => ({
+      check,
+      severity,
+      message,
+      remedy,
+      foundOn,
+    })),
     serverId: status.serverId,
     clusterId: status.clusterId,
     leader: raft?.leader,

@@ -1,8 +1,9 @@
 import { Counter, Gauge, Registry } from 'prom-client'
-import type { HealthFacts, PeerFacts } from '../../node/status/health-facts.js'
+import { isAway } from '../../node/health/absences.js'
+import { CHECKS } from '../../node/health/checks.js'
+import type { HealthFacts, PeerFacts } from '../../node/health/health-facts.js'
+import { type Health, judge, VERDICTS } from '../../node/health/verdict.js'
 import { VERSION } from '../../version.js'
-import { CHECKS, isAway } from '../health/checks.js'
-import { type Health, judge, VERDICTS } from '../health/verdict.js'
 import type { Activity, ServedNode } from '../served-node.js'
 
 type Scrape = HealthFacts & Health & Activity

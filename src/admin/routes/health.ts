@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { VERDICTS } from '../health/verdict.js'
+import { VERDICTS } from '../../node/health/verdict.js'
 import { call } from '../route.js'
 import { flag, nullableNumber, nullableText, quantity } from './fields.js'
 
@@ -11,6 +11,8 @@ const health = {
       severity: v.picklist(['warning', 'failure']),
       message: v.string(),
       remedy: v.string(),
+      /** The servers that have found this. In the texts, "this server" is the first of them. */
+      found_on: v.optional(v.array(v.string())),
     }),
   ),
   server_id: v.string(),
@@ -42,7 +44,7 @@ const health = {
 export const healthRoutes = {
   health: call(
     'GET /v1/health',
-    'Judge the health of this server and its mesh; with fresh, measure everything first',
+    'Judge the health of this server and its mesh; with fresh, measure everything first and ask every server',
     { fresh: flag },
     v.object(health),
   ),

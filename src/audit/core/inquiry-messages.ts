@@ -23,6 +23,7 @@ export const MAX_SUMS_SENT = 20_000
 /** Inquiries travel as audit messages, under question numbers that servers of earlier versions ignore. */
 const CLOCK = 16
 const LEDGER = 17
+const HEALTH = 18
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
 export interface LedgerSearch extends LedgerFilter {
@@ -45,10 +46,15 @@ export interface LedgerDetails {
 }
 
 /** A question that one message answers. */
-export type Inquiry = { readonly type: 'clock' } | ({ readonly type: 'ledger' } & LedgerSearch)
+export type Inquiry =
+  | { readonly type: 'clock' }
+  | { readonly type: 'health' }
+  | ({ readonly type: 'ledger' } & LedgerSearch)
 
 export type Reply =
   | { readonly type: 'clock'; readonly wallMs: number }
+  /** What the server's own health checks have found, as JSON. */
+  | { readonly type: 'health'; readonly findings: string }
   | {
       readonly type: 'ledger'
       /** The lines in the format of the ledger's files, or undefined if the server keeps no ledger. */
@@ -59,6 +65,7 @@ export type Reply =
 
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
+  if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH]
   const { by = null, item = null, limit, loose = false, sinceMs = 0, storage = null } = inquiry
   const { before = null, groupBy, untilMs, withUndos = false } = inquiry
   const groups = groupBy ? groupBy.map((group) => GROUPS.indexOf(group)) : null
@@ -68,6 +75,7 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
 
 /** Undefined for any other audit message. @throws FrameError */
 export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inquiry } | undefined {
+  if (tuple[2] === HEALTH) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'health' } }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'inquiry.id')
   if (tuple[2] === CLOCK) return { id, inquiry: { type: 'clock' } }
@@ -90,6 +98,7 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
 }
 
 export function replyToTuple(id: number, reply: Reply): WireTuple {
+  if (reply.type === 'health') return [MessageType.auditAnswer, id, HEALTH, reply.findings]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
     : [
@@ -104,6 +113,10 @@ export function replyToTuple(id: number, reply: Reply): WireTuple {
 
 /** Undefined for any other answer of an audit. @throws FrameError */
 export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } | undefined {
+  if (tuple[2] === HEALTH) {
+    const findings = expectString(tuple[3], MAX_ANSWER_BYTES, 'reply.findings')
+    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'health', findings } }
+  }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'reply.id')
   if (tuple[2] === CLOCK) return { id, reply: { type: 'clock', wallMs: expectUint(tuple[3], 'reply.time') } }

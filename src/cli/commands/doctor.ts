@@ -1,24 +1,25 @@
 import type { Command } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
-import { VERDICTS } from '../../admin/health/verdict.js'
 import type { Given } from '../../admin/routes.js'
 import { OverloadedError } from '../../base/model/errors.js'
+import { VERDICTS } from '../../node/health/verdict.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { type Paint, painter, printJson, printTable } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
 
-type Health = Pick<Given<'health'>, 'verdict' | 'findings'>
+type Health = Pick<Given<'health'>, 'verdict' | 'findings'> & { readonly server_id?: string }
 
 const TONES = { healthy: 'good', warning: 'doubtful', failure: 'bad' } as const
 /** The time for a fresh count of a large state. */
 const SURVEY_MS = 20_000
+const MOST_NAMED = 5
 
 export function addDoctor(
   program: Command,
   context: CommandContext,
   setExitCode: (code: number) => void,
 ): void {
-  addClientOptions(program.command('doctor').description('Check the health of a server and its mesh'))
+  addClientOptions(program.command('doctor').description('Check the health of every server of the mesh'))
     .addHelpText(
       'after',
       `\nGives one verdict, and a remedy for each finding. Exit code 0: healthy. 1: a warning. 2: a failure, which
@@ -29,15 +30,22 @@ includes a server that does not run or does not answer.`,
 
 async function doctor(context: CommandContext, options: CommonOptions): Promise<Health['verdict']> {
   const { stdout, variables } = context
-  const health = await ask(context, options, 'health', { fresh: true }, SURVEY_MS).catch(unanswered)
+  // The first question needs no survey, so a frozen process is recognised without waiting for one.
+  const health = await ask(context, options, 'health', {})
+    .then(() => ask(context, options, 'health', { fresh: true }, SURVEY_MS))
+    .catch(unanswered)
   if (options.json) {
     printJson(stdout, health)
     return health.verdict
   }
   const paint = painter(stdout, variables)
   stdout.write(`${describeVerdict(health, paint)}\n`)
-  for (const { check, message, remedy, severity } of health.findings)
-    stdout.write(`\n${paint(severity, TONES[severity])} (${check}): ${message}\n  ${remedy}\n`)
+  for (const finding of health.findings) {
+    const { check, message, remedy, severity } = finding
+    stdout.write(
+      `\n${paint(severity, TONES[severity])} (${check})${placeOf(finding, health)}: ${message}\n  ${remedy}\n`,
+    )
+  }
   const inTransit = ('servers' in health && health.in_transit) || '0'
   if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []
@@ -56,15 +64,26 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
 }
 
 /** The verdict in one line, with the worst finding. */
-export function describeVerdict({ findings: [worst, ...others], verdict }: Health, paint: Paint): string {
+export function describeVerdict(health: Health, paint: Paint): string {
+  const [worst, ...others] = health.findings
   const more = others.length > 0 ? ` (and ${others.length} more)` : ''
-  return paint(verdict, TONES[verdict]) + (worst ? `: ${worst.message}${more}` : '')
+  const verdict = paint(health.verdict, TONES[health.verdict])
+  return verdict + (worst ? `${placeOf(worst, health)}: ${worst.message}${more}` : '')
+}
+
+/** Names the servers that have made a finding, unless it comes from the asked server alone. */
+function placeOf({ found_on: servers = [] }: Health['findings'][number], { server_id }: Health): string {
+  if (servers.every((server) => server === server_id)) return ''
+  const more = servers.length > MOST_NAMED ? ` and ${servers.length - MOST_NAMED} more` : ''
+  return ` on ${servers.slice(0, MOST_NAMED).join(', ')}${more}`
 }
 
 function unanswered(error: unknown): Health {
   if (!(error instanceof NoNodeError || error instanceof OverloadedError)) throw error
   const remedy =
-    'Check the process and its log. An embedded node answers only if its game calls serveAdmin().'
+    error instanceof NoNodeError
+      ? 'Check the process and its log. `silo-mesh doctor` on another server shows the rest of the mesh.'
+      : 'The process exists, but is suspended, blocked or still starting. Check its state with `ps`, and its log.'
   return {
     verdict: 'failure',
     findings: [{ check: 'process', severity: 'failure', message: error.message, remedy }],

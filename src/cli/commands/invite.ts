@@ -6,7 +6,10 @@ import { describeSpan, SPAN_EXAMPLES, spanMs } from '../../base/util/span.js'
 import { SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
 import { readSecrets } from '../../mesh/trust/key-files.js'
 import { MAX_INVITE_USES } from '../../node/api/invites.js'
-import { decodeToken, encodeToken } from '../../node/api/token.js'
+import { decodeToken, encodeToken, MAX_TOKEN_LENGTH } from '../../node/api/token.js'
+import { checkOptions } from '../../node/config/config.js'
+import { MESH_SETTINGS, meshSettingsJson } from '../../node/config/mesh-settings.js'
+import { snakeCase } from '../../node/config/option-table.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { CONFIG_NAME, configPath, type FileConfig, nodeOptions } from '../config-file.js'
@@ -132,8 +135,16 @@ async function inviteToBackend(
       '--role, --ttl and --uses need a server that listens: these servers meet only at a backend',
     )
   const { backend, cluster_id, strong_keys } = config
-  const { first: secret } = await readSecrets(environment.disk, nodeOptions(dataDir, config).secretFile!)
-  const token = encodeToken({ cluster_id, addresses: [], secret, backend, strong_keys })
+  const options = checkOptions(nodeOptions(dataDir, config))
+  const { first: secret } = await readSecrets(environment.disk, options.secretFile!)
+  const content = { cluster_id, addresses: [], secret, backend, strong_keys }
+  let token = encodeToken({ ...content, settings: meshSettingsJson(options) })
+  if (token.length > MAX_TOKEN_LENGTH) {
+    token = encodeToken(content)
+    stderr.write(
+      `The settings do not fit into a token. Copy ${MESH_SETTINGS.map(snakeCase).join(', ')} into the new server's ${CONFIG_NAME}.\n`,
+    )
+  }
   if (json) printJson(stdout, { token, cluster_id, addresses: [] })
   else stdout.write(`${token}\n`)
   stderr.write(`This token holds the mesh secret, and does not expire. Pass it on like a password. ${NEXT}`)

@@ -141,7 +141,7 @@ async function recoverGroup(context: CommandContext, options: RecoverOptions): P
     context.stdout.write(
       `Recovered: ${config.server_id} is the only voter, epoch ${view.epoch}, applied ${view.appliedIndex}.` +
         ` Given up as voters: ${others.join(', ') || 'none'}.\n` +
-        `Next:\n  silo-mesh join --data-dir ${dataDir}      run it; servers that join or return become voters again\n` +
+        `Next:\n  silo-mesh up --data-dir ${dataDir}        run it; servers that join or return become voters again\n` +
         `  silo-mesh anchor list --data-dir ${dataDir}      list the anchors, and create again those that are missing\n`,
     )
   }

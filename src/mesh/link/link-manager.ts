@@ -37,6 +37,7 @@ import {
   type RelayStatus,
 } from './link-manager-options.js'
 import { OpenLink } from './open-link.js'
+import { RefusalLog } from './refusal-log.js'
 import { leadsTo, type Transport, Transports } from './transports.js'
 import { Turns } from './turns.js'
 
@@ -58,6 +59,7 @@ const STOP_TIMEOUT_MS = 1_500
 export class LinkManager {
   /** This process's random id, hex; sent in every hello. */
   readonly instanceId: string
+  readonly refusals: RefusalLog
   private readonly open = new Map<string, OpenLink>()
   private readonly greetings = new Set<Greeting>()
   private readonly dialler: Dialler
@@ -80,6 +82,7 @@ export class LinkManager {
     this.instanceId = Buffer.from(random.bytes(INSTANCE_ID_BYTES)).toString('hex')
     this.features = [...(options.compression === false ? [] : [DEFLATE_FEATURE]), ...(options.features ?? [])]
     requireValidHello(this.hello(replicaId(options.serverId, '0')))
+    this.refusals = new RefusalLog(clock)
     this.turns = new Turns(clock, scheduler)
     this.ways = new Transports(options.environment.network, options.relays ?? [])
     this.dialler = new Dialler({
@@ -222,6 +225,14 @@ export class LinkManager {
     } catch (error) {
       const isLasting = error instanceof CertificateError
       logger[isLasting ? 'warn' : 'debug']({ address, error: (error as Error).message }, 'dial failed')
+      if (isLasting)
+        this.refusals.note({
+          serverId: '',
+          dialled: address,
+          by: 'local',
+          reason: 'certificate',
+          detail: error.message,
+        })
       return { kind: 'failed', isLasting }
     }
     return new Promise((resolve) => this.greet(channel, way, address, resolve))
@@ -250,7 +261,7 @@ export class LinkManager {
         if (pending.greeting !== undefined) this.greetings.delete(pending.greeting)
         this.admission.greetingOver(claim)
         if (outcome.kind === 'up') return this.install(channel, way, outcome, report)
-        report(this.noteFailure(peer, outcome))
+        report(this.noteFailure(peer, channel.initiator, outcome))
         return undefined
       },
     })
@@ -279,7 +290,11 @@ export class LinkManager {
     }
   }
 
-  private noteFailure(peer: string, outcome: Exclude<GreetingOutcome, { kind: 'up' }>): DialOutcome {
+  private noteFailure(
+    peer: string,
+    isDialled: boolean,
+    outcome: Exclude<GreetingOutcome, { kind: 'up' }>,
+  ): DialOutcome {
     const { logger, owner } = this.options
     if (outcome.kind === 'lost') {
       logger.debug({ peer, reason: outcome.reason }, 'connection lost during the hello')
@@ -287,6 +302,7 @@ export class LinkManager {
     }
     const { by, reason, detail, serverId } = outcome
     const fields = { peer, serverId, reason, detail, by }
+    this.refusals.note({ serverId, dialled: isDialled ? peer : '', by, reason, detail })
     if (isExpected(reason)) logger.debug(fields, 'link refused')
     else logger.warn(fields, 'link refused')
     this.events.push(() => owner.refused(serverId === '' ? peer : serverId, reason, detail, by))
@@ -327,6 +343,7 @@ export class LinkManager {
     }
     this.open.get(hello.serverId)?.close('replaced by a newer link')
     this.open.set(hello.serverId, link)
+    this.refusals.linked(hello.serverId, hello.listenAddress, channel.remoteAddress)
     this.options.logger.info({ serverId: hello.serverId, address: channel.remoteAddress }, 'link up')
     this.events.push(() => link.setHandler(this.options.owner.linkUp(link)))
     report({ kind: 'linked', serverId: hello.serverId })
@@ -336,7 +353,12 @@ export class LinkManager {
   private refuseOpened(link: OpenLink, refusal: Refusal): DialOutcome {
     link.close(refusal.reason)
     const { serverId, remoteAddress } = link.remote
-    return this.noteFailure(remoteAddress, { kind: 'refused', by: 'local', serverId, ...refusal })
+    return this.noteFailure(remoteAddress, link.initiator, {
+      kind: 'refused',
+      by: 'local',
+      serverId,
+      ...refusal,
+    })
   }
 
   private onDown(link: OpenLink, reason: LinkDownReason): void {

@@ -37,17 +37,22 @@ export interface MemberRecord {
   readonly hub?: HubWish | undefined
   /** How many rotations of the mesh secret it holds. */
   readonly secretGeneration?: number
+  /** A summary of the options that must be equal on all servers, unless all have their default. */
+  readonly settings?: string | undefined
 }
 
 const MAX_ADDRESS_LENGTH = 512
 const MAX_VERSION_LENGTH = 64
+const MAX_SETTINGS_LENGTH = 4096
 const MAX_WORLDS = 1024
 const PUBLIC_KEY_BYTES = 32
 
 export function memberToValue(card: MemberRecord): ObjectValue {
   const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = card
-  const { hub, protocolVersion, secretGeneration = 0 } = card
-  const later = protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
+  const { hub, protocolVersion, secretGeneration = 0, settings } = card
+  const later: WireValue[] =
+    protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
+  if (settings !== undefined) later.push(settings)
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
 }
 
@@ -68,6 +73,9 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
       protocolVersion: expectUint(value[9], 'member.protocol_version'),
       hub: HUB_WISHES.find((wish) => wish === value[10]),
       secretGeneration: expectUint(value[11], 'member.secret_generation'),
+    }),
+    ...(value.length > 12 && {
+      settings: intern(expectString(value[12], MAX_SETTINGS_LENGTH, 'member.settings')),
     }),
   }
 }

@@ -18,6 +18,7 @@ export interface PresenceOptions {
   /** Undefined if this server cannot take part in tiers. */
   readonly hub: HubWish | undefined
   readonly secretGeneration: () => number
+  readonly settings: MemberRecord['settings']
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
 }
@@ -85,6 +86,7 @@ export class Presence {
       protocolVersion: this.options.protocolVersion,
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
+      settings: this.options.settings,
     }
   }
 

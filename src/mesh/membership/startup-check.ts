@@ -46,6 +46,7 @@ export interface StartupCheckOptions {
 export class StartupCheck {
   private verified = false
   private ready = false
+  private awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   /** What the first peer had and this server lacked. */
   private missing: { partition: Partition; replica: string; number: number }[] | undefined
@@ -57,21 +58,29 @@ export class StartupCheck {
   }
 
   start(): void {
-    if (this.options.others().length > 0) {
-      // Do not wait forever, because unnumbered writes accumulate on disk.
-      if (this.isTrusted && this.options.hasDisk) this.timers.after(ALONE_MS, () => this.verify())
-      return
-    }
+    this.awaitsFirstPeer = true
+    this.membersChanged()
+    // Do not wait forever, because unnumbered writes accumulate on disk.
+    if (this.awaitsFirstPeer && this.isTrusted && this.options.hasDisk)
+      this.timers.after(ALONE_MS, () => this.verify())
+  }
+
+  /** A server has nobody to wait for if it knows no other, which is also so once an operator has retired them all. */
+  membersChanged(): void {
+    if (!this.awaitsFirstPeer || this.options.others().length > 0) return
+    this.awaitsFirstPeer = false
     this.options.formerWrites.graceIsOver()
     this.verify()
     this.becomeReady()
   }
 
   stop(): void {
+    this.awaitsFirstPeer = false
     this.timers.stop()
   }
 
   heardFrom(server: string, digest: DigestMessage): void {
+    this.awaitsFirstPeer = false
     this.options.formerWrites.heardFrom(server, digest)
     for (const { partition: name } of digest.partitions) {
       const partition = this.options.partitions.get(name)

@@ -69,13 +69,13 @@ export class Joins {
   }
 
   private welcome(serverId: string, publicKey: Uint8Array): Welcome {
-    const { entries, exchange, ring } = this.parts
+    const { entries, exchange, ring, settings } = this.parts
     const bound = entries.binding(serverId)
     // An operator may have removed the server since the write.
     if (!bound || !sameBytes(bound.publicKey, publicKey) || !exchange.hasSecret)
       throw new JoinRefusedError('busy')
     // An observer gets no rotated secret, with which it could rejoin under another name and write.
     const rotated = bound.role === 'observer' ? [] : ring.secrets.rotated
-    return { role: bound.role, secrets: { first: ring.secrets.first, rotated } }
+    return { role: bound.role, secrets: { first: ring.secrets.first, rotated }, settings }
   }
 }

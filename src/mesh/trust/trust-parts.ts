@@ -4,6 +4,7 @@ import type { StrongStore } from '../../structure/group/strong-store.js'
 import type { Configuration } from '../../structure/raft/configuration.js'
 import type { MemberDirectory } from '../membership/members.js'
 import type { MeshView } from '../membership/mesh-view.js'
+import type { Welcome } from './core/join-messages.js'
 import type { KeyRing } from './key-ring.js'
 import type { SecretExchange } from './secret-exchange.js'
 import type { TrustStore } from './trust-store.js'
@@ -14,6 +15,8 @@ export interface TrustParts {
   readonly logger: Logger
   readonly serverId: string
   readonly publicKey: Uint8Array
+  /** What a server that joins inherits. */
+  readonly settings: Welcome['settings']
   readonly store: StrongStore
   readonly entries: TrustStore
   readonly ring: KeyRing

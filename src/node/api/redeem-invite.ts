@@ -16,6 +16,7 @@ import {
 } from '../../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import type { MeshNodeOptions } from '../config/config.js'
+import { readMeshSettings } from '../config/mesh-settings.js'
 import { decodeToken, type TokenContent } from './token.js'
 
 /** Options of `redeemInvite`. */
@@ -32,11 +33,14 @@ export interface RedeemOptions {
   readonly environment?: Environment
 }
 
-/** The options that `MeshNode.start` needs to join the mesh. They contain no secret; save them for later starts. */
+/**
+ * The options that `MeshNode.start` needs to join the mesh, including those that must be equal on all servers where
+ * the mesh has changed them. They contain no secret; save them for later starts.
+ */
 export type RedeemedOptions = Required<
   Pick<MeshNodeOptions, 'clusterId' | 'serverId' | 'secretFile' | 'keyFile' | 'peers' | 'observer'>
 > &
-  Pick<MeshNodeOptions, 'swarm'>
+  Pick<MeshNodeOptions, 'swarm' | 'itemNamespace' | 'itemScales' | 'tiersAbove' | 'runTransfers'>
 
 /** Hole punching through two NATs takes several round trips. */
 const SWARM_HANDSHAKE_MS = 20_000
@@ -64,9 +68,9 @@ export async function redeemInvite(options: RedeemOptions): Promise<RedeemedOpti
     const before = await findSecrets(disk, secretFile)
     const { keyPair } = await loadServerKey(environment, keyFile)
     const how = { keyPair, serverKeys, scheduler, ...(signal && { signal }) }
-    const { role, secrets }: Welcome = proof
+    const { role, secrets, settings }: Welcome = proof
       ? await ask(environment, content, { ...how, request: { serverId, proof } })
-      : { role: 'voter', secrets: { first: content.secret!, rotated: [] } }
+      : { role: 'voter', secrets: { first: content.secret!, rotated: [] }, settings: content.settings }
     if (before && !sameBytes(before.first, secrets.first))
       throw new ConfigError(`${secretFile} holds the secret of another mesh: give another directory`)
     await writeSecrets(disk, secretFile, secrets)
@@ -78,6 +82,7 @@ export async function redeemInvite(options: RedeemOptions): Promise<RedeemedOpti
       peers,
       observer: role === 'observer',
       ...(swarm && { swarm }),
+      ...readMeshSettings(settings),
     }
   } finally {
     letProcessEnd()

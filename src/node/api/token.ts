@@ -25,6 +25,8 @@ const schema = v.strictObject({
   proof: v.optional(bytes),
   /** The mesh secret, in place of a proof, for servers that meet only at a backend and have no encrypted channel. */
   secret: v.optional(bytes),
+  /** With `secret`, the options that the new server inherits, as JSON. With a proof they come in the mesh's answer. */
+  settings: v.optional(v.string()),
   /** The backend as in config.json, without a password. The CLI validates it with the rest of the configuration. */
   backend: v.optional(v.record(v.string(), v.unknown())),
   strong_keys: v.optional(v.picklist(['backend', 'mesh'])),

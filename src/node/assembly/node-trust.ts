@@ -13,6 +13,7 @@ import { loggedState } from '../../structure/group/committed-state.js'
 import { listKeys } from '../../structure/group/logged-store.js'
 import type { RaftDisk } from '../../structure/group/raft-disk.js'
 import { TRUST_PREFIX } from '../../structure/kv/group-keys.js'
+import { meshSettingsJson } from '../config/mesh-settings.js'
 import type { NodeCore } from '../node-core.js'
 import type { OpenParts } from './open-parts.js'
 
@@ -41,6 +42,7 @@ export class NodeTrust implements LinkTrust {
     })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },
+      settings: meshSettingsJson(config),
       configuration: () => core.strong.status()?.raft.configuration ?? { learners: [], voters: [] },
       nowMs: () => gossip.time.nowMs(),
       get store() {

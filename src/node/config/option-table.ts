@@ -111,6 +111,11 @@ function groupSchema({ fields, instance }: GroupRow): v.GenericSchema {
   return v.lazy((given) => (v.is(instance, given) ? instance : schemaOf(fields)))
 }
 
+/** The name of an option in config.json. */
+export function snakeCase(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+}
+
 /** An option as shown in help and documentation. */
 export interface OptionDescription {
   /** The option's name, written `group.name` inside a group. */

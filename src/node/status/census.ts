@@ -12,15 +12,17 @@ export interface Census {
   readonly inTransit: bigint
   /** By server, how many items cannot be withdrawn here because that server holds the rights to them. */
   readonly outOfReach: ReadonlyMap<string, bigint>
+  /** By server, how many items nobody can withdraw, because their rights lie with a replica that writes no more. */
+  readonly locked: ReadonlyMap<string, bigint>
 }
 
-/** Counts in slices. Single items are visited only if a server is `unlinked` or a copy of this one holds rights. */
+/** Counts in slices. Single items are visited only if a server is `unlinked`, or a replica has ended. */
 export async function takeCensus(
   core: NodeCore,
   unlinked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<Census> {
-  const { environment } = core
+  const { directory, environment, view } = core
   let storages = 0
   let items = 0n
   await inSlices(
@@ -33,16 +35,22 @@ export async function takeCensus(
     signal,
   )
   const outOfReach = new Map<string, bigint>()
+  const locked = new Map<string, bigint>()
   const elsewhere = new Set(core.durableState.incarnation.elsewhere)
   const count = ([partition, entry]: [Partition, EntryRow]) => {
     for (const [replica, held] of partition.rightsOf(entry)) {
       const server = serverOfReplica(replica)
-      if (held > 0 && (unlinked.has(server) || elsewhere.has(replica)))
-        outOfReach.set(server, (outOfReach.get(server) ?? 0n) + BigInt(held))
+      const isOutOfReach = (unlinked.has(server) && directory.isMember(server)) || elsewhere.has(replica)
+      const counts = isOutOfReach ? outOfReach : view.isFormer(replica) ? locked : undefined
+      if (held > 0) counts?.set(server, (counts.get(server) ?? 0n) + BigInt(held))
     }
   }
-  if (unlinked.size + elsewhere.size > 0) await inSlices(environment, everyItem(core), count, signal)
-  return { storages, items, inTransit: countInTransit(core), outOfReach }
+  const hasFormers = [...core.partitions()].some((partition) =>
+    partition.replicas().some(({ checksum, replica }) => checksum !== 0 && view.isFormer(replica)),
+  )
+  if (hasFormers || unlinked.size + elsewhere.size > 0)
+    await inSlices(environment, everyItem(core), count, signal)
+  return { storages, items, inTransit: countInTransit(core), outOfReach, locked }
 }
 
 function* everyItem(core: NodeCore): IterableIterator<[Partition, EntryRow]> {

@@ -1,8 +1,9 @@
 import { pause } from '../../base/util/deadline.js'
 import { type DiskSpace, diskSpace } from '../../platform/disk-space.js'
+import { findSettingSkews } from '../config/mesh-settings.js'
+import type { HealthFacts, PeerFacts } from '../health/health-facts.js'
 import type { NodeCore } from '../node-core.js'
 import { type Census, takeCensus } from './census.js'
-import type { HealthFacts, PeerFacts } from './health-facts.js'
 import { type MemberStatus, membersOf } from './member-status.js'
 import { describeRaft, statusOf } from './status.js'
 import { WriteHistory } from './write-history.js'
@@ -16,7 +17,7 @@ const SURVEY_EVERY_MS = 5_000
 const SURVEY_REST = 30
 const CLOCK_TIMEOUT_MS = 900
 
-/** Measures in the background what is too slow to measure for each request. It exists only while a node is served. */
+/** Measures in the background what is too slow to measure for each request. It exists only while a node is served or asked. */
 export class Monitor {
   readonly writes: WriteHistory
   private readonly stopped = new AbortController()
@@ -36,6 +37,7 @@ export class Monitor {
 
   stop(): void {
     this.stopped.abort()
+    if (this.core.monitor === this) this.core.monitor = undefined
   }
 
   /** Measures clocks, disk and storages now. Concurrent callers share one survey. */
@@ -57,6 +59,10 @@ export class Monitor {
     return {
       status: statusOf(core),
       isReady: core.readiness.reached && !core.stopping,
+      writesRefused: core.membershipError?.message,
+      refusals: core.links.refusals.current(),
+      settingSkews: findSettingSkews(core.directory.members()),
+      locked: this.census?.locked ?? new Map(),
       servers: this.servers(),
       raft: describeRaft(core.strong.status()),
       disk: this.disk,
@@ -76,7 +82,7 @@ export class Monitor {
   }
 
   private servers(): PeerFacts[] {
-    const { gossip, view } = this.core
+    const { gossip, links, view } = this.core
     const lags = this.writes.lags()
     const counted = new Set(view.holders())
     const members = membersOf(this.core).filter(({ serverId }) => counted.has(serverId))
@@ -89,6 +95,7 @@ export class Monitor {
         lag: lags.get(serverId),
         clockOffsetMs: linked ? this.clockOffsets.get(serverId) : undefined,
         outOfReach: this.canReach(member) ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
+        hasSilentLink: !linked && links.links.has(serverId),
         linkedWith: self ? ownLinks : reported && [...reported],
       }
     })

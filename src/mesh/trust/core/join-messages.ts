@@ -16,6 +16,8 @@ export interface JoinRequest {
 export interface Welcome {
   readonly role: ServerRole
   readonly secrets: MeshSecrets
+  /** The options that the new server inherits, as JSON. Servers before 0.3 neither send nor read them. */
+  readonly settings?: string | undefined
 }
 
 export type JoinAnswer = Welcome | { readonly refusal: JoinRefusal }
@@ -43,18 +45,25 @@ export function joinRequestFromTuple([, serverId, proof]: WireTuple): JoinReques
 export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
   if ('refusal' in answer) return encodeMessage([KIND_JOIN_REFUSED, answer.refusal])
   const { first, rotated } = answer.secrets
-  return encodeMessage([KIND_WELCOME, SERVER_ROLES.indexOf(answer.role), first, generationsToWire(rotated)])
+  const settings = answer.settings === undefined ? [] : [answer.settings]
+  return encodeMessage([
+    KIND_WELCOME,
+    SERVER_ROLES.indexOf(answer.role),
+    first,
+    generationsToWire(rotated),
+    ...settings,
+  ])
 }
 
 /** @throws FrameError */
 export function decodeJoinAnswer(bytes: Uint8Array): JoinAnswer {
-  const [kind, said, first, rotated] = decodeTuple(bytes)
+  const [kind, said, first, rotated, settings] = decodeTuple(bytes)
   if (kind === KIND_WELCOME) {
     const secrets = {
       first: expectBytes(first, MAX_SECRET_BYTES, 'welcome.secret'),
       rotated: generationsFromWire(rotated),
     }
-    return { role: roleFromWire(said), secrets }
+    return { role: roleFromWire(said), secrets, ...(typeof settings === 'string' && { settings }) }
   }
   const refusal = expectString(said, 32, 'join.refusal')
   if (kind !== KIND_JOIN_REFUSED || !Object.hasOwn(JOIN_REFUSALS, refusal))

@@ -1,5 +1,7 @@
 import { describeSpan } from '../../base/util/span.js'
-import type { HealthFacts, PeerFacts } from '../../node/status/health-facts.js'
+import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
+import { describeRefusal, explainAbsence, isAway, refusalsOf } from './absences.js'
+import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
 
@@ -21,6 +23,8 @@ export interface Problem {
   readonly severity: 'warning' | 'failure'
   readonly message: string
   readonly remedy: string
+  /** Findings of one check on the same topic are one problem that several servers see. Default: the message. */
+  readonly topic?: string
 }
 
 type Check = (facts: HealthFacts) => Iterable<Problem>
@@ -28,12 +32,32 @@ type Check = (facts: HealthFacts) => Iterable<Problem>
 const warning = (message: string, remedy: string): Problem => ({ severity: 'warning', message, remedy })
 const failure = (message: string, remedy: string): Problem => ({ severity: 'failure', message, remedy })
 
-/** A suspect server that is still linked is only late, and usually recovers within a heartbeat or two. */
-export const isAway = ({ linked, self, status }: PeerFacts) =>
-  !self && status !== 'alive' && !(status === 'suspect' && linked)
+const about = (topic: string, problem: Problem): Problem => ({ ...problem, topic })
+
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
-const bringBack = (server: string) =>
-  `Start ${server} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server}\`.`
+const bringBack = (facts: HealthFacts, server: PeerFacts) =>
+  explainAbsence(facts, server) ??
+  `Start ${server.serverId} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`.`
+
+/** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
+function lostMajorities({ raft, servers }: HealthFacts) {
+  const lost = (group: readonly { serverId: string }[]) => {
+    const absent = servers.filter(
+      (server) => isAway(server) && group.some(({ serverId }) => serverId === server.serverId),
+    )
+    return group.length > 0 && 2 * absent.length >= group.length ? { absent, size: group.length } : undefined
+  }
+  return {
+    voters: lost(raft?.peers.filter(({ voter }) => voter) ?? []),
+    writers: lost(servers.filter(({ role }) => role !== 'observer')),
+  }
+}
+
+const CORRECT_SKEW = 'Correct the setting on the servers that differ, and restart them.'
+const SKEW_REMEDIES: Partial<Record<SettingSkew['name'], string>> = {
+  itemNamespace: `${CORRECT_SKEW} Then merge the items that were stored under the wrong ids with \`silo-mesh storage rename-item\`.`,
+  itemScales: `${CORRECT_SKEW} Then check the amounts that they have written in \`silo-mesh ledger --all\`.`,
+}
 
 /** Every check by its name, which is also a label of the metrics. The order is that of the findings. */
 export const CHECKS = {
@@ -47,40 +71,52 @@ export const CHECKS = {
       )
   },
 
-  *identity({ status }) {
+  *identity({ status, writesRefused }) {
     if (status.nameRefused !== undefined)
       yield failure(
         `the name of this server is refused by ${status.nameRefused}`,
         `Stop the other process of that name, or run \`silo-mesh release ${status.serverId}\` on another server.`,
       )
+    if (writesRefused !== undefined)
+      yield failure(
+        `this server refuses writes: ${writesRefused}`,
+        'See "A lost server" in docs/operations/running.md.',
+      )
   },
 
-  *links({ status }) {
-    if (status.crowdedOut !== undefined)
-      yield failure(status.crowdedOut, 'See "Large meshes" in docs/operations/running.md.')
+  *links(facts) {
+    const { crowdedOut, nameRefused } = facts.status
+    if (crowdedOut !== undefined)
+      yield failure(crowdedOut, 'See "Large meshes" in docs/operations/running.md.')
+    // A refusal that costs the majority is the cause of that failure, and has to be listed before it.
+    const { voters, writers } = lostMajorities(facts)
+    for (const refusal of refusalsOf(facts)) {
+      if (refusal.reason === 'name-in-use' && nameRefused !== undefined) continue
+      const { message, remedy } = describeRefusal(refusal)
+      yield (voters || writers ? failure : warning)(message, remedy)
+    }
   },
 
-  *majority({ raft, servers }) {
-    const writers = servers.filter(({ role }) => role !== 'observer')
-    const away = new Set(servers.filter(isAway).map(({ serverId }) => serverId))
-    const absent = (group: readonly { serverId: string }[]) =>
-      group.filter(({ serverId }) => away.has(serverId))
-    const voters = raft?.peers.filter(({ voter }) => voter) ?? []
-    const lacksMajority = (group: readonly { serverId: string }[]) =>
-      group.length > 0 && 2 * absent(group).length >= group.length
+  *majority(facts) {
+    const { voters, writers } = lostMajorities(facts)
+    const lost = voters ?? writers
+    if (!lost) return
+    const { absent, size } = lost
     const refused = [
-      ...(lacksMajority(voters) ? ['anchors, transfers and locks cannot change'] : []),
-      ...(lacksMajority(writers) ? ['no write reaches QUORUM'] : []),
+      ...(voters ? ['anchors, transfers and locks cannot change'] : []),
+      ...(writers ? ['no write reaches QUORUM'] : []),
     ]
-    if (refused.length === 0) return
-    const [group, kind] = lacksMajority(voters) ? [voters, 'voters'] : [writers, 'servers']
+    const explained = absent
+      .map((server) => explainAbsence(facts, server))
+      .find((remedy) => remedy !== undefined)
     yield failure(
-      `no majority: ${group.length - absent(group).length} of ${group.length} ${kind} can be reached, so ${refused.join(' and ')}`,
-      `Bring back ${names(absent(group))}. Local deposits and withdrawals continue meanwhile. If they are gone for good, see \`silo-mesh raft recover --help\`.`,
+      `no majority: ${size - absent.length} of ${size} ${voters ? 'voters' : 'servers'} can be reached, so ${refused.join(' and ')}`,
+      `${explained ?? `Bring back ${names(absent)}.`} Local deposits and withdrawals continue meanwhile.` +
+        (explained ? '' : ' If they are gone for good, see `silo-mesh raft recover --help`.'),
     )
   },
 
-  *strong_group({ raft, status }) {
+  *strong_group({ raft, servers, status }) {
     if (status.strongStopped !== undefined)
       yield failure(
         `this server's member of the strong group has stopped: ${status.strongStopped}`,
@@ -89,9 +125,11 @@ export const CHECKS = {
     else if (status.strongProblem !== undefined)
       yield warning(
         status.strongProblem,
-        raft?.groupId === ''
-          ? 'A leader adds this server within seconds of linking. Only if `silo-mesh raft peers` shows a group on no server, see `silo-mesh raft recover --help`.'
-          : 'See `silo-mesh raft peers` and `silo-mesh home show`.',
+        raft?.groupId !== ''
+          ? 'See `silo-mesh raft peers` and `silo-mesh home show`.'
+          : servers.some(isAway)
+            ? 'Bring back the absent servers, which may have the group. Its leader then adds this server.'
+            : 'A leader adds this server within seconds of linking. Only if every server lacks the group, see `silo-mesh raft recover --help`.',
       )
     else if (raft && raft.peers.length > 0 && raft.leader === undefined)
       yield warning(
@@ -116,13 +154,18 @@ export const CHECKS = {
       )
   },
 
-  *settings({ warnings }) {
+  *settings({ settingSkews, warnings }) {
+    for (const skew of settingSkews)
+      yield warning(describeSkew(skew), SKEW_REMEDIES[skew.name] ?? CORRECT_SKEW)
     for (const text of warnings) yield warning(text, 'Correct the setting, and restart this server.')
   },
 
-  *members({ servers }) {
-    for (const { forMs, reason, serverId, silentMs = forMs } of servers.filter(isAway))
-      yield warning(`${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`, bringBack(serverId))
+  *members(facts) {
+    for (const server of facts.servers.filter(isAway)) {
+      const { forMs, reason, serverId, silentMs = forMs } = server
+      const message = `${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`
+      yield about(serverId, warning(message, bringBack(facts, server)))
+    }
   },
 
   *replication({ isReady, status }) {
@@ -137,24 +180,31 @@ export const CHECKS = {
     for (const server of servers) {
       const { lag, serverId } = server
       if (!lag || lag.ms < THRESHOLDS.lagMs) continue
-      yield warning(
-        `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`,
-        isAway(server)
-          ? 'It catches up when it returns.'
-          : `Check the disk, the load and the network of ${serverId}.`,
-      )
+      const message = `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`
+      const remedy = isAway(server)
+        ? 'It catches up when it returns.'
+        : `Check the disk, the load and the network of ${serverId}.`
+      yield about(serverId, warning(message, remedy))
     }
   },
 
-  *rights({ servers, status }) {
+  *rights({ locked, servers, status }) {
     for (const { outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
-      yield warning(
-        `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`,
+      const message = `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`
+      const remedy =
         status === 'alive'
           ? 'It runs, but version 0.1.0 needs a direct link for rights: upgrade it and the servers in between.'
-          : `The rights return with ${serverId}, or pass to the others when it is retired.`,
-      )
+          : `The rights return with ${serverId}.`
+      yield about(serverId, warning(message, remedy))
+    }
+    for (const [serverId, items] of locked) {
+      const retiring = status.retiring.find((each) => each.serverId === serverId)
+      const message = `${items} items are locked, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
+      const remedy = retiring
+        ? `They pass to another server within seconds once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
+        : `${serverId} claims them within seconds once it reaches every server, unless its data directory is a copy.`
+      yield about(`locked ${serverId}`, warning(message, remedy))
     }
     if (status.writtenElsewhere.length > 0)
       yield warning(
@@ -186,27 +236,31 @@ export const CHECKS = {
       )
   },
 
-  *garbage_collection({ servers, status }) {
+  *garbage_collection(facts) {
+    const { servers, status } = facts
     const awaited = new Set([
       ...status.freeingWaitsFor,
       ...status.formersWaitFor,
       ...status.retiring.flatMap(({ waitsFor }) => waitsFor),
     ])
-    for (const { forMs, serverId } of servers.filter(isAway))
-      if (awaited.has(serverId) && forMs >= THRESHOLDS.longAbsenceMs)
-        yield warning(
-          `${serverId} has been away for ${describeSpan(forMs)} and holds up garbage collection, so memory grows`,
-          bringBack(serverId),
-        )
+    for (const server of servers.filter(isAway)) {
+      const { forMs, serverId } = server
+      if (!awaited.has(serverId) || forMs < THRESHOLDS.longAbsenceMs) continue
+      const message = `${serverId} has been away for ${describeSpan(forMs)} and holds up garbage collection, so memory grows`
+      yield about(serverId, warning(message, bringBack(facts, server)))
+    }
   },
 
   *clocks({ servers }) {
-    for (const { clockOffsetMs = 0, serverId } of servers)
-      if (Math.abs(clockOffsetMs) >= THRESHOLDS.clockOffsetMs)
-        yield warning(
-          `the clock of ${serverId} is ${describeSpan(Math.abs(clockOffsetMs))} ${clockOffsetMs > 0 ? 'ahead of' : 'behind'} this server's`,
-          'Run NTP on both machines. Items are safe, but the times in ledgers are wrong.',
-        )
+    for (const { clockOffsetMs = 0, serverId } of servers) {
+      if (Math.abs(clockOffsetMs) < THRESHOLDS.clockOffsetMs) continue
+      const message = `the clock of ${serverId} is ${describeSpan(Math.abs(clockOffsetMs))} ${clockOffsetMs > 0 ? 'ahead of' : 'behind'} this server's`
+      // The server with the wrong clock sees all others as wrong, which is the same problem.
+      yield about(
+        'clocks',
+        warning(message, 'Run NTP on both machines. Items are safe, but the times in ledgers are wrong.'),
+      )
+    }
   },
 
   *versions({ servers }) {

@@ -1,7 +1,9 @@
+import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { DiskSpace } from '../../platform/disk-space.js'
-import type { MemberStatus } from './member-status.js'
-import type { NodeStatus, RaftView } from './status.js'
-import type { Lag } from './write-history.js'
+import type { SettingSkew } from '../config/mesh-settings.js'
+import type { MemberStatus } from '../status/member-status.js'
+import type { NodeStatus, RaftView } from '../status/status.js'
+import type { Lag } from '../status/write-history.js'
 
 export interface PeerFacts extends MemberStatus {
   /** Undefined for this server, and for one that has acknowledged nothing since this one started. */
@@ -10,6 +12,8 @@ export interface PeerFacts extends MemberStatus {
   readonly clockOffsetMs: number | undefined
   /** How many items cannot be withdrawn here because it holds the rights. For this server, those of its other copies. */
   readonly outOfReach: bigint
+  /** Whether a link to it is open, but nothing arrives. */
+  readonly hasSilentLink: boolean
   /** The servers that it is linked with, if this server can know. */
   readonly linkedWith: readonly string[] | undefined
 }
@@ -18,6 +22,12 @@ export interface PeerFacts extends MemberStatus {
 export interface HealthFacts {
   readonly status: NodeStatus
   readonly isReady: boolean
+  /** Why this server refuses writes although its disk works. */
+  readonly writesRefused: string | undefined
+  readonly refusals: readonly LastingRefusal[]
+  readonly settingSkews: readonly SettingSkew[]
+  /** By server, the number of items whose rights lie with a replica of it that writes no more. */
+  readonly locked: ReadonlyMap<string, bigint>
   /** The members of the mesh, this one included. Those that have left for good are not listed. */
   readonly servers: readonly PeerFacts[]
   readonly raft: RaftView | undefined

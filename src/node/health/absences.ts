@@ -1,0 +1,67 @@
+import type { LastingReason, LastingRefusal } from '../../mesh/link/refusal-log.js'
+import type { HealthFacts, PeerFacts } from './health-facts.js'
+
+/** A suspect server that is still linked is only late, and usually recovers within a heartbeat or two. */
+export const isAway = ({ linked, self, status }: PeerFacts): boolean =>
+  !self && status !== 'alive' && !(status === 'suspect' && linked)
+
+const REMEDIES: Readonly<Record<LastingReason, string>> = {
+  'wrong-secret':
+    'Give the server that differs the mesh.key of the others, and restart it. If the address belongs to another mesh, remove it from `peers`.',
+  'wrong-cluster': 'Correct `cluster_id` on the server that differs, or remove the address from `peers`.',
+  'unsupported-version': 'Upgrade the older server.',
+  'name-in-use':
+    'Stop the second process of that name. If the server has lost its key, see `silo-mesh release`.',
+  retired: 'Restart the retired server, which then begins as a new one.',
+  'old-secret':
+    'Make a token with `silo-mesh invite`, and pass it to `silo-mesh join` on the refused server.',
+  cut: 'A test or a chaos script has cut the link, and has to heal it.',
+  certificate:
+    'Renew the certificate of the proxy at that address, or name its authority in NODE_EXTRA_CA_CERTS on this server.',
+}
+
+/** A refusal, with the member that it concerns if that is known. */
+interface KnownRefusal extends LastingRefusal {
+  readonly member: PeerFacts | undefined
+}
+
+/** Anybody can reach the port, so a refused incoming connection without a name counts only while a member is missing. */
+export function refusalsOf({ refusals, servers }: HealthFacts): KnownRefusal[] {
+  return refusals
+    .filter(({ dialled, serverId }) => serverId !== '' || dialled !== '' || servers.some(isAway))
+    .map((refusal) => {
+      const { dialled, serverId } = refusal
+      const member = servers.find((server) =>
+        serverId === '' ? dialled !== '' && server.address === dialled : server.serverId === serverId,
+      )
+      return { ...refusal, member }
+    })
+    .filter(({ member }) => !member?.linked)
+}
+
+export function describeRefusal(refusal: KnownRefusal): {
+  readonly message: string
+  readonly remedy: string
+} {
+  const { by, detail, dialled, member, reason, serverId } = refusal
+  const peer =
+    serverId || member?.serverId || (dialled ? `the server at ${dialled}` : 'a server that dials it')
+  const who = by === 'remote' ? `${peer} refuses this server` : `this server refuses ${peer}`
+  return { message: `${who} (${reason}): ${detail}`, remedy: REMEDIES[reason] }
+}
+
+/**
+ * Says what to mend if something other than its loss explains why a server is away. Retiring such a server, or
+ * recovering the group without it, would split a mesh whose servers are all intact.
+ */
+export function explainAbsence(facts: HealthFacts, server: PeerFacts): string | undefined {
+  const { backend, secondBackend, swarm, nameRefused } = facts.status
+  const mayConcern = ({ member, serverId }: KnownRefusal) => (member ? member === server : serverId === '')
+  if (nameRefused !== undefined || refusalsOf(facts).some(mayConcern))
+    return 'Mend the refused link, which may be all that keeps them apart.'
+  if (server.address === '' && [backend, secondBackend, swarm].some((relay) => relay?.connected === false))
+    return 'Bring back the backend or the DHT, by which the servers reach each other.'
+  if (server.hasSilentLink)
+    return `The link to ${server.serverId} is still open, so check whether its process is frozen.`
+  return undefined
+}

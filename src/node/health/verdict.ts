@@ -1,0 +1,31 @@
+import { CHECKS, type Problem } from './checks.js'
+import type { HealthFacts } from './health-facts.js'
+
+/** In order of severity. The index is the exit code of `doctor` and the value of the metric. */
+export const VERDICTS = ['healthy', 'warning', 'failure'] as const
+
+export interface Finding extends Problem {
+  readonly check: string
+}
+
+export interface Health<Found extends Finding = Finding> {
+  readonly verdict: (typeof VERDICTS)[number]
+  /** Failures come first. */
+  readonly findings: readonly Found[]
+}
+
+/** Judges by what one server knows. */
+export function judge(facts: HealthFacts): Health {
+  return healthOf(
+    Object.entries(CHECKS).flatMap(([check, run]) =>
+      [...run(facts)].map((problem) => ({ check, ...problem })),
+    ),
+  )
+}
+
+export function healthOf<Found extends Finding>(found: readonly Found[]): Health<Found> {
+  const findings = found.toSorted(
+    (left, right) => VERDICTS.indexOf(right.severity) - VERDICTS.indexOf(left.severity),
+  )
+  return { verdict: findings[0]?.severity ?? 'healthy', findings }
+}
