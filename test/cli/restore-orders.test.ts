@@ -1,16 +1,20 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { RAFT } from '../node/mesh.js'
 import { temporaryDirectory } from './harness.js'
 import { eventually, type Served, serve, servedThree } from './served.js'
 
 type Name = 'a' | 'b' | 'c'
+const NAMES = ['a', 'b', 'c'] as const
+/** What the three servers add to the vault before each backup. */
+const DIAMONDS_A_ROUND = 21n
 const PATIENT = { timeoutMs: 60_000 }
 
 /**
  * Backs the servers up in the given order, and then destroys all. Before each backup, every server deposits 10 diamonds
- * and one anchor is created, so each backup holds writes of all servers that the earlier ones lack.
+ * and withdraws 3 of them, and one anchor is created, so each backup holds writes of all servers that the earlier ones lack.
  */
 async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
   const { mesh, ...servers } = await servedThree(t)
@@ -20,6 +24,12 @@ async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
   for (const [x, name] of oldestFirst.entries()) {
     for (const { node } of Object.values(servers)) {
       node.storage('vault').deposit('diamond', 10)
+      await eventually(() =>
+        node
+          .storage('vault')
+          .withdraw('diamond', 3, { mode: 'backed' })
+          .catch(() => undefined),
+      )
       await node.flush('STRONG', PATIENT)
     }
     const place = { storage: 'vault', world: 'overworld', position: { x, y: 0, z: 0 } }
@@ -63,79 +73,87 @@ async function expectWorking(
   await eventually(() => vault.withdraw('diamond', diamonds, { mode: 'backed' }).catch(() => undefined))
   await eventually(async () => (await servers[0]!.run(['audit'])).exitCode === 0)
   t.equal(vault.quantity('diamond'), 0n)
+  // A loaded machine may cause a warning about the event loop or the disk, and nothing else.
+  await eventually(async () =>
+    (await servers[0]!.json(['doctor'])).findings.every(({ check }: { check: string }) =>
+      /event_loop|disk/.test(check),
+    ),
+  )
 }
 
-for (const oldestFirst of [
-  ['a', 'b'],
-  ['b', 'a'],
-] as const) {
-  t.test(`a recovers the mesh and keeps b, when the backup of ${oldestFirst[1]} is the newer`, async (t) => {
-    const { anchors, backupOf, restore, start } = await lostMesh(t, oldestFirst)
-    t.match(await restore('a', [backupOf('a'), '--whole-mesh', '--keep', 'b', '--yes']), { exitCode: 0 })
-    const a = await start('a')
-    t.match(await restore('b', [backupOf('b')]), { exitCode: 0, stderr: /exist twice/ })
-    const b = await start('b')
-    await takeOver([b])
-    await expectWorking(t, [a, b], anchors.slice(0, oldestFirst.indexOf('a') + 1), 60n)
+t.test('several backups are refused unless the command can restore them', async (t) => {
+  const { backupOf, restore, start } = await lostMesh(t, ['a', 'b'])
+  const both = [backupOf('a'), backupOf('b')]
+  for (const [words, stderr] of [
+    [both, /go with --whole-mesh/],
+    [[...both, '--whole-mesh'], /name it with --server/],
+    [[...both, '--whole-mesh', '--server', 'd'], /none of these backups/],
+    [[...both, both[0]!, '--whole-mesh'], /both backups of/],
+    [[both[0]!, '--whole-mesh', '--keep', 'd'], /knows no other server of that name/],
+    [[both[0]!, '--whole-mesh'], /exist twice.*not confirmed/s],
+  ] as const)
+    t.match(await restore('a', words), { stdout: /^$/, stderr })
+  t.match(await restore('a', [...both, '--whole-mesh', '--server', 'a', '--yes']), { exitCode: 0 })
+  await start('a')
+  t.match(await restore('b', [...both, '--whole-mesh', '--server', 'b', '--yes']), {
+    exitCode: 77,
+    stderr: /stop it until this restore is done/,
   })
+})
+
+/** The ways of the manual: all backups given together, one chosen with --keep, or single restores and a recovery. */
+const WAYS = ['together', 'keep', 'recover'] as const
+
+/** The seed draws which servers have a backup, their ages, the recovering server and the order of the starts. */
+function draw(seed: number) {
+  const random = new SeededRandom(seed)
+  const oldestFirst = random.shuffle(NAMES).slice(0, random.pick([1, 2, 2, 3, 3, 3]))
+  const startOrder = random.shuffle(oldestFirst)
+  return { way: WAYS[seed % WAYS.length]!, oldestFirst, startOrder, chosen: random.pick(oldestFirst) }
 }
 
-for (const [oldestFirst, startOrder] of [
-  [
-    ['a', 'c', 'b'],
-    ['a', 'c', 'b'],
-  ],
-  [
-    ['b', 'a', 'c'],
-    ['c', 'b', 'a'],
-  ],
-] as const) {
-  t.test(`the backups of ${oldestFirst} are restored and started as ${startOrder}`, async (t) => {
-    const { anchors, backupOf, restore, start } = await lostMesh(t, oldestFirst)
-    const all = startOrder.map(backupOf)
-    for (const [words, stderr] of [
-      [all, /go with --whole-mesh/],
-      [[...all, '--whole-mesh'], /name it with --server/],
-      [[...all, '--whole-mesh', '--server', 'd'], /none of these backups/],
-      [[...all, all[0]!, '--whole-mesh'], /both backups of/],
-    ] as const)
-      t.match(await restore('a', words), { stdout: '', stderr })
-    const servers: Served[] = []
-    for (const name of startOrder) {
-      if (name === oldestFirst[2] && servers.length > 0) {
-        t.match(await restore(name, [...all, '--whole-mesh', '--server', name, '--yes']), {
-          exitCode: 77,
-          stderr: /stop it until this restore is done/,
-        })
-        await Promise.all(servers.splice(0).map(({ node }) => node.stop()))
+// SILO_TEST_RESTORES=100-130 draws other orders.
+const [FIRST_SEED = 1, LAST_SEED = FIRST_SEED] = (process.env.SILO_TEST_RESTORES ?? '1-6')
+  .split('-')
+  .map(Number)
+for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
+  const { chosen, oldestFirst, startOrder, way } = draw(seed)
+  t.test(
+    `seed ${seed}: the backups of ${oldestFirst} are restored by ${way} (${chosen}), and started as ${startOrder}`,
+    async (t) => {
+      const { anchors, backupOf, restore, start } = await lostMesh(t, oldestFirst)
+      const wordsFor = (name: Name) => {
+        if (way === 'together')
+          return [...startOrder.map(backupOf), '--whole-mesh', '--server', name, '--yes']
+        if (way === 'recover' || name !== chosen) return [backupOf(name)]
+        const kept = startOrder.flatMap((other) => (other === name ? [] : ['--keep', other]))
+        return [backupOf(name), '--whole-mesh', ...kept, '--yes']
       }
-      t.match(await restore(name, [...all, '--whole-mesh', '--server', name, '--yes']), {
-        exitCode: 0,
-        stderr: new RegExp(`backup of ${oldestFirst[2]} has the latest`),
-      })
-      servers.push(await start(name))
-    }
-    for (const name of startOrder.slice(0, startOrder.indexOf(oldestFirst[2])))
-      servers.push(await start(name))
-    await takeOver(servers)
-    await expectWorking(t, servers, anchors, 90n)
-  })
+      for (const name of startOrder) t.match(await restore(name, wordsFor(name)), { exitCode: 0 })
+      const servers = new Map<Name, Served>()
+      for (const name of startOrder) servers.set(name, await start(name))
+      if (way === 'recover') {
+        t.not(
+          (await servers.get(chosen)!.run(['doctor'])).exitCode,
+          0,
+          'a mesh without a group is not healthy',
+        )
+        await servers.get(chosen)!.node.stop()
+        const recovered = await start(chosen, { recoverRaft: 'accept-data-loss' })
+        servers.set(chosen, recovered)
+        const lost = NAMES.filter((name) => !startOrder.includes(name))
+        if (lost.length > 0)
+          await eventually(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode === 0)
+      }
+      await takeOver([...servers.values()])
+      const logOf = way === 'together' ? oldestFirst.at(-1)! : chosen
+      const diamonds = DIAMONDS_A_ROUND * BigInt(oldestFirst.length)
+      await expectWorking(
+        t,
+        [...servers.values()],
+        anchors.slice(0, oldestFirst.indexOf(logOf) + 1),
+        diamonds,
+      )
+    },
+  )
 }
-
-t.test(
-  'a mesh that has lost its group to single restores is not healthy, and a recovery rescues it',
-  async (t) => {
-    const { anchors, backupOf, restore, start } = await lostMesh(t, ['a', 'b', 'c'])
-    const servers: Served[] = []
-    for (const name of ['a', 'b', 'c'] as const) {
-      t.match(await restore(name, [backupOf(name)]), { exitCode: 0 })
-      servers.push(await start(name))
-    }
-    await takeOver(servers)
-    for (const server of servers)
-      t.match(await server.run(['doctor']), { exitCode: 1, stdout: /in no strong group.*raft\s+recover/s })
-    await servers.pop()!.node.stop()
-    servers.push(await start('c', { recoverRaft: 'accept-data-loss' }))
-    await expectWorking(t, servers, anchors, 90n)
-  },
-)

@@ -1,5 +1,5 @@
 import { ControlClient } from '../../admin/client.js'
-import { NoNodeError } from '../../admin/errors.js'
+import { ControlProtocolError, NoNodeError } from '../../admin/errors.js'
 import { routes } from '../../admin/routes.js'
 import { FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
@@ -24,7 +24,7 @@ export async function createBackup(
 ): Promise<Manifest> {
   const { environment } = context
   const { disk } = environment
-  const { cluster_id, server_id } = await identify(disk, dataDir)
+  const { cluster_id, server_id } = await identify(context, dataDir)
   if (!(await hasData(disk, dataDir)))
     throw new RefusedError(
       `${dataDir} has no journal: the server has never run, or keeps everything in memory`,
@@ -92,14 +92,22 @@ export async function requireEmpty(disk: Disk, directory: string, remedy: string
 }
 
 /** Also has a running server journal what it has accepted, so that the backup includes it. */
-async function identify(disk: Disk, dataDir: string): Promise<Identity> {
+async function identify(
+  { environment: { disk }, stderr }: CommandContext,
+  dataDir: string,
+): Promise<Identity> {
   const client = new ControlClient(routes, dataDir)
   try {
     await client.call('flush', {})
     return await client.call('status', {})
   } catch (error) {
-    const config = error instanceof NoNodeError && (await loadConfig(disk, dataDir))
+    const isOlder = error instanceof ControlProtocolError
+    const config = (isOlder || error instanceof NoNodeError) && (await loadConfig(disk, dataDir))
     if (!config) throw error
+    if (isOlder)
+      stderr.write(
+        'The server runs an older version, so writes that it has not journalled yet are left out.\n',
+      )
     return config
   }
 }

@@ -1,4 +1,4 @@
-import { DialError } from '../../base/model/errors.js'
+import { DialError, DiskFullError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { MOVED_FILE } from '../../durable/commit/copied-directory.js'
@@ -57,6 +57,12 @@ export async function withBackupNode<Result>(
     await copyFiles(disk, backup, scratch, names)
     const node = await startOffline(environment, scratch, identity)
     return await use(node).finally(() => node.stop())
+  } catch (error) {
+    if (!(error instanceof DiskFullError)) throw error
+    throw new DiskFullError(
+      `${scratch} has no room for a trial copy of the backup: set TMPDIR to a directory on a larger disk`,
+      { cause: error },
+    )
   } finally {
     await removeTree(scratch)
   }

@@ -168,17 +168,10 @@ async function recoverMesh(
     // wait for the retired servers.
     const { durableState, retirements } = coreOf(recovering)
     await retirements.markRestored(durableState.incarnation.replica, RECOVERY_MS)
+    const isDone = () => recovering.status().retiring.length === 0
+    if (staysAlone) await until(environment, 'the items of the other servers are not taken over', isDone)
   } finally {
     await recovering.stop()
-  }
-  if (!staysAlone) return
-  // That start was still waiting to hear from its peers before it would number any write. This one has no peers.
-  const alone = await startOffline(environment, dataDir, manifest)
-  try {
-    const isDone = () => alone.raft.view()?.role === 'leader' && alone.status().retiring.length === 0
-    await until(environment, 'the items of the other servers are not taken over', isDone)
-  } finally {
-    await alone.stop()
   }
 }
 

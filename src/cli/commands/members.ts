@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { describeSpan } from '../../base/util/span.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable, type Tone } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
 import { addClientOptions, addTimeout, ask, askAll, type CommonOptions, type TimedOptions } from './common.js'
 import { printKey } from './key.js'
 
@@ -16,6 +17,9 @@ retired server that comes back has to be started again. It then begins as a new 
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
+
+const mayExistTwice = (where: string): string =>
+  `Items that players withdrew at ${where} now exist twice if no remaining server or restored backup knows of the withdrawal.\n`
 
 export function addMembers(program: Command, context: CommandContext): void {
   const command = program.command('members').description('List the servers of the mesh')
@@ -63,6 +67,7 @@ async function retire(
 ): Promise<void> {
   const input = { server_ids: servers, timeout_ms: timeoutMs }
   const done = await ask(context, options, 'members_retire', input, timeoutMs)
+  context.stderr.write(mayExistTwice(plain(servers.join(', '))))
   if (options.json) {
     printJson(context.stdout, done)
     return
@@ -78,6 +83,7 @@ async function retire(
 
 async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {
   const done = await ask(context, options, 'members_take_over', {})
+  if (done.taken_over.length > 0) context.stderr.write(mayExistTwice('the original'))
   if (options.json) printJson(context.stdout, done)
   else if (done.taken_over.length === 0) context.stdout.write('there was nothing to take over\n')
   else context.stdout.write(`${done.server_id} takes over what ${done.taken_over.join(', ')} wrote\n`)
