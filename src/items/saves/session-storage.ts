@@ -1,4 +1,4 @@
-import { AbortedError, OutcomeUnknownError } from '../../base/model/errors.js'
+import { AbortedError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { eitherSignal } from '../../base/util/abort.js'
@@ -10,6 +10,7 @@ import type { WatchOptions } from '../storage/page-watch.js'
 import { Receipt } from '../storage/receipt.js'
 import type { StorageTotals } from '../storage/room.js'
 import type { Storage } from '../storage/storage.js'
+import { whenDurable } from '../storage/when-durable.js'
 import {
   checkBorrowOptions,
   checkOperationOptions,
@@ -243,11 +244,6 @@ export class SessionStorage {
     } finally {
       release()
     }
-    if (this.#parts.awaitsDisk)
-      await receipt?.durable.catch((cause: unknown) => {
-        const detail = `the items have moved, but are not on disk yet (${String(cause)}); do not repeat the ${call}`
-        throw new OutcomeUnknownError(detail, { cause })
-      })
-    return receipt
+    return receipt && whenDurable(this.#parts, receipt, `the items have moved, so do not repeat the ${call}`)
   }
 }

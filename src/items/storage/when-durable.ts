@@ -9,12 +9,13 @@ import type { PartitionParts } from './storage-parts.js'
 export async function whenDurable<Made extends Receipt>(
   { awaitsDisk }: Pick<PartitionParts, 'awaitsDisk'>,
   receipt: Made,
+  advice = 'repeat it only with its operationId',
 ): Promise<Made> {
   try {
     if (awaitsDisk) await receipt.durable
     return receipt
   } catch (error) {
-    const detail = `taken, but not on disk yet (${(error as Error).message}); repeat it only with its operationId`
+    const detail = `taken, but not on disk yet (${(error as Error).message}); ${advice}`
     throw new OutcomeUnknownError(detail, { cause: error })
   }
 }
