@@ -4,10 +4,17 @@ import type { Test } from 'tap'
 import ts from 'typescript'
 import { parse, visit } from '../layout/source.js'
 import { ROOT } from '../project.js'
-import { type Build, compile, run } from './releases.js'
+import { type Build, compile, run, THIRD } from './releases.js'
 
 /** This example is a test file, which runs and reports only when its process has nothing else to do. */
 const TEST_EXAMPLE = 'testing.ts'
+/**
+ * Outputs that have changed on purpose. This example stages a crash with `node.stop()`, which now saves its player, so
+ * the same 64 diamonds are divided otherwise and nobody has to wait.
+ */
+const CORRECTED: Readonly<Record<string, Record<string, readonly RegExp[]>>> = {
+  [THIRD]: { 'saves.ts': [/^steve has 14 and the vault 50n$/m] },
+}
 const SEPARATOR = '--- next example ---'
 
 /**
@@ -22,7 +29,7 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
   await cp(join(release.folder, 'docs/examples'), join(application, 'examples'), { recursive: true })
   await compile(application, ['examples'], { declaration: false })
 
-  const expected = await expectedOutput(release)
+  const expected = { ...(await expectedOutput(release)), ...CORRECTED[release.name] }
   const names = (await readdir(join(application, 'examples'))).sort()
   t.same(names, Object.keys(expected).sort(), 'each example has its expected output')
   const shared = names.filter((name) => name !== TEST_EXAMPLE)

@@ -9,21 +9,23 @@ import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
 import { checkExamples } from './examples.js'
+import { checkJava } from './java.js'
 import { checkMixedMesh, checkNewerKeys } from './mixed-mesh.js'
-import { buildRelease, FIRST, PREVIOUS, today } from './releases.js'
+import { buildRelease, FIRST, SECOND, THIRD, today } from './releases.js'
 import { surfaceOf } from './surface.js'
 
 const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
-const [first, previous, current] = await Promise.all([
+const [first, second, third, current] = await Promise.all([
   buildRelease(FIRST, scratch),
-  buildRelease(PREVIOUS, scratch),
+  buildRelease(SECOND, scratch),
+  buildRelease(THIRD, scratch),
   today(),
 ])
 
 t.test("today's surface contains that of each release", async (t) => {
   const names = await surfaceOf(current)
-  for (const release of [first, previous]) {
+  for (const release of [first, second, third]) {
     const released = await surfaceOf(release)
     for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
       t.ok(
@@ -41,21 +43,25 @@ t.test("today's surface contains that of each release", async (t) => {
 // The remaining checks mostly wait for their servers.
 t.test('programs and data', async (t) => {
   t.jobs = 3
-  for (const release of [previous, first]) {
+  for (const release of [third, second, first]) {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   }
   for (const service of SERVICES)
-    t.test(
-      `${service.backend.type} as ${PREVIOUS} wrote it is read and shared`,
-      { skip: service.skip },
-      (t) => checkBackend(t, service, previous, current),
+    t.test(`${service.backend.type} as ${SECOND} wrote it is read and shared`, { skip: service.skip }, (t) =>
+      checkBackend(t, service, second, current),
     )
   for (const founder of ['old', 'new'] as const)
-    t.test(`a server of ${PREVIOUS} works in one mesh with today's, led by the ${founder} one`, (t) =>
-      checkMixedMesh(t, previous, current, founder),
+    t.test(`a server of ${SECOND} works in one mesh with today's, led by the ${founder} one`, (t) =>
+      checkMixedMesh(t, second, current, founder),
     )
-  t.test(`a server of ${PREVIOUS} neither misreads nor erases newer strong keys`, (t) =>
-    checkNewerKeys(t, previous, current),
+  t.test(`a server of ${THIRD} works in one mesh with today's, and leads it`, (t) =>
+    checkMixedMesh(t, third, current, 'old'),
+  )
+  t.test(`a Java program of ${THIRD} runs with its client and with today's`, (t) =>
+    checkJava(t, third, current),
+  )
+  t.test(`a server of ${SECOND} neither misreads nor erases newer strong keys`, (t) =>
+    checkNewerKeys(t, second, current),
   )
 })

@@ -6,9 +6,10 @@ import { promisify } from 'node:util'
 import type * as Library from '../../src/index.js'
 import { ROOT } from '../project.js'
 
-/** The commits whose programs and data must keep working, oldest first. Both call themselves 0.1.0. */
+/** The commits whose programs and data must keep working, oldest first. The first two call themselves 0.1.0. */
 export const FIRST = 'd6d64cb'
-export const PREVIOUS = '1eb3c35'
+export const SECOND = '1eb3c35'
+export const THIRD = '1b639c13'
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {

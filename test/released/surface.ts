@@ -6,7 +6,7 @@ import { type Build, importFrom } from './releases.js'
 
 /**
  * Lists every name of a build on which a program or script can depend: exports, their members and error codes,
- * commands, flags, keys of config.json, and routes. It compares names only; the examples check signatures.
+ * commands, flags, keys of config.json, routes, and the game API's operations and fields. It compares names only; the examples check signatures.
  */
 export async function surfaceOf({ folder, library }: Build): Promise<Set<string>> {
   const { createProgram } = await importFrom<{ createProgram(context: object): Command }>(
@@ -20,6 +20,7 @@ export async function surfaceOf({ folder, library }: Build): Promise<Set<string>
     ...commandNames(createProgram({ variables: {} }), 'silo-mesh'),
     ...Object.keys(CONFIG_KEYS).flatMap(configNames),
     ...routeNames(folder),
+    ...gameApiNames(folder),
   ])
 }
 
@@ -99,4 +100,26 @@ function* routeNames(folder: string): Generator<string> {
   if (file === undefined) return
   for (const [path, methods] of Object.entries<object>(readJson(folder, file).paths))
     for (const method of Object.keys(methods)) yield `route ${method} ${path}`
+}
+
+function* gameApiNames(folder: string): Generator<string> {
+  const file = join(folder, 'docs/reference/game-api.openapi.json')
+  if (!existsSync(file)) return
+  const { components, paths } = readJson(file)
+  for (const [path, methods] of Object.entries<object>(paths))
+    for (const method of Object.keys(methods)) yield `game route ${method} ${path}`
+  for (const [name, schema] of Object.entries<object>(components.schemas)) yield* fieldNames(schema, name)
+}
+
+/** The fields of a schema at any depth. An alternative that has a constant, such as its `op`, is named by it. */
+function* fieldNames(schema: object, owner: string): Generator<string> {
+  const { properties = {}, ...rest } = schema as { properties?: Record<string, { const?: string }> }
+  const tag = properties.op?.const ?? properties.type?.const
+  const name = tag === undefined ? owner : `${owner}(${tag})`
+  for (const [field, nested] of Object.entries(properties)) {
+    yield `game field ${name}.${field}`
+    yield* fieldNames(nested, `${name}.${field}`)
+  }
+  for (const nested of Object.values(rest))
+    if (typeof nested === 'object' && nested !== null) yield* fieldNames(nested, name)
 }

@@ -1,0 +1,60 @@
+import { readdirSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import type { Test } from 'tap'
+import { serveGameApi } from '../../src/game-api.js'
+import { MeshNode } from '../../src/index.js'
+import { type Build, run } from './releases.js'
+
+function sourcesOf({ folder }: Build, ...folders: string[]): string[] {
+  return folders.flatMap((name) => {
+    const path = join(folder, 'integrations/java', name)
+    const files = readdirSync(path, { recursive: true, encoding: 'utf8' })
+    return files.filter((file) => file.endsWith('.java')).map((file) => join(path, file))
+  })
+}
+
+async function compile(classes: string, sources: readonly string[], classPath = classes): Promise<string> {
+  await run('javac', ['-encoding', 'UTF-8', '-nowarn', '-cp', classPath, '-d', classes, ...sources], '.')
+  return classes
+}
+
+/** Every public class and member with its signature, as a plugin that is already compiled links to them. */
+async function signaturesIn(classes: string): Promise<string[]> {
+  const files = readdirSync(join(classes, 'silomesh')).filter((name) => name.endsWith('.class'))
+  const listing = await run('javap', ['-protected', ...files], join(classes, 'silomesh'))
+  return listing.split(/^Compiled from .*\n/m).flatMap((text) => {
+    const [head = '', ...members] = text.trim().split('\n').slice(0, -1)
+    const name = /^public .*?(silomesh\.[\w$]+)/.exec(head)?.[1]
+    // A modifier such as `synchronized` is no part of what a caller links to.
+    return name
+      ? members.map((member) => `${name}: ${member.trim().replace(/synchronized |final /g, '')}`)
+      : []
+  })
+}
+
+/** A release's Java program, compiled once, runs against today's node with its own client and with today's. */
+export async function checkJava(t: Test, release: Build, today: Build): Promise<void> {
+  const scratch = `${release.folder}-java`
+  const released = await compile(join(scratch, 'released'), sourcesOf(release, 'src/main/java'))
+  const current = await compile(join(scratch, 'today'), sourcesOf(today, 'src/main/java'))
+  const program = await compile(join(scratch, 'program'), sourcesOf(release, 'test', 'example'), released)
+  await compile(join(scratch, 'recompiled'), sourcesOf(release, 'test', 'example', 'play'), current)
+
+  const [before, now] = [await signaturesIn(released), await signaturesIn(current)]
+  t.ok(before.length > 100, `${before.length} public members`)
+  t.same(
+    before.filter((signature) => !now.includes(signature)),
+    [],
+    'none of them is missing',
+  )
+
+  for (const client of [released, current]) {
+    const options = { serverId: 'a', clusterId: 'test', secret: new Uint8Array(32) }
+    await using node = await MeshNode.start({ ...options, found: true, ephemeral: true })
+    const api = await serveGameApi(node, { port: 0, tokenFile: join(client, 'game-api.token') })
+    const words = ['-cp', [program, client].join(delimiter), 'ClientTest', api.url, api.tokenFile]
+    const lines = (await run('java', words, '.')).trim().split('\n')
+    for (const line of lines) t.match(line, /^ok /)
+    t.match(lines.at(-1), /restarted client/)
+  }
+}
