@@ -2,6 +2,12 @@ import type { JSX } from 'preact'
 import { type Given, usePoll } from './api.js'
 import { count, Loaded, Name, Pager, StorageLink, Table, usePages } from './parts.js'
 
+/** Only the server that runs a transfer knows how it fares. */
+function describeState({ enabled, owner, state }: Given<'transfers_page'>['transfers'][number]): string {
+  if (!enabled) return 'disabled'
+  return state ?? (owner === null ? 'waits for a server' : `known only to ${owner}`)
+}
+
 export function AnchorsView(): JSX.Element {
   const [anchorPages, transferPages] = [usePages(), usePages()]
   return (
@@ -49,7 +55,7 @@ export function AnchorsView(): JSX.Element {
                   ['To', ({ to, to_storage }) => <Name text={to_storage ?? to} />],
                   ['Items', ({ items }) => <Name text={items.join(', ') || 'all'} />],
                   ['Runs on', ({ owner }) => owner ?? 'no server'],
-                  ['State', ({ enabled, state }) => (enabled ? state : 'disabled')],
+                  ['State', describeState],
                   ['Moved here', ({ moved }) => moved !== null && count(moved), 'number'],
                 ]}
               />

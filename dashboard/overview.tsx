@@ -1,10 +1,14 @@
 import type { JSX } from 'preact'
 import type { Given } from './api.js'
-import { MeshPicture, toneOf } from './mesh-picture.js'
-import { count, Table } from './parts.js'
+import { fitsRing, MeshMap } from './mesh-map.js'
+import { count, Pager, pageOf, Table, usePages } from './parts.js'
 import { RateChart } from './rate-chart.js'
+import { isTroubled, toneOf } from './server-state.js'
 
 type Overview = Given<'overview'>
+
+const SERVERS_A_PAGE = 10
+const CHARTED_SERVERS = 5
 
 export interface Sample {
   readonly wallMs: number
@@ -19,6 +23,12 @@ export function OverviewView({
   readonly samples: readonly Sample[]
 }): JSX.Element {
   const { disk_free_bytes: free, items, loop_delay_ms: delay, operations, servers, storages } = overview
+  const width = fitsRing(overview) ? undefined : 'wide'
+  const pages = usePages()
+  const troubledFirst = fitsRing(overview)
+    ? servers
+    : servers.toSorted((left, right) => Number(isTroubled(right)) - Number(isTroubled(left)))
+  const listed = pageOf(troubledFirst, pages, SERVERS_A_PAGE)
   const readings = (totalsOf: (each: Overview) => Record<string, number>) =>
     samples.map(({ overview, wallMs }) => ({
       wallMs,
@@ -27,15 +37,17 @@ export function OverviewView({
     }))
   return (
     <>
-      <section>
+      <section class={width}>
         <h2>Mesh</h2>
-        <MeshPicture overview={overview} />
+        <MeshMap overview={overview} />
       </section>
-      <section>
-        <h2>Servers</h2>
+      <section class={width}>
+        <h2>
+          Servers <span class="dim">{count(servers.length)}</span>
+        </h2>
         <Table
           label="Servers"
-          rows={servers}
+          rows={listed.rows}
           empty="No server has announced itself yet."
           columns={[
             ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
@@ -56,6 +68,7 @@ export function OverviewView({
             ['Version', ({ version }) => version, 'number'],
           ]}
         />
+        <Pager next={listed.next} pages={pages} />
         <p class="dim">
           {storages !== null && `${count(items ?? 0)} items in ${count(storages)} storages. `}
           {free !== null && `${(free / 2 ** 30).toFixed(1)} GiB of disk are free. `}
@@ -76,15 +89,24 @@ export function OverviewView({
         <h2>
           Replicated writes per second <span class="dim">by server</span>
         </h2>
-        <RateChart
-          label="Writes per second"
-          readings={readings(({ writes }) =>
-            Object.fromEntries(writes.map((each) => [each.server_id, each.count]).sort()),
-          )}
-        />
+        <RateChart label="Writes per second" readings={readings(writeTotals(overview))} />
       </section>
     </>
   )
+}
+
+/** Gives the servers that have written most a line each, and sums up the others. */
+function writeTotals(latest: Overview): (overview: Overview) => Record<string, number> {
+  const busiest = latest.writes.toSorted((left, right) => right.count - left.count).slice(0, CHARTED_SERVERS)
+  const charted = busiest.map(({ server_id }) => server_id).sort()
+  return ({ writes }) => {
+    const totals = new Map(charted.map((server) => [server, 0]))
+    for (const { count, server_id } of writes) {
+      const name = charted.includes(server_id) ? server_id : 'all others'
+      totals.set(name, (totals.get(name) ?? 0) + count)
+    }
+    return Object.fromEntries(totals)
+  }
 }
 
 function operationTotals({ operations }: Overview): Record<string, number> {

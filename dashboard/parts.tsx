@@ -36,6 +36,9 @@ export function StorageLink(place: {
   )
 }
 
+/** On a phone, a table with more columns shows each row as a block of labelled cells. */
+const PHONE_COLUMNS = 2
+
 export type Column<Row> = readonly [heading: string, cell: (row: Row) => ComponentChildren, kind?: 'number']
 
 export function Table<Row>(props: {
@@ -48,7 +51,7 @@ export function Table<Row>(props: {
   if (rows.length === 0) return <p class="dim">{empty}</p>
   return (
     <div class="scroll">
-      <table aria-label={label}>
+      <table aria-label={label} class={columns.length > PHONE_COLUMNS ? 'stacked' : undefined}>
         <thead>
           <tr>
             {columns.map(([heading, , kind]) => (
@@ -62,7 +65,7 @@ export function Table<Row>(props: {
           {rows.map((row, index) => (
             <tr key={index}>
               {columns.map(([heading, cell, kind]) => (
-                <td key={heading} class={kind}>
+                <td key={heading} class={kind} data-heading={heading}>
                   {cell(row)}
                 </td>
               ))}
@@ -116,6 +119,12 @@ export interface Pages {
 export function usePages(): Pages {
   const [cursors, go] = useState<readonly string[]>([])
   return { after: cursors.at(-1), cursors, go }
+}
+
+/** Pages through rows that the page already has. */
+export function pageOf<Row>(all: readonly Row[], { cursors }: Pages, size: number) {
+  const end = (cursors.length + 1) * size
+  return { rows: all.slice(end - size, end), next: end < all.length ? String(end) : null }
 }
 
 /** The buttons are never really disabled, because that would drop the keyboard's focus on the last page. */

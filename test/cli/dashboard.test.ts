@@ -1,17 +1,10 @@
-import { chromium } from 'playwright-core'
 import t from 'tap'
+import type { Given } from '../../src/admin/routes.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { executablePath, withoutChromium } from '../chaos/chromium.js'
-import { servedThree } from './served.js'
+import { withoutChromium } from '../chaos/chromium.js'
+import { DESKTOP, openPage, PHONE } from './browser.js'
+import { eventually, servedAlone, servedThree } from './served.js'
 
-const QUIET = [
-  '--disable-gpu',
-  '--disable-quic',
-  '--no-first-run',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
-]
 const MARKUP = '<img src=x>'
 const PATIENT = { timeoutMs: 60_000 }
 
@@ -29,22 +22,7 @@ t.test(
       PATIENT,
     )
 
-    const browser = await chromium.launch({ executablePath: executablePath!, args: QUIET })
-    t.teardown(() => browser.close())
-    const page = await browser.newPage()
-    page.setDefaultTimeout(90_000)
-    const complaints: string[] = []
-    const requests: string[] = []
-    page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
-    page.on('pageerror', (error) => complaints.push(error.message))
-    page.on('request', (request) => requests.push(request.url()))
-    const row = (table: string, hasText: string | RegExp) =>
-      page.getByRole('table', { name: table }).getByRole('row').filter({ hasText }).first().waitFor()
-    const open = async (name: string) => {
-      await page.getByRole('navigation').getByRole('link', { name }).focus()
-      await page.keyboard.press('Enter')
-    }
-
+    const { complaints, open, page, requests, row } = await openPage(t)
     await page.goto(a.admin.url!)
     await page.getByText('This page needs a token').waitFor()
     t.notOk(
@@ -85,11 +63,18 @@ t.test(
     await row('Anchors', MARKUP)
     await row('Transfers', /end-1\s*end-2/)
     t.equal(await page.locator('img').count(), 0)
+    const [transfer] = (await a.node.transfers.list()).entries
+    const owner = await eventually(() => a.node.transfers.status(transfer!.id).owner)
+    const elsewhere = await openPage(t)
+    await elsewhere.page.goto((owner === 'a' ? b : a).admin.dashboardUrl!)
+    await elsewhere.open('Anchors')
+    await elsewhere.row('Transfers', `known only to ${owner}`)
+    await elsewhere.page.close()
     await open('Conflicts')
     await page.getByText('No operation has taken effect twice.').waitFor()
 
     await Promise.all([b.node.stop(), c.node.stop()])
-    await page.setViewportSize({ width: 390, height: 844 })
+    await page.setViewportSize(PHONE)
     await page.emulateMedia({ colorScheme: 'dark' })
     await open('Overview')
     await page.getByText('Split: a cannot reach b, c.').waitFor()
@@ -106,3 +91,52 @@ t.test(
     await page.close()
   },
 )
+
+t.test('the map names every server legibly at any size', { skip: withoutChromium }, async (t) => {
+  const { admin } = await servedAlone(t)
+  const { complaints, illegible, page, picture } = await openPage(t)
+  const answered = page.waitForResponse(/v1\/overview/)
+  await page.goto(admin.dashboardUrl!)
+  const real: Given<'overview'> = await (await answered).json()
+  for (const [size, hubCount] of [
+    [3, 0],
+    [6, 0],
+    [16, 0],
+    [20, 5],
+    [200, 15],
+  ] as const) {
+    const names = Array.from({ length: size }, (_, index) => `survival-${size}-${index}`)
+    const hubs = names.slice(0, hubCount).map((server_id, hub) => ({
+      server_id,
+      edges: names.filter((_, index) => index >= hubCount && index % hubCount === hub),
+    }))
+    const servers = names.map((server_id, index) => ({
+      ...real.servers[0]!,
+      ...{ server_id, self: index === 0, linked_with: names },
+      ...(index === size - 1 && { away: true, status: 'dead' }),
+    }))
+    const writes = names.map((server_id, count) => ({ server_id, count }))
+    const json = { ...real, hubs, servers, writes, leader: names[1], tier: hubCount > 0 ? 'core' : 'flat' }
+    await page.route(/v1\/overview/, (route) => route.fulfill({ json }))
+    await page.getByText(`cannot reach ${names.at(-1)}.`).waitFor()
+    for (const viewport of [DESKTOP, PHONE]) {
+      await page.setViewportSize(viewport)
+      t.same((await page.locator('.name').allTextContents()).sort(), names.toSorted())
+      t.same(await illegible('.name'), [], `${size} servers at ${viewport.width} pixels`)
+      await picture(`map-${size}-${viewport.width}`)
+    }
+    for (const { edges, server_id } of hubs) {
+      const list = page.getByRole('list', { name: `Edges of ${server_id}`, exact: true })
+      t.same(await list.locator('.name').allTextContents(), edges)
+    }
+  }
+  const rows = page.getByRole('table', { name: 'Servers' }).locator('tbody tr')
+  t.match(await rows.first().textContent(), /-199dead/, 'the server in trouble comes first')
+  t.equal(
+    await page.locator('.u-legend').last().locator('.u-series').count(),
+    7,
+    'time, five servers, others',
+  )
+  t.same(complaints, [])
+  await page.close()
+})

@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { judge } from '../../src/node/health/verdict.js'
 import { coreOf } from '../../src/node/internals.js'
+import { hubsWithEdges } from '../../src/node/status/hubs.js'
 import { Monitor } from '../../src/node/status/monitor.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
@@ -57,6 +58,20 @@ t.test('the oldest servers become hubs, and edges use everything with two links'
   t.match(await mesh.passUntil(one.audit.mesh()), { outcome: 'balanced' })
   await mesh.passUntil(one.locks.executeAtomic('lot', () => void one.state.set('sold', new Uint8Array(1))))
   t.ok(await mesh.passUntil(other.locks.executeAtomic('lot', () => other.state.get('sold'))))
+})
+
+t.test('a hub and an edge both group each edge under the hub that feeds it', async (t) => {
+  const { mesh, nodes } = await meshOf(t)
+  await mesh.pass(5_000)
+  const edges = inTier(nodes, 'edge')
+  const fedBy = (hub: string) => namesOf(edges.filter((edge) => coreOf(edge).gossip.place.feeder === hub))
+  const expected = ['s0', 's1', 's2', 's3'].map((serverId) => ({ serverId, edges: fedBy(serverId) }))
+  t.equal(expected.flatMap(({ edges }) => edges).length, 6)
+  for (const core of [nodes[0]!, edges[0]!].map(coreOf)) {
+    const monitor = new Monitor(core)
+    t.same(hubsWithEdges(core, monitor.facts()), expected)
+    monitor.stop()
+  }
 })
 
 t.test('an edge is healthy with its two links, and searches the ledgers of other edges', async (t) => {

@@ -6,6 +6,7 @@ import type { HealthFacts } from '../../node/health/health-facts.js'
 import { judgeMesh, type MeshFinding } from '../../node/health/mesh-health.js'
 import { type Finding, type Health, judge } from '../../node/health/verdict.js'
 import { coreOf } from '../../node/internals.js'
+import { hubsWithEdges } from '../../node/status/hubs.js'
 import type { Handlers } from '../handler.js'
 import type { healthRoutes } from '../routes/health.js'
 import type { ServedNode } from '../served-node.js'
@@ -21,9 +22,10 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
     },
     overview: async () => {
       const facts = monitor.facts()
+      const hubs = hubsWithEdges(coreOf(node), facts)
       return {
         ...describeHealth(facts),
-        ...toWire({ ...served.activity(), uptimeMs: facts.status.uptimeMs }),
+        ...toWire({ ...served.activity(), uptimeMs: facts.status.uptimeMs, hubs }),
       }
     },
     dashboard: async () => {

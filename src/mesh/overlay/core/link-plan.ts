@@ -193,7 +193,7 @@ export class LinkPlanner {
 }
 
 /** Orders the candidates so that adding or removing one changes the choice of few servers (Thaler and Ravishankar). */
-function byRendezvous(self: string, candidates: readonly string[]): string[] {
+export function byRendezvous(self: string, candidates: readonly string[]): string[] {
   const scored = candidates.map((server) => ({ server, score: scoreOf(self, server) }))
   return scored.sort((left, right) => right.score - left.score).map(({ server }) => server)
 }

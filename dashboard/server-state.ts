@@ -1,0 +1,44 @@
+import type { Given } from './api.js'
+
+export type Server = Given<'overview'>['servers'][number]
+
+export interface Link {
+  readonly from: Server
+  readonly to: Server
+  readonly state: 'open' | 'cut' | 'unknown'
+}
+
+const secondsBehind = ({ lag }: Server): number => (lag && lag.ms >= 1000 ? Math.round(lag.ms / 1000) : 0)
+
+export const toneOf = ({ away, status }: Server): string =>
+  away ? 'failure' : status === 'suspect' ? 'warning' : 'healthy'
+
+export const isTroubled = (server: Server): boolean =>
+  toneOf(server) !== 'healthy' || secondsBehind(server) > 0
+
+export const markOf = ({ away, server_id }: Server, leader: string | null): string =>
+  away ? '✕' : server_id === leader ? '★' : ''
+
+export function notesOn(server: Server, leader: string | null): string {
+  const { self, server_id, status } = server
+  const notes = [
+    server_id === leader && 'leader',
+    self ? 'this server' : status !== 'alive' && status,
+    secondsBehind(server) > 0 && `${secondsBehind(server)} s behind`,
+  ]
+  return notes.filter(Boolean).join(', ')
+}
+
+/** Every pair of servers. A server reports its links only to its neighbours, so a link between two others can be unknown. */
+export function linksAmong(servers: readonly Server[]): Link[] {
+  return servers.flatMap((from, index) =>
+    servers.slice(index + 1).map((to): Link => {
+      const reports = [from.linked_with?.includes(to.server_id), to.linked_with?.includes(from.server_id)]
+      return {
+        from,
+        to,
+        state: reports.includes(false) ? 'cut' : reports.includes(true) ? 'open' : 'unknown',
+      }
+    }),
+  )
+}
