@@ -94,7 +94,7 @@ export class Inquiries {
   /** This server's own answer. @throws DiskError */
   searchHere(search: LedgerSearch): Promise<Extract<Reply, { type: 'ledger' }>> {
     this.options.writeSums()
-    return searchLedger(this.options.ledger(), search)
+    return searchLedger(this.options.environment, this.options.ledger(), search)
   }
 
   stop(): void {

@@ -1,3 +1,4 @@
+import { inSlices, type Pacing } from '../base/util/slices.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
@@ -7,10 +8,14 @@ import { type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT, type Reply } from '
 type LedgerReply = Extract<Reply, { type: 'ledger' }>
 
 /** Answers a search from this server's ledger. @throws DiskError */
-export async function searchLedger(ledger: Ledger | undefined, search: LedgerSearch): Promise<LedgerReply> {
+export async function searchLedger(
+  pacing: Pacing,
+  ledger: Ledger | undefined,
+  search: LedgerSearch,
+): Promise<LedgerReply> {
   if (!ledger) return { type: 'ledger', lines: undefined, isTruncated: false }
   const { entries, isTruncated, ...found } = search.groupBy
-    ? await sumsOf(ledger, search, search.groupBy)
+    ? await sumsOf(pacing, ledger, search, search.groupBy)
     : await pageOf(ledger, search)
   const details = { ...found, keptSinceMs: await ledger.keptSinceMs() }
   return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }
@@ -35,23 +40,25 @@ async function pageOf(ledger: Ledger, search: LedgerSearch) {
   }
 }
 
-async function sumsOf(ledger: Ledger, search: LedgerSearch, groupBy: readonly LedgerGroup[]) {
+async function sumsOf(pacing: Pacing, ledger: Ledger, search: LedgerSearch, groupBy: readonly LedgerGroup[]) {
   const all = new LedgerSums(groupBy)
-  for await (const run of ledger.backwards(search)) for (const { entry } of run) all.addEntry(entry)
-  const listed = all.list()
-  const sums = largestOf(listed)
+  for await (const run of ledger.backwards(search))
+    await inSlices(pacing, run, ({ entry }) => all.addEntry(entry))
+  const listed = await all.list(pacing)
+  const sums = await largestOf(pacing, listed)
   const isTruncated = all.isTruncated || sums.length < listed.length
   return { entries: [], positions: [], isTruncated, hasOlder: false, sums, gaps: all.gaps }
 }
 
 /** Takes sums from both ends of the sorted list for as long as they fit into an answer. */
-function largestOf(sorted: readonly LedgerSum[]): LedgerSum[] {
+async function largestOf(pacing: Pacing, sorted: readonly LedgerSum[]): Promise<LedgerSum[]> {
   const largest: LedgerSum[] = []
   let [first, last, bytes] = [0, sorted.length - 1, 0]
-  while (first <= last && largest.length < MAX_SUMS_SENT && bytes < MAX_ANSWER_BYTES) {
+  await inSlices(pacing, sorted, () => {
+    if (largest.length >= MAX_SUMS_SENT || bytes >= MAX_ANSWER_BYTES) return
     const sum = sorted[first]!.net >= -sorted[last]!.net ? sorted[first++]! : sorted[last--]!
     bytes += Buffer.byteLength(Object.values(sum).join())
     largest.push(sum)
-  }
+  })
   return largest
 }

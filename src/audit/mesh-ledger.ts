@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
+import { inSlices, type Pacing } from '../base/util/slices.js'
 import { type LedgerEntry, passes } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { type LedgerGroup, type LedgerSum, LedgerSums } from '../durable/ledger/sums.js'
@@ -133,21 +134,25 @@ export function readCursor(text: string | undefined): PageCursor {
 }
 
 /** Adds up the servers' sums, and the lines of those that cannot sum. An item counts under its present key. */
-export function mergeSums(
+export async function mergeSums(
+  pacing: Pacing,
   ledgers: readonly ServerLedger[],
   groupBy: readonly LedgerGroup[],
   presentKey: (item: string) => string,
-): MeshLedgerSums {
+): Promise<MeshLedgerSums> {
   const all = new LedgerSums(groupBy)
-  const servers = ledgers.map((ledger) => {
+  const servers: LedgerSource[] = []
+  for (const ledger of ledgers) {
     all.isTruncated = false
     all.gaps += ledger.details?.gaps ?? 0
-    for (const sum of ledger.details?.sums ?? []) all.add({ ...sum, item: presentKey(sum.item) })
+    await inSlices(pacing, ledger.details?.sums ?? [], (sum) =>
+      all.add({ ...sum, item: presentKey(sum.item) }),
+    )
     for (const entry of ledger.entries)
       all.addEntry(entry.type === 'gap' ? entry : { ...entry, item: presentKey(entry.item) })
-    return sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger)
-  })
-  const sums = all.list()
+    servers.push(sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger))
+  }
+  const sums = await all.list(pacing)
   return { sums, total: sums.length, gaps: all.gaps, servers }
 }
 

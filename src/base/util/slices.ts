@@ -1,12 +1,15 @@
 import type { Environment } from '../ports/environment.js'
+import { Heap } from './heap.js'
 import { nextTurn } from './next-turn.js'
 
 const SLICE_MS = 1
 const STEPS_BETWEEN_READINGS = 64
 
+export type Pacing = Pick<Environment, 'clock' | 'scheduler'>
+
 /** Visits every value, and yields to the event loop about once a millisecond so that a game's tick is never late. */
 export async function inSlices<Value>(
-  { clock, scheduler }: Pick<Environment, 'clock' | 'scheduler'>,
+  { clock, scheduler }: Pacing,
   values: Iterable<Value>,
   visit: (value: Value) => void,
   signal?: AbortSignal,
@@ -20,4 +23,17 @@ export async function inSlices<Value>(
     if (signal?.aborted) return
     untilMs = clock.monotonicMs() + SLICE_MS
   }
+}
+
+/** A stable sort that yields to the event loop as `inSlices` does. */
+export async function sortInSlices<Value>(
+  pacing: Pacing,
+  values: readonly Value[],
+  compare: (left: Value, right: Value) => number,
+): Promise<Value[]> {
+  const heap = new Heap<number>((left, right) => (compare(values[left]!, values[right]!) || left - right) < 0)
+  await inSlices(pacing, values.keys(), (index) => heap.push(index))
+  const sorted: Value[] = []
+  await inSlices(pacing, values, () => sorted.push(values[heap.pop()!]!))
+  return sorted
 }

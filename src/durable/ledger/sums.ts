@@ -1,3 +1,4 @@
+import { type Pacing, sortInSlices } from '../../base/util/slices.js'
 import type { LedgerEntry, LedgerLine } from './entry.js'
 
 /** The most sums that one search holds in memory. Lines that would need another are left out, and the result says so. */
@@ -72,8 +73,8 @@ export class LedgerSums {
   }
 
   /** The largest net deposit comes first, and the largest net withdrawal last. */
-  list(): LedgerSum[] {
-    return [...this.sums.values()].sort(({ net: left }, { net: right }) =>
+  list(pacing: Pacing): Promise<LedgerSum[]> {
+    return sortInSlices(pacing, [...this.sums.values()], ({ net: left }, { net: right }) =>
       left === right ? 0 : left < right ? 1 : -1,
     )
   }

@@ -12,6 +12,7 @@ import { AbortedError, ConfigError, InvalidArgumentError } from '../../base/mode
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import { inSlices } from '../../base/util/slices.js'
 import { type LedgerEntry, SEARCHED_FIELDS } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import type { LedgerGroup } from '../../durable/ledger/sums.js'
@@ -128,8 +129,13 @@ export class LedgerView {
     const ledgers = await this.#askAll(options, (serverId, wait) =>
       askLedger(this.#core, serverId, search, wait),
     )
-    const { sums, ...rest } = mergeSums(ledgers, groupBy, (item) => this.#core.itemNames.current(item))
-    return { sums: sums.slice(offset, offset + limit).map(jsonSafe), ...rest }
+    const { environment, itemNames } = this.#core
+    const { sums, ...rest } = await mergeSums(environment, ledgers, groupBy, (item) =>
+      itemNames.current(item),
+    )
+    const page = sums.slice(offset, offset + limit)
+    await inSlices(environment, page, jsonSafe)
+    return { sums: page, ...rest }
   }
 
   async #askAll(
