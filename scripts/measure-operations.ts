@@ -70,6 +70,7 @@ try {
   await measure(`import of ${ROWS} rows into ${STORAGES} storages`, () => silo('storage', 'import', file))
   await measure('export', () => silo('storage', 'export', '--output', join(directory, 'export.csv')))
   await measure('backup', () => silo('backup', 'create', join(directory, 'backup')))
+  await measure('supply', () => silo('storage', 'supply'))
   await measure('dashboard closed', () => delay(WATCH_MS))
   const env = { DASHBOARD: admin.dashboardUrl! }
   await measure('dashboard open', () => runNode(['--input-type=module', '--eval', DASHBOARD], env))

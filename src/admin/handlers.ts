@@ -8,6 +8,7 @@ import { inventoryHandlers } from './handlers/inventory.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
 import { structureHandlers } from './handlers/structure.js'
+import { supplyHandlers } from './handlers/supply.js'
 import { trustHandlers } from './handlers/trust.js'
 import { worldHandlers } from './handlers/worlds.js'
 import type { Routes } from './routes.js'
@@ -30,5 +31,6 @@ export function nodeHandlers(
     ...healthHandlers(served),
     ...browseHandlers(node),
     ...inventoryHandlers(node),
+    ...supplyHandlers(served),
   }
 }

@@ -6,6 +6,7 @@ import { inventoryRoutes } from './routes/inventory.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
 import { structureRoutes } from './routes/structure.js'
+import { supplyRoutes } from './routes/supply.js'
 import { trustRoutes } from './routes/trust.js'
 import { worldRoutes } from './routes/worlds.js'
 
@@ -20,6 +21,7 @@ export const routes = {
   ...healthRoutes,
   ...browseRoutes,
   ...inventoryRoutes,
+  ...supplyRoutes,
 }
 
 export type Routes = typeof routes

@@ -4,6 +4,7 @@ import { coreOf } from '../node/internals.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { nodeHandlers } from './handlers.js'
 import { ADDRESS_EXAMPLES, readHostAndPort } from './http/address.js'
+import { checkMetricItems } from './http/metric-items.js'
 import { dashboardToken } from './http/token.js'
 import { routes } from './routes.js'
 import { ServedNode } from './served-node.js'
@@ -21,6 +22,8 @@ export interface AdminOptions {
    * is the node's `dataDir`. A memory-only node without this option has no control socket.
    */
   readonly directory?: string
+  /** The ids of up to 100 items whose totals `/metrics` shows, to anyone who can reach the port. Default: none. */
+  readonly metricItems?: readonly string[] | undefined
   /** Called by `silo-mesh stop`. Without it the command is refused, because the node belongs to the game. */
   readonly onStop?: () => unknown
 }
@@ -43,7 +46,7 @@ export interface AdminServer extends AsyncDisposable {
  * @throws ConfigError, AddressInUseError, DirectoryInUseError, DiskError, NotRunningError
  */
 export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
-  requireKnownOptions('serveAdmin', options, { http: true, directory: true, onStop: true })
+  requireKnownOptions('serveAdmin', options, { http: true, directory: true, metricItems: true, onStop: true })
   const core = coreOf(node)
   const { config, environment } = core
   const { directory = config.dataDir, http, onStop } = options
@@ -53,7 +56,9 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
   if (directory === undefined && !address)
     throw new ConfigError('serveAdmin: a node without a dataDir needs the option directory or http')
 
-  const served = new ServedNode(node, onStop)
+  const metricItems = checkMetricItems(options.metricItems ?? [], config.itemNamespace)
+
+  const served = new ServedNode(node, onStop, metricItems)
   const { keepProcessAlive: keepsProcessAlive, logger } = config
   const handlers = nodeHandlers(node, environment, served)
   const app = { routes, handlers, logger, scheduler: environment.scheduler, keepsProcessAlive }

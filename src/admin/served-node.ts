@@ -1,4 +1,5 @@
 import type { Environment } from '../base/ports/environment.js'
+import { itemSettings } from '../items/storage/amounts.js'
 import { coreOf } from '../node/internals.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { Monitor } from '../node/status/monitor.js'
@@ -14,6 +15,8 @@ export interface Activity {
 export class ServedNode {
   readonly monitor: Monitor
   readonly environment: Environment
+  /** The decimals of money, by canonical item id. */
+  readonly itemScales: ReadonlyMap<string, number>
   /** The dashboard's address with its token, once the HTTP port is open. */
   dashboardUrl: string | undefined
 
@@ -21,12 +24,27 @@ export class ServedNode {
     readonly node: MeshNode,
     /** Handles `silo-mesh stop`. Without it the command is refused. */
     readonly onStop?: () => unknown,
+    private readonly metricItems: readonly string[] = [],
   ) {
     const core = coreOf(node)
     this.environment = core.environment
+    this.itemScales = itemSettings(core.config.itemNamespace, core.config.itemScales).itemScales
     this.monitor = new Monitor(core)
     core.monitor = this.monitor
     node.on('stopped', () => this.monitor.stop())
+  }
+
+  /** The latest totals of the items that are chosen as metrics, with money in whole units. */
+  chosenSupply(): [item: string, total: number][] {
+    const { latest } = this.monitor.supply
+    // A total that is still loading would look like a loss, and then like growth.
+    if (!latest?.isCaughtUp) return []
+    const { itemNames } = coreOf(this.node)
+    return this.metricItems.flatMap((item) => {
+      const id = itemNames.current(item)
+      const total = latest.items.get(id)?.total ?? (latest.uncounted > 0 ? undefined : 0)
+      return total === undefined ? [] : [[item, Number(total) / 10 ** (this.itemScales.get(id) ?? 0)]]
+    })
   }
 
   activity(): Activity {

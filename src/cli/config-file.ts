@@ -1,6 +1,7 @@
 import { isAbsolute, join } from 'node:path'
 import * as v from 'valibot'
 import { ADDRESS_EXAMPLES, readHostAndPort } from '../admin/http/address.js'
+import { checkMetricItems, MAX_METRIC_ITEMS } from '../admin/http/metric-items.js'
 import { closestName } from '../admin/similar.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
@@ -31,6 +32,11 @@ export const FILE_OPTIONS = {
     ),
     inFile: true,
     meaning: 'host:port for /livez, /readyz, /metrics and the dashboard; without it, no such port is opened',
+  },
+  metricItems: {
+    schema: v.pipe(v.array(v.string()), v.maxLength(MAX_METRIC_ITEMS)),
+    inFile: true,
+    meaning: 'the ids of the items whose totals /metrics shows, like `["diamond"]`',
   },
 } as const
 
@@ -148,6 +154,7 @@ export function nodeOptions(dataDir: string, file: FileConfig): MeshNodeOptions 
   } as MeshNodeOptions
   try {
     checkOptions(options)
+    checkMetricItems(file.metric_items ?? [], file.item_namespace)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     // The node's errors use camelCase option names, while the file uses snake_case.

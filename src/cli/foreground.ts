@@ -46,7 +46,11 @@ export async function runInForeground(context: CommandContext, options: Foregrou
       if (options.gameApi) await (await import('../game-api/serve.js')).serveGameApi(node, options.gameApi)
       const asked = new AbortController()
       const stop = AbortSignal.any([signal, asked.signal])
-      admin = await serveAdmin(node, { http: config.http, onStop: () => asked.abort('silo-mesh stop') })
+      admin = await serveAdmin(node, {
+        http: config.http,
+        metricItems: config.metric_items,
+        onStop: () => asked.abort('silo-mesh stop'),
+      })
       const refused = options.isFirstEntry ? refusal(node, dataDir) : undefined
       options.onStarted(node, admin)
       const left = new Promise<void>((resolve) => node.on('stopped', resolve))

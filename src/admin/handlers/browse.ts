@@ -1,4 +1,6 @@
+import { endOfItemId } from '../../base/model/items/item-id.js'
 import { inSlices } from '../../base/util/slices.js'
+import { namesIn } from '../../items/storage/search-index.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { scanStorages } from '../../node/status/storage-scan.js'
@@ -7,10 +9,11 @@ import type { Handlers } from '../handler.js'
 import { type browseRoutes, MAX_BROWSED } from '../routes/browse.js'
 import { isSimilar } from '../similar.js'
 import { toWire } from '../wire.js'
-import { openStorage } from './items.js'
+import { definitionOf, openStorage } from './items.js'
 import { describeRun } from './structure.js'
 
 const SUGGESTIONS = 3
+const DATA_SHOWN = 60
 
 export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
   const core = coreOf(node)
@@ -38,6 +41,11 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
         rights: rightsByServer(core, place, item),
       }))
       return toWire({ items, total, next })
+    },
+    item_name: async ({ item }) => {
+      const data = definitionOf(node, item)?.slice(endOfItemId(item))
+      if (data === undefined) return { name: null, data: null }
+      return { name: namesIn(data)[0] ?? null, data: `${data.slice(0, DATA_SHOWN)}…` }
     },
     attention: async () =>
       toWire({

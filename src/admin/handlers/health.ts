@@ -26,6 +26,7 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       return {
         ...describeHealth(facts),
         ...toWire({ ...served.activity(), uptimeMs: facts.status.uptimeMs, hubs }),
+        item_scales: [...served.itemScales],
       }
     },
     dashboard: async () => {

@@ -23,6 +23,8 @@ export const DASHBOARD_ROUTES = [
   'overview',
   'storages_page',
   'storage_rights',
+  'supply',
+  'item_name',
   'ledger_mesh',
   'ledger_sums',
   'attention',

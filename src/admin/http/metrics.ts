@@ -6,13 +6,13 @@ import { type Health, judge, VERDICTS } from '../../node/health/verdict.js'
 import { VERSION } from '../../version.js'
 import type { Activity, ServedNode } from '../served-node.js'
 
-type Scrape = HealthFacts & Health & Activity
+type Scrape = HealthFacts & Health & Activity & { readonly supply: ReturnType<ServedNode['chosenSupply']> }
 type Value = number | bigint | boolean | undefined
 type Sample = readonly [labels: readonly string[], value: Value]
 
 interface Family {
   readonly help: string
-  /** No label names a storage, an item, a player or a world, so the number of series depends on the servers alone. */
+  /** No label has a value that players choose, so the number of series depends on servers and settings alone. */
   readonly labels: readonly string[]
   readonly read: (scrape: Scrape) => readonly Sample[]
 }
@@ -83,6 +83,11 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
   transfers_owned: single('Transfers that this server runs.', ({ status }) => status.transfers.owned),
   storages: single('Storages on this server, counted in the background.', ({ storages }) => storages),
   items: single('Items in those storages.', ({ items }) => items),
+  item_supply: {
+    help: 'The total of each item in the setting metric_items, counted in the background.',
+    labels: ['item'],
+    read: ({ supply }) => supply.map(([item, total]) => [[item], total]),
+  },
   cells: single('Cells in memory.', ({ status }) =>
     status.partitions.reduce((sum, { cells }) => sum + cells, 0),
   ),
@@ -135,7 +140,7 @@ export class Metrics {
   render(): Promise<string> {
     const { registry, served } = this
     const facts = served.monitor.facts()
-    const scrape = { ...facts, ...judge(facts), ...served.activity() }
+    const scrape = { ...facts, ...judge(facts), ...served.activity(), supply: served.chosenSupply() }
     // Starting afresh drops the series of servers that have left, and omits values that are unknown.
     registry.clear()
     for (const [suffix, { help, labels: labelNames, read }] of Object.entries(FAMILIES)) {

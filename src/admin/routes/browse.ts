@@ -50,6 +50,12 @@ export const browseRoutes = {
       next: nullableText,
     }),
   ),
+  item_name: call(
+    'GET /v1/item-name',
+    'Get the name of a large item and the start of its data, which are null if this server no longer has it',
+    { item: v.string() },
+    v.object({ name: nullableText, data: nullableText }),
+  ),
   attention: call(
     'GET /v1/attention',
     'Get the newest conflicts, compensations and duplicates',

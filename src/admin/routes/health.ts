@@ -55,6 +55,7 @@ export const healthRoutes = {
     v.object({
       ...health,
       uptime_ms: v.number(),
+      item_scales: v.array(v.tuple([v.string(), v.number()])),
       /** The live hubs, each with the edges that prefer it. A flat mesh has none. */
       hubs: v.array(v.object({ server_id: v.string(), edges: v.array(v.string()) })),
       writes: v.array(v.object({ server_id: v.string(), count: v.number() })),

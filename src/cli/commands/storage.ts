@@ -18,6 +18,7 @@ import { addClientOptions, ask, askAll, type CommonOptions, wholeNumber } from '
 import { addInventory } from './inventory.js'
 import { addItemFilter, type FilterOptions, filterOf } from './item-filter.js'
 import { addRenames } from './renames.js'
+import { addSupply } from './supply.js'
 
 interface WorldOptions extends CommonOptions {
   readonly world?: string
@@ -88,6 +89,7 @@ export function addStorage(program: Command, context: CommandContext): void {
     showStorage(context, id, options),
   )
   for (const kind of Object.keys(CHANGES) as ChangeKind[]) addChange(storage, kind, context)
+  addSupply(storage, context)
   addInventory(storage, context)
   addRenames(storage, context)
 }

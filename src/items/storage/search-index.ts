@@ -97,7 +97,8 @@ function fold(text: string): string {
     .replace(/[_\s]+/g, ' ')
 }
 
-function namesIn(data: string): string[] {
+/** The names that a player sees for an item with this data. */
+export function namesIn(data: string): string[] {
   if (!MAY_HAVE_NAME.test(data)) return []
   try {
     const { components } = parseItemKey(`any:item${data}`)

@@ -1,6 +1,6 @@
 import { byRendezvous } from '../../mesh/overlay/core/link-plan.js'
-import type { NodeCore } from '../node-core.js'
 import type { HealthFacts } from '../health/health-facts.js'
+import type { NodeCore } from '../node-core.js'
 
 export interface HubWithEdges {
   readonly serverId: string

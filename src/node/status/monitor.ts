@@ -6,6 +6,7 @@ import type { NodeCore } from '../node-core.js'
 import { type Census, takeCensus } from './census.js'
 import { type MemberStatus, membersOf } from './member-status.js'
 import { describeRaft, statusOf } from './status.js'
+import { SupplyWatch } from './supply-watch.js'
 import { WriteHistory } from './write-history.js'
 
 const TICK_MS = 100
@@ -20,6 +21,7 @@ const CLOCK_TIMEOUT_MS = 900
 /** Measures in the background what is too slow to measure for each request. It exists only while a node is served or asked. */
 export class Monitor {
   readonly writes: WriteHistory
+  readonly supply: SupplyWatch
   private readonly stopped = new AbortController()
   private readonly delaysMs: number[] = [0]
   private clockOffsets: ReadonlyMap<string, number> = new Map()
@@ -31,6 +33,7 @@ export class Monitor {
   constructor(private readonly core: NodeCore) {
     this.writes = new WriteHistory(core)
     this.writes.sample()
+    this.supply = new SupplyWatch(core, this.stopped.signal)
     void this.tick()
     void this.surveyRegularly()
   }

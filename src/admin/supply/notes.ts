@@ -1,0 +1,85 @@
+import type { LedgerSource, MeshLedgerSums } from '../../audit/mesh-ledger.js'
+import { describeSpan } from '../../base/util/span.js'
+import { isAway } from '../../node/health/absences.js'
+import type { PeerFacts } from '../../node/health/health-facts.js'
+import { MAX_SUPPLY_ITEMS } from '../../node/status/supply-count.js'
+import { DAY_MS, HOUR_MS, type SupplySample } from '../../node/status/supply-history.js'
+import type { Supply } from '../../node/status/supply-watch.js'
+
+const NAMES_SHOWN = 5
+
+/** Says why a figure is partial. */
+export interface Note {
+  readonly code: string
+  readonly message: string
+}
+
+export function notesOnTotals(
+  supply: Supply,
+  { day, hour }: Readonly<Record<'hour' | 'day', SupplySample | undefined>>,
+  servers: readonly PeerFacts[],
+): Note[] {
+  const away = servers.filter(isAway).map(({ serverId }) => serverId)
+  const elsewhere = servers.flatMap(({ worlds }) => worlds).filter((world) => !supply.worlds.includes(world))
+  const changed = [hour, day].flatMap((sample) => (sample ? inOnlyOne(sample.worlds, supply.worlds) : []))
+  const knownMs = day ? supply.atMs - day.atMs : DAY_MS
+  return notesOf({
+    'catching-up': !supply.isCaughtUp && 'This server is still catching up, so the totals may be too small.',
+    'servers-away':
+      away.length > 0 && `The totals lack the latest writes of servers that are away: ${some(away)}.`,
+    'worlds-elsewhere':
+      elsewhere.length > 0 &&
+      `The totals lack the worlds that this server does not host: ${some(elsewhere)}.`,
+    'worlds-changed':
+      changed.length > 0 &&
+      `The changes include all items of the worlds that this server has begun or ceased to host: ${some(changed)}.`,
+    'short-history':
+      knownMs < DAY_MS &&
+      `This server has counted for only ${describeSpan(knownMs)} since its start, so ${
+        knownMs < HOUR_MS ? 'both changes cover' : 'the change of the day covers'
+      } no more than that.`,
+    'too-many-items':
+      supply.uncounted > 0 &&
+      `Only ${MAX_SUPPLY_ITEMS} ids are counted. ${supply.uncounted} items have other ids, whose totals and changes are wrong.`,
+  })
+}
+
+export function notesOnLedgers({ gaps, servers, sums, total }: MeshLedgerSums): Note[] {
+  const lack = (which: string, matches: (source: LedgerSource) => boolean) => {
+    const names = servers.filter(matches).map(({ serverId }) => serverId)
+    return names.length > 0 && `The deposits lack ${which}: ${some(names)}.`
+  }
+  return notesOf({
+    'ledgers-away': lack(
+      'the servers that did not answer',
+      ({ state }) => state === 'silent' || state === 'unreachable',
+    ),
+    'ledgers-off': lack('the servers that keep no ledger', ({ state }) => state === 'no-ledger'),
+    'ledgers-truncated': lack(
+      'part of the servers that had too much to report',
+      ({ state }) => state === 'truncated',
+    ),
+    'ledgers-short': lack(
+      'lines that servers have already removed',
+      ({ keptSinceMs }) => keptSinceMs !== undefined,
+    ),
+    'ledger-gaps':
+      gaps > 0 && `The deposits lack the lines in gaps of the ledgers, of which there are ${gaps}.`,
+    'ledger-sums-cut':
+      total > sums.length && `The deposits are taken from the ${sums.length} largest of ${total} sums.`,
+  })
+}
+
+function notesOf(messages: Readonly<Record<string, string | false>>): Note[] {
+  return Object.entries(messages).flatMap(([code, message]) => (message ? [{ code, message }] : []))
+}
+
+function inOnlyOne(left: readonly string[], right: readonly string[]): string[] {
+  return [...left, ...right].filter((name) => left.includes(name) !== right.includes(name))
+}
+
+function some(names: readonly string[]): string {
+  const distinct = [...new Set(names)]
+  const more = distinct.length - NAMES_SHOWN
+  return distinct.slice(0, NAMES_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '')
+}
