@@ -1,5 +1,6 @@
 import type { JSX } from 'preact'
 import { type Given, usePoll } from './api.js'
+import { ItemName, MixedUnits } from './items.js'
 import { count, Loaded, Name, Pager, StorageLink, Table, usePages } from './parts.js'
 
 /** Only the server that runs a transfer knows how it fares. */
@@ -53,12 +54,23 @@ export function AnchorsView(): JSX.Element {
                 columns={[
                   ['From', ({ from, from_storage }) => <Name text={from_storage ?? from} />],
                   ['To', ({ to, to_storage }) => <Name text={to_storage ?? to} />],
-                  ['Items', ({ items }) => <Name text={items.join(', ') || 'all'} />],
+                  [
+                    'Items',
+                    ({ items }) =>
+                      items.length === 0
+                        ? 'all'
+                        : items.map((item) => (
+                            <div key={item}>
+                              <ItemName of={{ item }} />
+                            </div>
+                          )),
+                  ],
                   ['Runs on', ({ owner }) => owner ?? 'no server'],
                   ['State', describeState],
                   ['Moved here', ({ moved }) => moved !== null && count(moved), 'number'],
                 ]}
               />
+              {transfers.length > 0 && <MixedUnits />}
               <Pager next={next} pages={transferPages} />
             </>
           )}

@@ -5,6 +5,11 @@ export type { Given }
 
 const TOKEN_KEY = 'silo-mesh token'
 const ANSWER_MS = 8_000
+/** These routes may have to read whole ledgers or all storages. */
+const LONG_READS = /^v1\/(ledger|supply)/
+const LONG_ANSWER_MS = 120_000
+/** An answer is followed by a pause at least this many times as long, so that an open page costs a server little. */
+const REST = 5
 
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>
 
@@ -30,7 +35,7 @@ export function queryText(query: Query): string {
   return new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString()
 }
 
-/** Asks again `everyMs` after each answer, so a slow server is asked less often. A hidden tab asks nothing. */
+/** Asks again `everyMs` after each answer, or later after a long read. A hidden tab asks nothing. */
 export function usePoll<Answer>(path: string, query: Query, everyMs: number): Polled<Answer> {
   const url = `v1/${path}?${queryText(query)}`
   const [polled, setPolled] = useState<Polled<Answer>>({})
@@ -38,10 +43,12 @@ export function usePoll<Answer>(path: string, query: Query, everyMs: number): Po
     const ended = new AbortController()
     let timer: number | undefined
     const poll = async () => {
+      const startMs = performance.now()
       const next = document.hidden ? undefined : await request<Answer>(url, ended.signal)
       if (ended.signal.aborted) return
       if (next) setPolled(next)
-      timer = window.setTimeout(poll, next ? everyMs : 250)
+      const restMs = LONG_READS.test(url) && next?.answer ? REST * (performance.now() - startMs) : 0
+      timer = window.setTimeout(poll, next ? Math.max(everyMs, restMs) : 250)
     }
     // The short delay keeps typing in a search field from starting a scan for every letter.
     timer = window.setTimeout(poll, 120)
@@ -53,11 +60,17 @@ export function usePoll<Answer>(path: string, query: Query, everyMs: number): Po
   return polled
 }
 
-async function request<Answer>(url: string, ended: AbortSignal): Promise<Polled<Answer>> {
+export async function request<Answer>(
+  url: string,
+  ended = new AbortController().signal,
+): Promise<Polled<Answer>> {
   try {
     const response = await fetch(url, {
       headers: { authorization: `Bearer ${sessionStorage.getItem(TOKEN_KEY)}` },
-      signal: AbortSignal.any([ended, AbortSignal.timeout(ANSWER_MS)]),
+      signal: AbortSignal.any([
+        ended,
+        AbortSignal.timeout(LONG_READS.test(url) ? LONG_ANSWER_MS : ANSWER_MS),
+      ]),
     })
     const body = await response.json()
     return response.ok ? { answer: body } : { problem: body.message }

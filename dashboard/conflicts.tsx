@@ -1,5 +1,6 @@
 import type { JSX } from 'preact'
 import { type Given, usePoll } from './api.js'
+import { Amount, ItemName } from './items.js'
 import { count, Loaded, Name, StorageLink, Table, time } from './parts.js'
 
 type Cases = Given<'attention'>['conflicts']
@@ -25,11 +26,12 @@ export function ConflictsView(): JSX.Element {
                 ['State', ({ state }) => state],
                 [
                   'Attempts',
-                  ({ attempts }) => (
-                    <Name
-                      text={attempts.map((each) => `${each.operation} on ${each.server_id}`).join('; ')}
-                    />
-                  ),
+                  ({ attempts }) =>
+                    attempts.map((each, index) => (
+                      <div key={index}>
+                        <Operation text={each.operation} /> on {each.server_id}
+                      </div>
+                    )),
                 ],
               ]}
             />
@@ -37,6 +39,17 @@ export function ConflictsView(): JSX.Element {
         </>
       )}
     </Loaded>
+  )
+}
+
+/** An operation on one item is recorded as its verb, amount and key. */
+function Operation({ text }: { readonly text: string }): JSX.Element {
+  const [, verb, amount, item] = /^(deposit|withdraw|insert|take) (\d+) (.+)$/.exec(text) ?? []
+  if (amount === undefined || item === undefined) return <Name text={text} />
+  return (
+    <>
+      {verb} <Amount of={{ item }} value={amount} /> <ItemName of={{ item }} />
+    </>
   )
 }
 
@@ -61,8 +74,8 @@ function Withdrawals({
         columns={[
           ['Made', ({ made_at_ms }) => time(made_at_ms)],
           ['Who', ({ by }) => <Name text={by} />],
-          ['Amount', ({ amount }) => count(amount), 'number'],
-          ['Item', ({ item }) => <Name text={item} />],
+          ['Amount', (row) => <Amount of={row} value={row.amount} />, 'number'],
+          ['Item', (row) => <ItemName of={row} />],
           ['Storage', ({ storage }) => <Name text={storage} />],
           ['Id', ({ id }) => <code>{id}</code>],
         ]}

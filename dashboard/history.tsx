@@ -1,32 +1,31 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { type Given, usePoll } from './api.js'
-import { count, Loaded, Name, Search, StorageLink, Table, time } from './parts.js'
+import { HistoryLines, HistorySums } from './history-tables.js'
+import { Choice, Search } from './parts.js'
 
-type Entry = Given<'ledger_mesh'>['entries'][number]
-type Line = Exclude<Entry, { type: 'gap' }>
-
-const LIMIT = 100
 const FIELDS = { by: 'Player', item: 'Item', storage: 'Storage' } as const
-const SHORTFALLS = {
-  unreachable: 'cannot be reached, so its lines are missing',
-  silent: 'did not answer, so its lines are missing',
-  'no-ledger': 'keeps no ledger',
-  truncated: 'has more lines than fit into its answer',
+const ENDS = { since_ms: 'From', until_ms: 'Before' } as const
+const PERIODS = { 'Last hour': 3_600_000, 'Last day': 86_400_000, 'Any time': undefined } as const
+/** The keys of the sums are values of the route's `group_by`. */
+const SHOWN = {
+  lines: 'Single lines',
+  by: 'Sums by player',
+  item: 'Sums by item',
+  storage: 'Sums by storage',
+  'by,storage': 'Sums by player and storage',
 } as const
 
 export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX.Element {
   const [filter, setFilter] = useState<Readonly<Record<string, string>>>(() =>
-    Object.fromEntries(Object.keys(FIELDS).map((field) => [field, place.get(field) ?? ''])),
+    Object.fromEntries(Object.keys({ ...FIELDS, ...ENDS }).map((field) => [field, place.get(field) ?? ''])),
   )
-  const query = { ...filter, loose: true, limit: LIMIT, timeout_ms: 2_000 }
-  const polled = usePoll<Given<'ledger_mesh'>>('ledger/mesh', query, 3_000)
-  const ofLine = (cell: (line: Line) => JSX.Element | string) => (entry: Entry) =>
-    entry.type !== 'gap' && cell(entry)
+  const [shown, setShown] = useState(Object.keys(SHOWN).find((name) => name === place.get('show')) ?? 'lines')
+  // A new question gets a new table, which begins on its first page and shows no answer to the old one.
+  const key = JSON.stringify([filter, shown])
   return (
     <section class="wide">
       <h2>
-        History <span class="dim">the newest {LIMIT} lines of all servers</span>
+        History <span class="dim">of all servers</span>
       </h2>
       <div class="controls">
         {Object.entries(FIELDS).map(([field, label]) => (
@@ -37,43 +36,44 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
             onChange={(text) => setFilter({ ...filter, [field]: text })}
           />
         ))}
+        <Choice label="Show" options={SHOWN} value={shown} onChange={setShown} />
       </div>
-      <Loaded polled={polled}>
-        {({ entries, servers }) => (
-          <>
-            {servers.map(
-              ({ server_id, state }) =>
-                state !== 'answered' && (
-                  <p key={server_id} class="warning">
-                    {server_id} {SHORTFALLS[state]}.
-                  </p>
-                ),
-            )}
-            <Table
-              label="History"
-              rows={entries.toReversed()}
-              empty="No matching line on the servers that answered. Names must be complete, in any case."
-              columns={[
-                ['Time', ({ time_ms }) => time(time_ms)],
-                ['Server', ({ server_id }) => server_id],
-                ['Who', ofLine(({ by }) => <Name text={by} />)],
-                ['What', describe],
-                ['Amount', ofLine(({ amount }) => count(amount)), 'number'],
-                ['Item', ofLine(({ item }) => <Name text={item} />)],
-                ['Storage', ofLine((line) => <StorageLink {...line} />)],
-              ]}
+      <div class="controls">
+        {Object.entries(ENDS).map(([field, label]) => (
+          <label key={field} class="moment">
+            {label}
+            <input
+              type="datetime-local"
+              value={localText(filter[field]!)}
+              onChange={({ currentTarget: { value } }) =>
+                setFilter({ ...filter, [field]: value && String(new Date(value).getTime()) })
+              }
             />
-          </>
-        )}
-      </Loaded>
+          </label>
+        ))}
+        {Object.entries(PERIODS).map(([label, ms]) => (
+          <button
+            key={label}
+            type="button"
+            onClick={() =>
+              setFilter({ ...filter, since_ms: ms ? String(Date.now() - ms) : '', until_ms: '' })
+            }
+          >
+            {label}
+          </button>
+        ))}
+      </div>
+      {shown === 'lines' ? (
+        <HistoryLines key={key} filter={filter} />
+      ) : (
+        <HistorySums key={key} filter={filter} groupBy={shown} />
+      )}
     </section>
   )
 }
 
-function describe(entry: Entry): JSX.Element | string {
-  if (entry.type === 'gap') return <span class="warning">lines are missing ({entry.reason})</span>
-  const { code, kind, outcome, type } = entry
-  return [type, kind === 'provisional' && kind, outcome !== 'durable' && outcome, code]
-    .filter(Boolean)
-    .join(', ')
+/** A time as an input field holds it: in the browser's time zone, and to the minute. */
+function localText(ms: string): string {
+  const local = new Date(Number(ms) - new Date(Number(ms)).getTimezoneOffset() * 60_000)
+  return ms === '' || Number.isNaN(local.getTime()) ? '' : local.toISOString().slice(0, 16)
 }

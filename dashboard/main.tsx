@@ -4,13 +4,16 @@ import { AnchorsView } from './anchors.js'
 import { type Given, type Polled, takeToken, usePoll } from './api.js'
 import { ConflictsView } from './conflicts.js'
 import { HistoryView } from './history.js'
+import { Scales } from './items.js'
 import { OverviewView, type Sample } from './overview.js'
 import { link, Message } from './parts.js'
 import { StoragesView } from './storages.js'
+import { SupplyView } from './supply.js'
 
 const VIEWS = {
   overview: 'Overview',
   storages: 'Storages',
+  supply: 'Supply',
   history: 'History',
   conflicts: 'Conflicts',
   anchors: 'Anchors',
@@ -48,9 +51,11 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
       setSamples((before) => [...before.slice(1 - SAMPLES_KEPT), { wallMs: Date.now(), overview }])
     document.title = overview ? `${VERDICTS[overview.verdict]} · ${overview.cluster_id}` : 'silo-mesh'
   }, [overview])
+  // The scales outlast a request that fails, and no view is shown before they are known.
+  const scales = (overview ?? samples.at(-1)?.overview)?.item_scales
   const view = Object.keys(VIEWS).find((name) => name === place.get('view')) ?? 'overview'
   return (
-    <>
+    <Scales.Provider value={scales ?? []}>
       <header>
         <h1>
           {overview?.cluster_id ?? 'silo-mesh'}{' '}
@@ -67,12 +72,13 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
       <main>
         <Verdict polled={polled} isBrief={view !== 'overview'} />
         {view === 'overview' && overview && <OverviewView overview={overview} samples={samples} />}
-        {view === 'storages' && <StoragesView place={place} />}
-        {view === 'history' && <HistoryView key={place.toString()} place={place} />}
-        {view === 'conflicts' && <ConflictsView />}
+        {view === 'storages' && scales && <StoragesView place={place} />}
+        {view === 'supply' && scales && <SupplyView key={place.toString()} place={place} />}
+        {view === 'history' && scales && <HistoryView key={place.toString()} place={place} />}
+        {view === 'conflicts' && scales && <ConflictsView />}
         {view === 'anchors' && <AnchorsView />}
       </main>
-    </>
+    </Scales.Provider>
   )
 }
 

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact'
 import type { Given } from './api.js'
+import { MixedUnits } from './items.js'
 import { fitsRing, MeshMap } from './mesh-map.js'
 import { count, Pager, pageOf, Table, usePages } from './parts.js'
 import { RateChart } from './rate-chart.js'
@@ -74,6 +75,7 @@ export function OverviewView({
           {free !== null && `${(free / 2 ** 30).toFixed(1)} GiB of disk are free. `}
           {`The event loop was recently delayed by up to ${delay} ms.`}
         </p>
+        <MixedUnits />
       </section>
       <section>
         <h2>

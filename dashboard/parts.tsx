@@ -25,6 +25,10 @@ export function Message({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
+export function Player({ by }: { readonly by: string | null }): JSX.Element {
+  return by === null ? <i>no name</i> : <Name text={by} />
+}
+
 export function StorageLink(place: {
   readonly storage: string
   readonly world?: string | null
@@ -106,6 +110,42 @@ export function Search(props: {
         onInput={({ currentTarget }) => props.onChange(currentTarget.value)}
       />
     </label>
+  )
+}
+
+export function Choice(props: {
+  readonly label: string
+  readonly options: Readonly<Record<string, string>>
+  readonly value: string
+  readonly onChange: (value: string) => void
+}): JSX.Element {
+  return (
+    <label>
+      {props.label}
+      <select value={props.value} onChange={({ currentTarget }) => props.onChange(currentTarget.value)}>
+        {Object.entries(props.options).map(([value, title]) => (
+          <option key={value} value={value}>
+            {title}
+          </option>
+        ))}
+      </select>
+    </label>
+  )
+}
+
+/** Says what a table lacks. */
+export function Warnings({ texts }: { readonly texts: readonly (string | false)[] }): JSX.Element {
+  return (
+    <>
+      {texts.map(
+        (text) =>
+          text && (
+            <p key={text} class="warning">
+              <Name text={text} />
+            </p>
+          ),
+      )}
+    </>
   )
 }
 

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { type Given, usePoll } from './api.js'
+import { Amount, ItemName, MixedUnits } from './items.js'
 import { count, Loaded, link, Name, Pager, Search, StorageLink, Table, usePages } from './parts.js'
 
 export function StoragesView({ place }: { readonly place: URLSearchParams }): JSX.Element {
@@ -39,6 +40,7 @@ export function StoragesView({ place }: { readonly place: URLSearchParams }): JS
                   ['Items', ({ quantity }) => count(quantity), 'number'],
                 ]}
               />
+              <MixedUnits />
               <Pager next={next} pages={pages} />
             </>
           )}
@@ -84,24 +86,14 @@ function StorageItems({
               columns={[
                 [
                   'Item',
-                  ({ item }) => (
-                    <a href={link({ view: 'history', storage, item })}>
-                      <Name text={item} />
+                  (row) => (
+                    <a href={link({ view: 'history', storage, item: row.item })}>
+                      <ItemName of={row} />
                     </a>
                   ),
                 ],
-                [
-                  'Rights held by',
-                  ({ rights }) =>
-                    rights
-                      .map((held) =>
-                        held.quantity.startsWith('-')
-                          ? `${held.server_id} owes ${count(held.quantity.slice(1))}`
-                          : `${held.server_id}: ${count(held.quantity)}`,
-                      )
-                      .join(' · '),
-                ],
-                ['Quantity', ({ quantity }) => count(quantity), 'number'],
+                ['Rights held by', (row) => <Rights of={row} />],
+                ['Quantity', (row) => <Amount of={row} value={row.quantity} />, 'number'],
               ]}
             />
             <Pager next={next} pages={pages} />
@@ -109,5 +101,20 @@ function StorageItems({
         )}
       </Loaded>
     </section>
+  )
+}
+
+function Rights({ of }: { readonly of: Given<'storage_rights'>['items'][number] }): JSX.Element {
+  return (
+    <>
+      {of.rights.map(({ quantity, server_id }, index) => (
+        <span key={server_id}>
+          {index > 0 && ' · '}
+          {server_id}
+          {quantity.startsWith('-') ? ' owes ' : ': '}
+          <Amount of={of} value={quantity.replace('-', '')} />
+        </span>
+      ))}
+    </>
   )
 }

@@ -52,7 +52,7 @@ t.test(
 
     await open('History')
     await row('History', MARKUP)
-    await page.getByLabel('Player').fill('steve')
+    await page.getByRole('searchbox', { name: 'Player' }).fill('steve')
     await page
       .getByRole('table', { name: 'History' })
       .getByText('minecraft:dirt')
@@ -140,3 +140,127 @@ t.test('the map names every server legibly at any size', { skip: withoutChromium
   t.same(complaints, [])
   await page.close()
 })
+
+t.test(
+  'History has ranges, pages and sums, and shows money and large items',
+  { skip: withoutChromium },
+  async (t) => {
+    const { admin, node } = await servedAlone(t, { itemScales: { 'shop:coins': 2 } })
+    const box = { id: 'shulker_box', components: { custom_name: 'Loot of Steve', lore: 'x'.repeat(2_000) } }
+    for (let index = 1; index <= 60; index++)
+      node.storage(`chest-${index}`).deposit('dirt', index, { by: 'Alex' })
+    node.storage('bank').deposit(box, 1, { by: 'player:Steve' })
+    node.storage('bank').deposit('shop:coins', '1234.56', { by: 'player:Steve' })
+    await node.storage('bank').withdraw('shop:coins', '0.05', { by: 'player:Steve' })
+    await node.flush()
+    const { complaints, illegible, open, page, picture, row } = await openPage(t)
+    const next = page.getByRole('button', { name: 'Next' })
+    await page.setViewportSize(PHONE)
+    await page.goto(admin.dashboardUrl!)
+
+    await open('History')
+    await row('History', /deposit\s*1,234\.56\s*shop:coins/)
+    await row('History', /withdraw\s*0\.05/)
+    await row('History', /shulker_box Loot of Steve #\w{8}\s*bank/)
+    t.same(await illegible('td'), [], 'every cell is on the screen of a phone')
+    await picture('history-phone')
+    await page.getByText('Older lines follow').waitFor()
+    await next.click()
+    await row('History', /chest-1$/)
+    t.equal(await page.locator('tbody tr').count(), 13)
+    t.equal(await page.getByText('Older lines follow').count(), 0)
+
+    await page.getByLabel('Before').fill('2001-01-01T00:00')
+    await page.getByText('No matching line').waitFor()
+    await page.getByRole('button', { name: 'Last hour' }).click()
+    await row('History', 'shop:coins')
+    await page.getByLabel('From').fill('2101-01-01T00:00')
+    await page.getByText('No matching line').waitFor()
+    await page.getByRole('button', { name: 'Any time' }).click()
+
+    await page.setViewportSize(DESKTOP)
+    await page.getByLabel('Show').selectOption('by')
+    await row('Sums', /player:Steve\s*shop:coins\s*1,234\.56\s*0\.05\s*\+1,234\.51/)
+    await row('Sums', /Alex\s*minecraft:dirt\s*1,830/)
+    await picture('history-sums')
+    await page.getByLabel('Show').selectOption('item')
+    await row('Sums', /^minecraft:dirt\s*1,830/)
+    await page.getByLabel('Show').selectOption('storage')
+    await page.getByText('There are 62 sums').waitFor()
+    await next.click()
+    await row('Sums', /^chest-1\s*minecraft:dirt/)
+
+    await open('Storages')
+    await page.getByText('count money in its smallest unit').waitFor()
+    await page.getByRole('link', { name: 'bank' }).click()
+    await row('Items', /shop:coins\s*a: 1,234\.51\s*1,234\.51/)
+    await row('Items', 'Loot of Steve')
+
+    const cases = {
+      total: 1,
+      entries: [{ id: 'w', storage: 'bank', item: 'shop:coins', amount: '250', made_at_ms: 0 }],
+    }
+    const attempts = [{ server_id: 'a', operation: 'deposit 1999 shop:coins' }]
+    const duplicates = {
+      total: 1,
+      entries: [{ storage: 'bank', operation_id: 'pay', state: 'unresolved', attempts }],
+    }
+    await page.route(/v1\/attention/, (route) =>
+      route.fulfill({ json: { conflicts: cases, compensations: cases, duplicates } }),
+    )
+    await open('Conflicts')
+    await row('Conflicts', /2\.50\s*shop:coins/)
+    await row('Duplicates', 'deposit 19.99 shop:coins on a')
+
+    const servers = [
+      { server_id: 'b', state: 'truncated', kept_since_ms: 1 },
+      { server_id: 'c', state: 'no-ledger' },
+    ]
+    await page.route(/v1\/ledger\/sums/, (route) =>
+      route.fulfill({ json: { sums: [], total: 0, gaps: 2, servers } }),
+    )
+    await open('History')
+    await page.getByLabel('Show').selectOption('by')
+    for (const warning of [
+      /narrow the search: b\./,
+      /no ledger: c\./,
+      /removed on b\./,
+      /gaps of the ledgers/,
+    ])
+      await page.getByText(warning).waitFor()
+    t.same(complaints, [])
+    await page.close()
+  },
+)
+
+t.test(
+  'Supply leads from an inflating item to the player who mints it',
+  { skip: withoutChromium },
+  async (t) => {
+    const { a, b, c } = await servedThree(t, () => ({ itemScales: { 'shop:coins': 2 } }))
+    const supply = () => a.json(['storage', 'supply'])
+    await eventually(async () => (await supply()).hour_ms !== null)
+    a.node.storage('bank').deposit('shop:coins', '310.50', { by: 'Alex' })
+    a.node.storage('bank').deposit('diamond', 12, { by: 'Alex' })
+    b.node.storage('stash').deposit('diamond', 2_304, { by: 'Mallory' })
+    await c.node.storage('chest').deposit('diamond', 1_728, { by: 'Mallory' }).reached('STRONG', PATIENT)
+    const { complaints, illegible, open, page, picture, row } = await openPage(t)
+    await page.goto(a.admin.dashboardUrl!)
+    await open('Supply')
+    await row('Supply', /diamond\s*4,044\s*\+4,044\s*\+4,044\s*stash 2,304\s*Mallory \+4,032/)
+    await row('Supply', /shop:coins\s*310\.50/)
+    t.match(await page.locator('tbody tr').first().textContent(), /diamond/)
+    await page.getByText('This server has counted for only').waitFor()
+    await page.getByRole('link', { name: 'minecraft:diamond' }).click()
+    await row('Largest holders', /chest\s*1,728/)
+    await row('Largest net deposits', /Alex\s*\+12/)
+    await picture('supply-item')
+    await page.setViewportSize(PHONE)
+    t.same(await illegible('td, nav a'), [])
+    await picture('supply-phone')
+    await page.getByRole('link', { name: 'Mallory' }).first().click()
+    await row('Sums', /Mallory\s*chest\s*minecraft:diamond\s*1,728/)
+    t.same(complaints, [])
+    await page.close()
+  },
+)
