@@ -16,7 +16,8 @@ import { HandledUpTo } from '../items/events/published-events.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { NodeCore } from '../node/node-core.js'
-import { COMPENSATED, type FeedEvent } from './event-json.js'
+import { syncEventsOf } from '../structure/registry/sync-events.js'
+import { COMPENSATED, CONTAINER_TRANSFER, type FeedEvent } from './event-json.js'
 import { check } from './fields.js'
 import { Refusal } from './problem.js'
 
@@ -74,6 +75,7 @@ export class EventFeed {
   private readonly published: HandledUpTo
   private readonly waiters = new Set<() => void>()
   private readonly subscribers: SyncSubscriber[] = []
+  private readonly unlistenContainers: () => void
   private followsStorages = false
 
   constructor(
@@ -84,6 +86,9 @@ export class EventFeed {
     this.published = HandledUpTo.now(core.durableState.partitions.byName)
     this.listen({})
     core.on('compensated', this.onCompensated)
+    this.unlistenContainers = core.registry.containerFeed.listen((change) => {
+      for (const event of syncEventsOf(change)) this.add({ ...event, entityType: CONTAINER_TRANSFER })
+    })
   }
 
   /**
@@ -114,6 +119,7 @@ export class EventFeed {
 
   stop(): void {
     for (const subscriber of this.subscribers) this.node.events.unlisten(subscriber)
+    this.unlistenContainers()
     this.core.off('compensated', this.onCompensated)
   }
 

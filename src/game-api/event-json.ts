@@ -5,6 +5,7 @@ import { readStorageEvent } from '../items/events/storage-event.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { decodeAnchor } from '../structure/registry/anchor.js'
+import { decodeContainerTransfer } from '../structure/registry/container-transfer.js'
 import { decodeTransfer } from '../structure/registry/transfer.js'
 import { base64, quantity, toBase64 } from './fields.js'
 import { itemOutput, writeItem } from './item-json.js'
@@ -12,6 +13,9 @@ import { compensationOutput, describeCompensation } from './operations/storage.j
 
 /** The type of the event that reports a compensation. An embedded game gets `compensated` from the node instead. */
 export const COMPENSATED = 'WITHDRAWAL_COMPENSATED'
+
+/** The entity type in the events of container transfers. Only games get them, since they have to run those transfers. */
+export const CONTAINER_TRANSFER = 'containerTransfer'
 
 /** An event of the mesh, or a compensation in the same form. */
 export interface FeedEvent extends Omit<SyncEvent, 'type'> {
@@ -44,10 +48,13 @@ export function describeEvent({ withdrawal, ...event }: FeedEvent, node: MeshNod
   return { ...event, payload: toBase64(event.payload), ...details }
 }
 
-function decode({ payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
+function decode({ entityType, payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
   try {
     if (type.startsWith('ANCHOR_')) return { entity: decodeAnchor(payload) }
-    if (type.startsWith('TRANSFER_')) return { entity: decodeTransfer(payload) }
+    if (type.startsWith('TRANSFER_'))
+      return {
+        entity: (entityType === CONTAINER_TRANSFER ? decodeContainerTransfer : decodeTransfer)(payload),
+      }
     if (type !== 'STORAGE_DEPOSIT' && type !== 'STORAGE_WITHDRAW') return {}
     const { amount, item, quantity } = readStorageEvent({ payload })
     return { change: { item: writeItem(item, node), amount: String(amount), quantity: String(quantity) } }

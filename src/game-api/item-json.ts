@@ -10,7 +10,7 @@ import type { ItemKey } from '../base/model/items/item-key.js'
 import { MAX_ITEM_DEPTH } from '../base/model/items/item-scanner.js'
 import { type ItemCompound, ItemNumber, type ItemValue } from '../base/model/items/item-value.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import { base64, text, wholeOf } from './fields.js'
+import { base64, isEmptyTable, text, wholeOf } from './fields.js'
 
 /** The component that holds a game's opaque bytes, in base64. */
 const BYTES = 'silo:bytes'
@@ -19,7 +19,7 @@ const SPECIAL_FLOATS: readonly unknown[] = ['NaN', 'Infinity', '-Infinity', '-0'
 const components = v.pipe(
   v.unknown(),
   v.description(
-    'An object. A typed number is written like {"$byte": 5}, and an array like {"$intArray": [1]}.',
+    'An object without null values. A typed number is written like {"$byte": 5}, and an array like {"$intArray": [1]}.',
   ),
 )
 
@@ -59,8 +59,7 @@ export const itemInput = v.union(
 export function readItem(item: v.InferOutput<typeof itemInput>, node: MeshNode): string | ItemKey {
   if (typeof item === 'string') return item
   if (item.incomplete) return item.key ?? fail('an incomplete item needs its key')
-  // Lua writes an empty table as null.
-  const data = readValue(item.components ?? {}, 1)
+  const data = isEmptyTable(item.components ?? null) ? {} : readValue(item.components, 1)
   if (!isCompound(data)) return fail('components must be an object')
   const opaque =
     item.bytes === undefined ? {} : { [BYTES]: Buffer.from(item.bytes, 'base64').toString('base64') }

@@ -46,25 +46,25 @@ export function gameOpenApi(): object {
       }),
     ),
   }
-  const paths = Object.entries(ROUTES).map(([name, route]) => [
-    route.path,
-    { [route.method.toLowerCase()]: describeRoute(name, route) },
-  ])
+  const paths: Record<string, object> = {}
+  for (const [name, route] of Object.entries(ROUTES))
+    paths[route.path] = { ...paths[route.path], [route.method.toLowerCase()]: describeRoute(name, route) }
   return {
     openapi: '3.1.0',
     info: {
       title: 'silo-mesh game API',
       version: '1',
       description:
-        'Later releases only add routes, operations and fields, so a client must ignore unknown fields.',
+        'Later releases only add routes, operations and fields, so a client must ignore unknown fields. ' +
+        'Wherever a field of a request is a list or an object, [], {} and null all mean an empty one.',
     },
     security: [{ token: [] }],
-    paths: Object.fromEntries(paths),
+    paths,
     components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
   }
 }
 
-function describeRoute(name: string, { method, output, query, streams, summary }: Route): object {
+function describeRoute(name: string, { input, method, output, query, streams, summary }: Route): object {
   const json = (schema: object) => ({ 'application/json': { schema } })
   const answer = output ? jsonSchema(output, 'output') : reference('Answer')
   return {
@@ -76,7 +76,12 @@ function describeRoute(name: string, { method, output, query, streams, summary }
       required: schema.type !== 'exact_optional',
       schema: jsonSchema(schema, 'input'),
     })),
-    ...(method === 'POST' && { requestBody: { required: true, content: json(reference('Request')) } }),
+    ...(method === 'POST' && {
+      requestBody: {
+        required: true,
+        content: json(input ? jsonSchema(input, 'input') : reference('Request')),
+      },
+    }),
     responses: {
       200: {
         description: 'Done',

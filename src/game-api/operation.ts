@@ -2,7 +2,7 @@ import * as v from 'valibot'
 import type { Storage } from '../items/storage/storage.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { NodeCore } from '../node/node-core.js'
-import type { TransferBudgets } from './operations/containers.js'
+import type { RemoteContainers } from './remote-containers.js'
 import type { RemoteLocks } from './remote-locks.js'
 
 /** What the operations work on. */
@@ -10,7 +10,7 @@ export interface Services {
   readonly node: MeshNode
   readonly core: NodeCore
   readonly locks: RemoteLocks
-  readonly budgets: TransferBudgets
+  readonly containers: RemoteContainers
   /** Returns the storage that an operation names. @throws InvalidArgumentError, WorldNotHostedError */
   storage(place: { readonly storage: string; readonly world?: string }): Storage
 }

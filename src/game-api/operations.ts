@@ -2,6 +2,7 @@ import type { Operation } from './operation.js'
 import { checkpointOperations } from './operations/checkpoints.js'
 import { containerOperations } from './operations/containers.js'
 import { providerOperations } from './operations/provider.js'
+import { saveOperations } from './operations/saves.js'
 import { storageOperations } from './operations/storage.js'
 import { structureOperations } from './operations/structure.js'
 
@@ -9,6 +10,7 @@ import { structureOperations } from './operations/structure.js'
 export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...storageOperations,
+    ...saveOperations,
     ...checkpointOperations,
     ...providerOperations,
     ...structureOperations,

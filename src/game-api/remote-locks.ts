@@ -1,4 +1,5 @@
 import { LockLostError } from '../base/model/errors.js'
+import type { Lock } from '../base/model/lock.js'
 import type { Scheduler, Timer } from '../base/ports/environment.js'
 import { whenAborted } from '../base/util/abort.js'
 import type { MeshNode } from '../node/mesh-node.js'
@@ -9,8 +10,7 @@ interface Holding {
 }
 
 interface RemoteLock {
-  /** Resolves to the fencing token. */
-  readonly acquired: Promise<bigint>
+  readonly acquired: Promise<Lock>
   /** Resolves after the release, to whether the lock was held until then. */
   readonly ended: Promise<boolean>
   /** Ends the wait for the lock, or releases it. */
@@ -31,15 +31,13 @@ export class RemoteLocks {
     private readonly scheduler: Scheduler,
   ) {}
 
-  /** Resolves to the fencing token. @throws as `executeAtomic` */
-  async acquire(
-    request: Holding & { readonly leaseMs: number; readonly timeoutMs: number },
-  ): Promise<bigint> {
+  /** @throws as `executeAtomic` */
+  async acquire(request: Holding & { readonly leaseMs: number; readonly timeoutMs: number }): Promise<Lock> {
     const lock = this.locks.get(nameOf(request)) ?? this.begin(request, request.timeoutMs)
-    const fencingToken = await lock.acquired
+    const held = await lock.acquired
     if (lock.ending.signal.aborted) throw lost(request)
     this.extend(request, lock, request.leaseMs)
-    return fencingToken
+    return held
   }
 
   /** @throws LockLostError */
@@ -65,10 +63,10 @@ export class RemoteLocks {
     const ending = new AbortController()
     const { signal } = ending
     let ended!: Promise<boolean>
-    const acquired = new Promise<bigint>((resolve, reject) => {
-      const hold = (held: { readonly fencingToken: bigint; readonly signal: AbortSignal }) => {
+    const acquired = new Promise<Lock>((resolve, reject) => {
+      const hold = (held: Lock) => {
         held.signal.addEventListener('abort', () => this.end(name, lock))
-        resolve(held.fencingToken)
+        resolve(held)
         return whenAborted(signal)
       }
       const options = { timeoutMs: Math.max(1, timeoutMs), signal }

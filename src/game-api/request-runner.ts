@@ -10,10 +10,15 @@ import {
 import { contentHash } from '../base/util/content-hash.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
-import { MAX_CLIENT_NAME_LENGTH, MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
+import {
+  MAX_CLIENT_NAME_LENGTH,
+  MAX_INSTANCE_LENGTH,
+  MAX_REQUEST_OPERATIONS,
+} from '../durable/requests/request-part.js'
 import type { Partition } from '../state/partition/partition.js'
 import { check, integer, level, timeoutMs } from './fields.js'
 import type { Operation, Services } from './operation.js'
+import { inSession } from './operations/saves.js'
 import { OPERATIONS } from './operations.js'
 import { problemOf, Refusal } from './problem.js'
 
@@ -26,8 +31,16 @@ export const clientName = v.pipe(
   v.regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, 'letters, digits and _ . - expected'),
 )
 
+export const instanceId = v.pipe(
+  v.string(),
+  v.maxLength(MAX_INSTANCE_LENGTH),
+  v.regex(/^[A-Za-z0-9_.-]+$/, 'letters, digits and _ . - expected'),
+  v.description('A random id that a client chooses anew each time it starts.'),
+)
+
 export const requestSchema = v.strictObject({
   client: v.exactOptional(clientName),
+  instance: v.exactOptional(instanceId),
   sequence: v.exactOptional(integer(1, Number.MAX_SAFE_INTEGER)),
   operations: v.array(v.unknown()),
   level: v.exactOptional(level),
@@ -54,13 +67,31 @@ export class RequestRunner {
   }
 
   /**
+   * Gives a client's name to an instance, which fences all others, and returns the number of its last request. The claim
+   * is journalled as an empty request, so it takes a number and outlasts a restart.
+   * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError
+   */
+  claim(client: string, instance: string): Promise<number> {
+    return this.inTurn(client, async () => {
+      const { requests } = this.services.core.durableState
+      const last = requests.last(client)
+      const id =
+        last?.instance === instance
+          ? last
+          : { client, sequence: (last?.sequence ?? 0) + 1, digest: '', instance }
+      await requests.open(id).durable()
+      return id.sequence
+    })
+  }
+
+  /**
    * Returns the answer to the body of a request, as JSON, once its writes are durable.
    * @throws InvalidArgumentError, Refusal: nothing was applied.
    * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError: a repeat resumes the request.
    */
   async answer(body: Uint8Array, parsed: unknown): Promise<string> {
     const request = check(requestSchema, parsed)
-    const { client, operations, sequence } = request
+    const { client, instance, operations, sequence } = request
     if (operations.length > MAX_REQUEST_OPERATIONS)
       throw new Refusal(
         'TOO_LARGE',
@@ -69,10 +100,15 @@ export class RequestRunner {
     if (client === undefined && sequence === undefined) return new Attempt(this.services, request).run()
     if (client === undefined || sequence === undefined)
       throw new InvalidArgumentError('client and sequence: give both, or neither if the request only reads')
-    const id = { client, sequence, digest: contentHash(body) }
     return this.inTurn(client, () => {
       const { requests } = this.services.core.durableState
-      const { digest, sequence: last } = requests.last(client) ?? { digest: '', sequence: 0 }
+      const { digest, instance: holder = instance, sequence: last = 0 } = requests.last(client) ?? {}
+      if (instance !== undefined && instance !== holder)
+        throw new Refusal(
+          'INSTANCE_FENCED',
+          `a newer instance of ${client} has connected to this node; stop this one, or give each its own name`,
+        )
+      const id = { client, sequence, digest: contentHash(body), instance: holder }
       const next = `the next request of ${client} is number ${last + 1}`
       if (sequence > last + 1)
         throw new Refusal('SEQUENCE_GAP', `this server does not know request ${sequence - 1}; ${next}`)
@@ -165,7 +201,7 @@ class Attempt {
 
   private write(index: number, operation: OfKind<'write'>, input: Input, journal: JournalledRequest): string {
     const world = operation.world(input, this.services)
-    const outcome = JSON.stringify(operation.run(input, this.services))
+    const outcome = JSON.stringify(inSession(operation, input, this.services))
     const partition = this.services.core.partition(
       world === undefined ? SHARED_PARTITION : partitionOfWorld(world),
     )

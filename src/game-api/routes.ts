@@ -5,7 +5,7 @@ import { describeEvent, eventOutput, type FeedEvent } from './event-json.js'
 import { check, integer, MAX_GAME_PAGE_SIZE, MAX_GAME_WAIT_MS, text } from './fields.js'
 import { type Exchange, parseJson } from './http-server.js'
 import type { Services } from './operation.js'
-import { clientName, type RequestRunner } from './request-runner.js'
+import { clientName, instanceId, type RequestRunner } from './request-runner.js'
 
 /** How often a stream without events renews its cursor. */
 const HEARTBEAT_MS = 15_000
@@ -21,6 +21,8 @@ export interface Route {
   readonly path: string
   readonly summary: string
   readonly query: v.StrictObjectSchema<v.ObjectEntries, undefined>
+  /** The body of a POST. It is absent where the operations describe it. */
+  readonly input?: v.GenericSchema
   /** The answer, or for a stream the data of each event. It is absent where the operations describe it. */
   readonly output?: v.GenericSchema
   readonly streams?: true
@@ -35,6 +37,13 @@ const digits = (least: number, most: number, otherwise: number) =>
 
 const nothing = v.strictObject({})
 const clientQuery = v.strictObject({ name: clientName })
+const claim = v.strictObject({ name: clientName, instance: instanceId })
+const clientOutput = v.object({
+  sequence: v.number(),
+  serverId: v.string(),
+  clusterId: v.string(),
+  version: v.string(),
+})
 const streamQuery = v.strictObject({
   cursor: text,
   types: v.exactOptional(v.pipe(v.string(), v.description('Event types, separated by commas.'))),
@@ -66,16 +75,24 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     path: '/v1/client',
     summary: 'Returns the number of a client’s last request, or 0, and the identity of the node.',
     query: clientQuery,
-    output: v.object({
-      sequence: v.number(),
-      serverId: v.string(),
-      clusterId: v.string(),
-      version: v.string(),
-    }),
+    output: clientOutput,
     async handle(exchange, { node, runner }) {
-      const sequence = await runner.lastSequence(check(clientQuery, exchange.query).name)
-      const { clusterId, serverId } = node.identity
-      exchange.send(JSON.stringify({ sequence, serverId, clusterId, version: VERSION }))
+      exchange.send(describeClient(await runner.lastSequence(check(clientQuery, exchange.query).name), node))
+    },
+  },
+
+  claim: {
+    method: 'POST',
+    path: '/v1/client',
+    summary:
+      'Gives a client’s name to this instance, after which the requests of all others fail. It answers as GET does.',
+    query: nothing,
+    input: claim,
+    output: clientOutput,
+    async handle(exchange, { node, runner }) {
+      check(nothing, exchange.query)
+      const { instance, name } = check(claim, parseJson(await exchange.body()))
+      exchange.send(describeClient(await runner.claim(name, instance), node))
     },
   },
 
@@ -116,6 +133,10 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       }
     },
   },
+}
+
+function describeClient(sequence: number, { identity: { clusterId, serverId } }: RouteParts['node']): string {
+  return JSON.stringify({ sequence, serverId, clusterId, version: VERSION })
 }
 
 function filterOf({ types, ...entity }: Omit<v.InferOutput<typeof streamQuery>, 'cursor'>) {

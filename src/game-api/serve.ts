@@ -11,8 +11,8 @@ import type { NodeCore } from '../node/node-core.js'
 import { EventFeed } from './event-feed.js'
 import { createHttpServer, type Exchange, isLoopback } from './http-server.js'
 import type { Services } from './operation.js'
-import { TransferBudgets } from './operations/containers.js'
 import { Refusal } from './problem.js'
+import { RemoteContainers } from './remote-containers.js'
 import { RemoteLocks } from './remote-locks.js'
 import { RequestRunner } from './request-runner.js'
 import { ROUTES, type RouteParts } from './routes.js'
@@ -49,7 +49,7 @@ export interface GameApi extends AsyncDisposable {
 }
 
 /**
- * Serves a node to games in other processes. They get its storages, checkpoints, events, locks, anchors and transfers,
+ * Serves a node to games in other processes. They get its storages, save sessions, events, locks, anchors and transfers,
  * and none of an operator's powers.
  * @throws ConfigError, AddressInUseError, DiskError, NotRunningError
  */
@@ -86,6 +86,7 @@ export async function serveGameApi(node: MeshNode, options: GameApiOptions): Pro
       node.off('stopped', close)
       parts.feed.stop()
       services.locks.releaseAll()
+      services.containers.stop()
       server.close(() => resolve())
       server.closeAllConnections()
     })
@@ -103,14 +104,14 @@ export async function serveGameApi(node: MeshNode, options: GameApiOptions): Pro
 /** Returns what the operations need of a node. */
 export function createServices(node: MeshNode): Services {
   const core = coreOf(node)
-  const { clock, scheduler } = core.environment
+  const { scheduler } = core.environment
   // Most operations name the same shared storage as the one before. That of a world is looked up, as it may be dropped.
   let last: Storage | undefined
   return {
     node,
     core,
     locks: new RemoteLocks(node, scheduler),
-    budgets: new TransferBudgets(clock),
+    containers: new RemoteContainers(node, core),
     storage({ storage, world }) {
       if (world !== undefined) return node.storage(storage, { world })
       if (last?.id !== storage) last = node.storage(storage)

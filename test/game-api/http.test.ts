@@ -307,6 +307,71 @@ t.test('anchors and both kinds of transfers', async (t) => {
   }
 })
 
+t.test('the changes of a container transfer are events', async (t) => {
+  const place = { world: 'events', position: { x: 0, y: 0, z: 0 } }
+  const [anchor] = await run({ op: 'anchors.create', storage: 'mine', ...place })
+  const path = '/v1/events?entityType=containerTransfer'
+  let { cursor } = (await call(path)).body
+  const [
+    {
+      entity: { id },
+    },
+  ] = await run({ op: 'containerTransfers.create', anchor: anchor.entity.id, ...place, direction: 'input' })
+  // A stock level moves the record to another key, which is no deletion.
+  await run(
+    { op: 'containerTransfers.update', id, keepInContainer: 3 },
+    { op: 'containerTransfers.delete', id },
+  )
+  const seen: unknown[] = []
+  while (seen.length < 3) {
+    const { body } = await call(`${path}&cursor=${cursor}`)
+    cursor = body.cursor
+    for (const { entity, type } of body.events)
+      if (entity?.id === id) seen.push([type, entity.keepInContainer])
+  }
+  t.same(seen, [
+    ['TRANSFER_CREATED', undefined],
+    ['TRANSFER_UPDATED', 3],
+    ['TRANSFER_DELETED', 3],
+  ])
+})
+
+t.test('an empty table is accepted however Lua writes it', async (t) => {
+  for (const empty of [[], {}, null]) {
+    const results = await run(
+      { op: 'deposit', storage: 'lua', item: { id: 'ammo', components: empty }, amount: 1 },
+      { op: 'list', storage: 'lua', has: empty },
+      { op: 'storages.create', id: 'lua', capacity: empty, metadata: empty },
+      { op: 'storages.delete', id: 'lua' },
+    )
+    t.same(
+      results.flatMap(({ error }) => error ?? []),
+      [],
+      JSON.stringify(empty),
+    )
+  }
+  t.equal(node.storage('lua').quantity('ammo'), 3n)
+})
+
+t.test('a claim, a session, a trade and a level', async (t) => {
+  const claim = await call('/v1/client', '{"name":"claimed","instance":"one"}')
+  t.match(claim, { status: 200, body: { sequence: 1, serverId: 'a' } })
+  const fenced = await call(
+    '/v1/operations',
+    '{"client":"claimed","instance":"two","sequence":2,"operations":[]}',
+  )
+  t.match(fenced, { status: 409, body: { error: { code: 'INSTANCE_FENCED' } } })
+  const [{ mark: session, position }] = await run({ op: 'saves.open', scope: { player: 'ann' } })
+  t.strictSame(
+    await run(
+      { op: 'saves.confirm', session, position },
+      { op: 'trade', storage: 'stall', steps: [{ item: 'coal', insert: 2 }], session },
+      { op: 'flush', level: 'STRONG' },
+    ),
+    [{}, { position: position + 1 }, {}],
+  )
+})
+
 t.test('counters, state, locks and checkpoints', async (t) => {
   const add = (op: string, delta: number) => ({ op: `${op}.add`, key: 'n', delta })
   const get = { op: 'state.get', key: 'motd' }

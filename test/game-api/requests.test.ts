@@ -1,29 +1,10 @@
 import t from 'tap'
 import { Replay } from '../../src/durable/commit/replay.js'
 import { MAX_REQUEST_CLIENTS, RequestLog } from '../../src/durable/requests/request-log.js'
-import { RequestRunner } from '../../src/game-api/request-runner.js'
-import { createServices } from '../../src/game-api/serve.js'
 import { coreOf } from '../../src/node/internals.js'
-import type { MeshNode } from '../../src/node/mesh-node.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
+import { gameOf, move } from './virtual-game.js'
 
-type Json = ReturnType<typeof JSON.parse>
-
-/** Sends requests to a node in virtual time, without HTTP. */
-function gameOf(mesh: TestMesh, node: MeshNode) {
-  const runner = new RequestRunner(createServices(node))
-  const begin = async (request: object) =>
-    JSON.parse(await runner.answer(Buffer.from(JSON.stringify(request)), request)).results as Json[]
-  return { runner, begin, send: (request: object) => mesh.passUntil(begin(request)) }
-}
-
-const move = (op: string, item: string, amount: number, more = {}) => ({
-  op,
-  storage: 'vault',
-  item,
-  amount,
-  ...more,
-})
 const request = (sequence: number, ...operations: object[]) => ({ client: 'game', sequence, operations })
 const WORLDS = { worlds: ['nether'] }
 
@@ -55,6 +36,83 @@ t.test('a number is refused if it was used for other content, or skips one', asy
   t.equal(node.storage('vault').quantity('coal'), 2n)
   t.equal(await runner.lastSequence('game'), 2)
   t.equal(await runner.lastSequence('other'), 0)
+})
+
+t.test('the newest instance of a name fences the others, also after a restart', async (t) => {
+  await using mesh = new TestMesh()
+  let game = gameOf(mesh, await mesh.start('a'))
+  const claim = (instance: string) => mesh.passUntil(game.runner.claim('game', instance))
+  const deposit = (sequence: number, instance?: string) =>
+    game.send({ ...request(sequence, move('deposit', 'coal', 1)), ...(instance && { instance }) })
+  t.equal(await claim('old'), 1)
+  await deposit(2, 'old')
+  t.same([await claim('new'), await claim('new')], [3, 3], 'a repeated claim changes nothing')
+  await t.rejects(deposit(4, 'old'), { code: 'INSTANCE_FENCED' })
+  await deposit(4)
+  mesh.crash('a', { losePower: true })
+  const node = await mesh.start('a')
+  game = gameOf(mesh, node)
+  await t.rejects(deposit(5, 'old'), { code: 'INSTANCE_FENCED' })
+  await deposit(5, 'new')
+  t.equal(node.storage('vault').quantity('coal'), 3n, 'a request without an instance is not fenced')
+})
+
+t.test('a trade borrows its rights, respects the capacity, and says what it lacks', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  await mesh.passUntil(b.storages.create({ id: 'vault', capacity: { items: 8 } }, { timeoutMs: 30_000 }))
+  await mesh.passUntil(a.storage('vault').deposit('diamond', 3).reached('STRONG'))
+  const buy = (price: number, take: number) => ({
+    op: 'trade',
+    storage: 'vault',
+    steps: [
+      { item: 'emerald', insert: price },
+      { item: 'diamond', take },
+    ],
+  })
+  const results = await gameOf(mesh, b).send(request(1, buy(5, 1), buy(5, 1), buy(1, 3)))
+  t.same(
+    results.map(({ error }) => error?.reason),
+    [undefined, 'storage-full', 'storage-lacks'],
+  )
+  t.same([b.storage('vault').quantity('emerald'), b.storage('vault').quantity('diamond')], [5n, 2n])
+})
+
+t.test('an output passes over kinds whose rights are away, and over those that do not fit', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  const place = { world: 'w', position: { x: 0, y: 0, z: 0 } }
+  const anchor = await mesh.passUntil(a.anchors.create({ storage: 'vault', ...place }, { timeoutMs: 30_000 }))
+  const { id } = await mesh.passUntil(
+    a.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'output' }),
+  )
+  for (let kind = 0; kind < 40; kind++) b.storage('vault').deposit(`apple_${kind}`, 1)
+  await mesh.passUntil(b.flush('STRONG'))
+  mesh.cut('a', 'b')
+  const fetch = (more = {}) => ({ op: 'containerTransfers.fetch', id, amount: 10, ...more })
+  const results = await gameOf(mesh, a).send(
+    request(
+      1,
+      fetch(),
+      move('deposit', 'coal', 50),
+      move('deposit', 'stone', 50),
+      fetch({ items: ['stone'] }),
+      fetch({ items: [{ item: 'stone', amount: 3 }] }),
+      fetch({ items: {} }),
+    ),
+  )
+  t.same(
+    results.filter(({ state }) => state).map(({ amount, item, state }) => [item?.id, amount, state]),
+    [
+      [undefined, '0', 'waiting-for-rights'],
+      ['minecraft:stone', '10', 'moving'],
+      ['minecraft:stone', '3', 'moving'],
+      [undefined, '0', 'target-full'],
+    ],
+  )
+  t.equal(a.storage('vault').quantity('stone'), 37n)
 })
 
 t.test('a repeat that arrives while the first attempt waits for rights takes nothing more', async (t) => {

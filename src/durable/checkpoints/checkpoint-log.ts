@@ -24,6 +24,7 @@ import {
   type Mark,
   type MarkKind,
   marksFromTuple,
+  type RemoteStage,
   type ScopeMarks,
 } from './scope-marks.js'
 import {
@@ -198,7 +199,11 @@ export class CheckpointLog {
   /**
    * The records that add a mark: the new marks of its scope, preceded by any evictions that make room for the scope.
    */
-  beginning({ madeMs, scope, text }: MarkFacts, kind: MarkKind = 'manual'): ScopeMarks[] {
+  beginning(
+    { madeMs, scope, text }: MarkFacts,
+    kind: MarkKind = 'manual',
+    stage?: RemoteStage,
+  ): ScopeMarks[] {
     const changed: ScopeMarks[] = []
     const room = MAX_SCOPES - (this.scopes.has(scope) ? 0 : 1)
     for (const other of this.evictionOrder()) {
@@ -208,7 +213,15 @@ export class CheckpointLog {
     const before = this.scopes.get(scope)?.marks ?? []
     // The first mark may belong to the only complete save, so the second one is dropped instead.
     const marks = before.length < MAX_MARKS ? before : [before[0]!, ...before.slice(2)]
-    const mark = { text, at: this.next, madeMs, isKept: true, kind, isOfThisRun: true }
+    const mark = {
+      text,
+      at: this.next,
+      madeMs,
+      isKept: true,
+      kind,
+      isOfThisRun: true,
+      ...(stage && { stage }),
+    }
     changed.push({ scope, marks: [...marks, mark] })
     return changed
   }
@@ -235,6 +248,34 @@ export class CheckpointLog {
   committing({ scope, text }: MarkFacts): ScopeMarks {
     const { marks } = this.scopes.get(scope)!
     return { scope, marks: marks.slice(marks.findIndex((mark) => mark.text === text)) }
+  }
+
+  newestMark(scope: string): Mark | undefined {
+    return this.scopes.get(scope)?.marks.at(-1)
+  }
+
+  /** The mark of the session that a game in another process has open. Any later mark has ended that session. */
+  remoteMark(scope: string): Mark | undefined {
+    const newest = this.newestMark(scope)
+    return newest?.stage && newest.isKept ? newest : undefined
+  }
+
+  /**
+   * The record that commits a mark whose save also contains the operations numbered below `position`. The mark moves
+   * there, and its session gets the given stage.
+   * @throws CheckpointUnknownError, CheckpointTooOldError unless the storages still contain exactly those operations
+   */
+  advancing(facts: MarkFacts, position: number, stage?: RemoteStage): ScopeMarks {
+    const mark = this.require(facts)
+    if (position < mark.at)
+      throw new CheckpointTooOldError('a later save of that session has been confirmed or loaded')
+    if (position > this.next)
+      throw new CheckpointUnknownError('the save contains operations that this data directory does not know')
+    const isTakenBack = ({ number, undone }: ScopedOperation) => number < position && undone !== 0
+    if (position > mark.at && (mark.kind === 'sealed' || this.since(facts.scope, mark).some(isTakenBack)))
+      throw new CheckpointTooOldError('an earlier save of that session has been loaded since')
+    const { marks, scope } = this.committing(facts)
+    return { scope, marks: marks.with(0, { ...mark, at: position, stage }) }
   }
 
   /** The record for loading a save. It also drops later marks, whose saves belong to an abandoned history. */

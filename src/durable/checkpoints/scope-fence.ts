@@ -22,6 +22,16 @@ export class ScopeFence {
     this.open.add(key)
   }
 
+  /** Admits the operations of one synchronous step, for a session that is open in another process. */
+  liftedFor<Result>(key: string, step: () => Result): Result {
+    this.open.add(key)
+    try {
+      return step()
+    } finally {
+      this.open.delete(key)
+    }
+  }
+
   close(key: string, scope: CheckpointScope): void {
     this.open.delete(key)
     this.revoked.add(scope)

@@ -17,6 +17,15 @@ export type MarkKind = 'manual' | 'managed' | 'sealed'
 /** The journal stores the position in this list. Records of earlier versions have none and are 'manual'. */
 const KINDS: readonly MarkKind[] = ['manual', 'managed', 'sealed']
 
+/**
+ * How far the session of a game in another process has come: 'opening' until the stored save names it, and then 'open'.
+ * Such a session outlives a restart of the node, so the journal records it.
+ */
+export type RemoteStage = 'opening' | 'open'
+
+/** The journal stores the position in this list, and nothing for a mark without such a session. */
+const STAGES: readonly RemoteStage[] = ['opening', 'open']
+
 /** A point in the history of a scope to which a save may return. */
 export interface Mark {
   readonly text: string
@@ -27,6 +36,7 @@ export interface Mark {
   /** Whether all operations since the mark are still retained. */
   readonly isKept: boolean
   readonly kind: MarkKind
+  readonly stage?: RemoteStage | undefined
   /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
   readonly isOfThisRun?: boolean
 }
@@ -40,12 +50,13 @@ export interface ScopeMarks {
 }
 
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
-  const rows = marks.map(({ at, isKept, kind, madeMs, text }) => [
+  const rows = marks.map(({ at, isKept, kind, madeMs, stage, text }) => [
     text,
     at,
     madeMs,
     isKept,
     KINDS.indexOf(kind),
+    ...(stage ? [STAGES.indexOf(stage)] : []),
   ])
   return encodeMessage([MessageType.checkpoints, scope, rows])
 }
@@ -67,5 +78,8 @@ function markFromWire(value: WireValue): Mark {
     madeMs: expectUint(fields[2], 'checkpoints.made'),
     isKept: expectBoolean(fields[3], 'checkpoints.is_kept'),
     kind: KINDS[expectUint(fields[4] ?? 0, 'checkpoints.kind', KINDS.length - 1)]!,
+    ...(fields[5] !== undefined && {
+      stage: STAGES[expectUint(fields[5], 'checkpoints.stage', STAGES.length - 1)],
+    }),
   }
 }

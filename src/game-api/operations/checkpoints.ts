@@ -1,9 +1,10 @@
 import * as v from 'valibot'
-import { quantity, scope, timeoutMs } from '../fields.js'
-import { itemOutput, writeItem } from '../item-json.js'
+import { scope, timeoutMs } from '../fields.js'
+import { writeItem } from '../item-json.js'
 import { marking, repeatable } from '../operation.js'
+import { correctionOutput } from './saves.js'
 
-/** The operations that keep a game's saves consistent with the storages. */
+/** The low-level steps that keep the saves of one server consistent with the storages. */
 export const checkpointOperations = {
   'checkpoints.begin': marking({
     summary: 'Returns a mark to write into a save that contains exactly the operations before this one.',
@@ -35,18 +36,7 @@ export const checkpointOperations = {
     output: {
       operations: v.number(),
       undone: v.number(),
-      corrections: v.array(
-        v.object({
-          by: v.optional(v.string()),
-          storage: v.string(),
-          world: v.optional(v.string()),
-          item: itemOutput,
-          amount: v.pipe(
-            quantity,
-            v.description('Give this many to the loaded state; take them if negative.'),
-          ),
-        }),
-      ),
+      corrections: v.array(correctionOutput),
     },
     endsWrites: true,
     async run({ choice, timeoutMs, ...loaded }, { node }) {

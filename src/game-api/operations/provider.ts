@@ -1,32 +1,40 @@
 import * as v from 'valibot'
-import { checkKey } from '../../base/model/checks.js'
-import type { SyncEventType } from '../../base/model/event.js'
+import { checkKey, MAX_KEY_UNITS } from '../../base/model/checks.js'
+import { MAX_EVENT_TYPE_LENGTH, type SyncEventType } from '../../base/model/event.js'
 import { checkWorldId } from '../../base/model/names.js'
 import { SharedCounters } from '../../items/counters/shared-counters.js'
 import { DEFAULT_BATCH_SIZE } from '../../node/provider/mesh-sync-provider.js'
+import { MAX_KEY_LENGTH, MAX_OBJECT_BYTES } from '../../state/model/limits.js'
 import {
   base64,
+  described,
   integer,
   MAX_GAME_WAIT_MS,
   quantity,
   readLevel,
-  text,
   timeoutMs,
   toBase64,
   whole,
   wholeOf,
+  worldId,
 } from '../fields.js'
 import { repeatable, strong, write } from '../operation.js'
 
+const key = described(v.string(), `1 to ${MAX_KEY_UNITS} characters, none of them a control character.`)
+const stateKey = described(v.string(), `1 to ${MAX_KEY_LENGTH} characters.`)
+
 const draft = v.strictObject({
-  type: v.string(),
+  type: described(
+    v.string(),
+    `A type that the node emits, such as ANCHOR_CREATED, or one that begins with custom: and has at most ${MAX_EVENT_TYPE_LENGTH} characters.`,
+  ),
   entityType: v.string(),
   entityId: v.string(),
   payload: v.exactOptional(base64, ''),
 })
 
 const holding = {
-  key: v.string(),
+  key,
   holder: v.pipe(
     v.string(),
     v.nonEmpty(),
@@ -35,7 +43,7 @@ const holding = {
   ),
 }
 const leaseMs = v.exactOptional(integer(100, MAX_GAME_WAIT_MS), 10_000)
-const counter = { key: v.string(), delta: whole }
+const counter = { key, delta: whole }
 const shared = () => undefined
 
 /** The operations of the `SyncProvider` contract. */
@@ -43,7 +51,10 @@ export const providerOperations = {
   'events.publish': write({
     summary:
       'Publishes events in order, to all servers or to the hosts of a world. If one is refused, none is.',
-    input: { events: v.pipe(v.array(draft), v.maxLength(DEFAULT_BATCH_SIZE)), world: text },
+    input: {
+      events: v.pipe(v.array(draft), v.maxLength(DEFAULT_BATCH_SIZE)),
+      world: v.exactOptional(worldId),
+    },
     output: { eventIds: v.array(v.string()) },
     world: ({ world }) => (world === undefined ? undefined : checkWorldId(world)),
     run({ events, world }, { core, node }) {
@@ -83,7 +94,7 @@ export const providerOperations = {
 
   'state.get': repeatable({
     summary: 'Returns a shared value, as fresh as the level says. An absent value has no field.',
-    input: { key: v.string(), level: readLevel, timeoutMs },
+    input: { key: stateKey, level: readLevel, timeoutMs },
     output: { value: v.optional(base64) },
     async run({ key, ...options }, { node }) {
       const value = await node.provider.getState(key, options)
@@ -93,7 +104,11 @@ export const providerOperations = {
 
   'state.set': write({
     summary: 'Sets a shared value, or removes it if none is given. The last writer wins.',
-    input: { key: v.string(), value: v.exactOptional(base64), timeToLiveMs: v.exactOptional(v.number()) },
+    input: {
+      key: stateKey,
+      value: v.exactOptional(described(base64, `At most ${MAX_OBJECT_BYTES} bytes.`)),
+      timeToLiveMs: v.exactOptional(described(v.number(), 'A whole number above 0.')),
+    },
     output: {},
     world: shared,
     run({ key, timeToLiveMs, value }, { node }) {
@@ -107,8 +122,17 @@ export const providerOperations = {
     summary:
       'Waits for a mesh-wide lock, and holds it for leaseMs. A repeat by the same holder joins the first call.',
     input: { ...holding, leaseMs, timeoutMs },
-    output: { fencingToken: quantity },
-    run: async (input, { locks }) => ({ fencingToken: String(await locks.acquire(input)) }),
+    output: {
+      fencingToken: quantity,
+      mayLackWrites: described(
+        v.boolean(),
+        'Whether this node may lack writes that an interrupted holder made under the lock.',
+      ),
+    },
+    async run(input, { locks }) {
+      const { fencingToken, mayLackWrites } = await locks.acquire(input)
+      return { fencingToken: String(fencingToken), mayLackWrites }
+    },
   }),
 
   'locks.renew': repeatable({

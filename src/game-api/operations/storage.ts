@@ -1,24 +1,58 @@
 import * as v from 'valibot'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
+import type { Trade, TradeStep } from '../../items/saves/trade.js'
 import type { BatchWrite } from '../../items/storage/batch.js'
 import type { OperationOptions } from '../../items/withdrawals/withdraw-options.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { caller, flag, pageSize, quantity, readLevel, text, timeoutMs, whole, wholeOf } from '../fields.js'
+import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
+import {
+  amount,
+  caller,
+  cursor,
+  described,
+  flag,
+  level,
+  pageSize,
+  patterns,
+  placed,
+  quantity,
+  readLevel,
+  storageId,
+  text,
+  timeoutMs,
+  wholeOf,
+  worldId,
+} from '../fields.js'
 import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
 import { repeatable, type Services, write } from '../operation.js'
 
-const place = { storage: v.string(), world: text }
-const move = { ...place, item: itemInput, amount: whole, ...caller }
-const moved = { amount: quantity }
-const texts = v.exactOptional(v.array(v.string()))
+const place = { storage: storageId, world: v.exactOptional(worldId) }
+const move = { ...place, item: itemInput, amount, ...caller }
+const moved = { amount: quantity, ...placed }
+
+const otherStorage = v.exactOptional(
+  described(v.string(), 'Another storage of the same world, or another shared one.'),
+)
 
 const batchWrite = v.strictObject({
   item: itemInput,
-  deposit: v.exactOptional(whole),
-  withdraw: v.exactOptional(whole),
-  storage: text,
+  deposit: v.exactOptional(amount),
+  withdraw: v.exactOptional(amount),
+  storage: otherStorage,
 })
+
+const tradeSteps = described(
+  v.array(
+    v.strictObject({
+      item: itemInput,
+      insert: v.exactOptional(amount),
+      take: v.exactOptional(amount),
+      storage: otherStorage,
+    }),
+  ),
+  `1 to ${MAX_BATCH_CHANGES} steps, each with exactly one of insert and take.`,
+)
 
 export const capacityOutput = v.object({
   items: v.optional(quantity),
@@ -102,8 +136,8 @@ export const storageOperations = {
 
   withdraw: write({
     summary: 'Takes visible items even without the rights. Such a provisional withdrawal may be compensated.',
-    input: move,
-    output: { ...moved, kind: v.picklist(['backed', 'provisional']), id: v.optional(v.string()) },
+    input: { ...place, item: itemInput, amount, by: caller.by, scope: caller.scope },
+    output: { amount: quantity, kind: v.picklist(['backed', 'provisional']), id: v.optional(v.string()) },
     world,
     run(input, { node, storage }) {
       const item = readItem(input.item, node)
@@ -113,9 +147,18 @@ export const storageOperations = {
   }),
 
   batch: write({
-    summary: 'Applies all of the writes or none, and borrows the rights for at most timeoutMs.',
-    input: { ...place, writes: v.array(batchWrite), ...caller, timeoutMs },
-    output: {},
+    summary:
+      'Applies all of the writes or none, whatever the capacity, and borrows the rights for at most timeoutMs.',
+    input: {
+      ...place,
+      writes: described(
+        v.array(batchWrite),
+        `1 to ${MAX_BATCH_CHANGES} writes, each with exactly one of deposit and withdraw.`,
+      ),
+      ...caller,
+      timeoutMs,
+    },
+    output: placed,
     world,
     borrow(input, { node, storage }, waitedMs, apply) {
       const leftMs = Math.max(0, input.timeoutMs - waitedMs)
@@ -131,9 +174,37 @@ export const storageOperations = {
     },
   }),
 
+  trade: write({
+    summary:
+      'Makes all steps in full or none, within the capacity of the storages, and borrows the rights for at most timeoutMs.',
+    input: { ...place, steps: tradeSteps, ...caller, timeoutMs },
+    output: placed,
+    world,
+    async borrow(input, services, waitedMs, apply) {
+      const writes = tradeOf(input, services).withdrawals
+      if (writes.length === 0) return apply()
+      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
+      return services.storage(input).withRights({ writes, acceptsFewer: false }, { timeoutMs: leftMs }, apply)
+    },
+    run(input, services) {
+      tradeOf(input, services).commit(callerOf(input))
+      return {}
+    },
+  }),
+
+  flush: repeatable({
+    summary: 'Waits until all earlier writes of this node have reached a level. If it fails, they remain.',
+    input: { level, timeoutMs },
+    output: {},
+    async run({ level, timeoutMs }, { node }) {
+      await node.flush(level, { timeoutMs })
+      return {}
+    },
+  }),
+
   requestRights: repeatable({
     summary: 'Starts to fetch the rights to items, so that a later withdrawal need not wait.',
-    input: { ...place, item: itemInput, amount: whole },
+    input: { ...place, item: itemInput, amount },
     output: {},
     run(input, { node, storage }) {
       storage(input).requestRights(readItem(input.item, node), wholeOf(input.amount))
@@ -179,13 +250,13 @@ export const storageOperations = {
       ...place,
       search: text,
       prefix: text,
-      items: texts,
-      has: texts,
+      items: v.exactOptional(patterns),
+      has: v.exactOptional(described(v.array(v.string()), 'Names of components that an item must have.')),
       sort: v.exactOptional(v.picklist(['key', 'quantity'])),
       reverse: flag,
       limit: pageSize,
-      after: text,
-      before: text,
+      after: cursor,
+      before: v.exactOptional(described(v.string(), 'A cursor like after, which it excludes.')),
     },
     output: {
       entries: v.array(v.object({ item: itemOutput, quantity, available: quantity })),
@@ -245,6 +316,21 @@ export function describeCompensation(
 /** Picks the attribution out of an operation. The library treats an undefined option as an absent one. */
 export function callerOf({ by, scope }: OperationOptions): OperationOptions {
   return { by, scope } as OperationOptions
+}
+
+function tradeOf(
+  input: Parameters<Services['storage']>[0] & { readonly steps: v.InferOutput<typeof tradeSteps> },
+  { node, storage }: Services,
+): Trade {
+  const steps = input.steps.map(
+    ({ insert, item, take, ...other }): TradeStep => ({
+      ...other,
+      item: readItem(item, node),
+      ...(insert !== undefined && { insert: wholeOf(insert, 'insert') }),
+      ...(take !== undefined && { take: wholeOf(take, 'take') }),
+    }),
+  )
+  return node.saves.remote.trade(storage(input), steps)
 }
 
 function writesOf(writes: readonly v.InferOutput<typeof batchWrite>[], node: MeshNode): BatchWrite[] {

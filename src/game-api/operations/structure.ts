@@ -1,8 +1,29 @@
 import * as v from 'valibot'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { StrongOptions } from '../../structure/group/strong-store.js'
+import {
+  MAX_METADATA_BYTES,
+  MAX_METADATA_FIELDS,
+  MAX_METADATA_NAME_LENGTH,
+  MAX_METADATA_TEXT_LENGTH,
+} from '../../structure/registry/metadata.js'
 import type { StorageDefinition } from '../../structure/registry/storages.js'
-import { flag, pageSize, position, text, timeoutMs, whole, wholeOf } from '../fields.js'
+import { MAX_TRANSFER_RATE } from '../../structure/registry/transfer.js'
+import {
+  cursor,
+  described,
+  entityId,
+  flag,
+  integer,
+  pageSize,
+  patterns,
+  position,
+  storageId,
+  timeoutMs,
+  whole,
+  wholeOf,
+  worldId,
+} from '../fields.js'
 import { type Operation, repeatable, strong } from '../operation.js'
 import { capacityOutput, describeCapacity } from './storage.js'
 
@@ -32,33 +53,56 @@ interface EntityKind {
   readonly collection?: (node: MeshNode) => Collection
 }
 
-const metadata = v.exactOptional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])))
-const patterns = v.array(v.string())
-const pace = { rate: v.exactOptional(v.number()), enabled: flag }
-const stockLevel = v.exactOptional(v.nullable(v.number()))
+const metadata = v.exactOptional(
+  described(
+    v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])),
+    `At most ${MAX_METADATA_FIELDS} fields and ${MAX_METADATA_BYTES} bytes, with names of 1 to ${MAX_METADATA_NAME_LENGTH} characters and texts of at most ${MAX_METADATA_TEXT_LENGTH}.`,
+  ),
+)
+const anyEntity = v.exactOptional(entityId)
+const anyWorld = v.exactOptional(worldId)
+const pace = { rate: v.exactOptional(integer(1, MAX_TRANSFER_RATE)), enabled: flag }
+const stockLevel = v.exactOptional(
+  described(
+    v.nullable(v.number()),
+    'A whole number of 0 or more, or null for none. An input has no leaveInStorage.',
+  ),
+)
 const limit = v.exactOptional(whole)
-const capacity = v.strictObject({ items: limit, kinds: v.exactOptional(v.number()), perKind: limit })
+const capacity = v.strictObject({
+  items: limit,
+  kinds: v.exactOptional(described(v.number(), 'A whole number of 0 or more.')),
+  perKind: limit,
+})
 
 const KINDS: readonly EntityKind[] = [
   {
     name: 'anchors',
     noun: 'an anchor',
-    fixed: { id: text },
-    changeable: { storage: v.string(), ownWorld: flag, world: v.string(), position, metadata },
-    filter: { world: text, storage: text, position: v.exactOptional(position) },
+    fixed: { id: anyEntity },
+    changeable: { storage: storageId, ownWorld: flag, world: worldId, position, metadata },
+    filter: {
+      world: anyWorld,
+      storage: v.exactOptional(storageId),
+      position: v.exactOptional(described(position, 'It needs a world.')),
+    },
     deletion: { cascade: flag },
   },
   {
     name: 'transfers',
     noun: 'a transfer between two anchors',
-    fixed: { id: text, from: v.string(), to: v.string() },
+    fixed: {
+      id: anyEntity,
+      from: entityId,
+      to: described(v.string(), 'The id of another anchor than from.'),
+    },
     changeable: { items: patterns, ...pace, leaveInStorage: stockLevel, metadata },
-    filter: { anchor: text },
+    filter: { anchor: anyEntity },
   },
   {
     name: 'containerTransfers',
     noun: 'a transfer between a container and an anchor',
-    fixed: { id: text, anchor: v.string(), world: v.string(), position },
+    fixed: { id: anyEntity, anchor: entityId, world: worldId, position },
     changeable: {
       direction: v.picklist(['input', 'output']),
       filter: v.exactOptional(v.picklist(['whitelist', 'blacklist'])),
@@ -68,12 +112,12 @@ const KINDS: readonly EntityKind[] = [
       leaveInStorage: stockLevel,
       metadata,
     },
-    filter: { anchor: text },
+    filter: { anchor: anyEntity },
   },
   {
     name: 'storages',
     noun: 'the definition of a storage',
-    fixed: { id: v.string(), world: text },
+    fixed: { id: storageId, world: anyWorld },
     changeable: { capacity: v.exactOptional(capacity), metadata },
     output: { capacity: v.optional(capacityOutput) },
     collection: storageDefinitions,
@@ -86,9 +130,16 @@ export const structureOperations = Object.fromEntries(KINDS.flatMap(operationsOf
 function operationsOf(kind: EntityKind): [string, Operation][] {
   const { changeable, deletion, filter, fixed, name, noun } = kind
   const { collection = (node) => node[name] as Collection } = kind
-  const id = v.string()
-  const expectedVersion = v.exactOptional(v.number())
-  const authorship = { createdBy: id, createdAtMs: v.number(), updatedBy: id, updatedAtMs: v.number() }
+  const id = name === 'storages' ? storageId : entityId
+  const expectedVersion = v.exactOptional(
+    described(v.number(), 'The version of an earlier answer; any other gives CONFLICT.'),
+  )
+  const authorship = {
+    createdBy: v.string(),
+    createdAtMs: v.number(),
+    updatedBy: v.string(),
+    updatedAtMs: v.number(),
+  }
   const fields: Fields = { ...fixed, ...changeable, ...kind.output, id, version: v.number(), ...authorship }
   const entity = v.object(fields) as v.GenericSchema<object>
   const changes: Record<never, never> = v.partial(v.object(changeable)).entries
@@ -127,7 +178,7 @@ function operationsOf(kind: EntityKind): [string, Operation][] {
     }),
     list: repeatable({
       summary: `Returns a page, each entry of which is ${noun}.`,
-      input: { ...filter, limit: pageSize, after: text, linearizable: flag, timeoutMs },
+      input: { ...filter, limit: pageSize, after: cursor, linearizable: flag, timeoutMs },
       output: { entries: v.array(entity), next: v.optional(v.string()) },
       async run(query, { node }) {
         const { entries, next } = await collection(node).list(query)

@@ -1,7 +1,7 @@
 import type { JournalPosition } from '../../base/model/brand.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { MARK_RANDOM_BYTES, type MarkFacts, markText } from '../../durable/checkpoints/mark.js'
-import type { MarkKind } from '../../durable/checkpoints/scope-marks.js'
+import type { MarkKind, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 
 /** A mark that has been appended to the journal. */
@@ -12,7 +12,12 @@ export interface NewMark {
 }
 
 /** Marks the present moment of a scope. @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError */
-export function beginMark(parts: CheckpointParts, scope: string, kind: MarkKind): NewMark {
+export function beginMark(
+  parts: CheckpointParts,
+  scope: string,
+  kind: MarkKind,
+  stage?: RemoteStage,
+): NewMark {
   const { host, journal, log, openGroups, runningTime, serverId, whenDurable } = parts
   host.requireWritable()
   const madeMs = log.madeMs(scope, runningTime.nowMs())
@@ -20,7 +25,7 @@ export function beginMark(parts: CheckpointParts, scope: string, kind: MarkKind)
   const facts = { text: markText(serverId, { scope, madeMs }, random), scope, madeMs }
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
-  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind))
+  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, stage))
   return {
     facts,
     durable: async () => {

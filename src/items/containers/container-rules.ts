@@ -1,4 +1,4 @@
-/** What a container transfer may move, whether the node runs it or a game does so through the game API. */
+/** What a container transfer may move. */
 
 import { inPresentNotation } from '../../base/model/items/former-notation.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'

@@ -2,6 +2,7 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { TokenBucket } from '../../base/util/token-bucket.js'
 import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
+import type { ItemTransaction } from '../storage/item-transaction.js'
 import type { Storage } from '../storage/storage.js'
 import { Candidates } from '../transfers/core/candidates.js'
 import { budgetRate } from '../transfers/core/transfer-run.js'
@@ -25,6 +26,10 @@ export interface ContainerRunParts {
   readonly options: OperationOptions
   readonly names: ItemNames
   readonly prepare: (item: string | ItemKey) => PreparedItem
+  /** Set for a container that only its game can visit: it saves up a second of its rate, and begins with that. */
+  readonly isRemote?: true
+  /** Collects the deposits of an input, for a caller that commits them as one write. Its container must not refuse. */
+  readonly transaction?: ItemTransaction | undefined
 }
 
 /**
@@ -47,8 +52,9 @@ export class ContainerRun {
     nowUs: number,
     before: ContainerRun | undefined,
   ) {
-    const rate = budgetRate(parts.transfer.rate)
-    this.budget = before?.budget ?? new TokenBucket({ ...rate, tokens: 0, nowUs })
+    const { isRemote, transfer } = parts
+    const rate = isRemote ? { perSecond: transfer.rate, burst: transfer.rate } : budgetRate(transfer.rate)
+    this.budget = before?.budget ?? new TokenBucket({ ...rate, tokens: isRemote ? rate.burst : 0, nowUs })
     this.budget.setRate(rate, nowUs)
     this.moved = before?.moved ?? 0n
     this.candidates = new Candidates(() => outputCandidates(parts.transfer, parts.storage, parts.names))
@@ -57,6 +63,11 @@ export class ContainerRun {
 
   stop(): void {
     this.stopped.abort()
+  }
+
+  /** Has an output search the storage again, for a caller that cannot wait until a deposit has been reported. */
+  searchAgain(): void {
+    this.candidates.walk()
   }
 
   /** Moves what the rate allows. @throws what the container or the storage throws, after settling any partial move */
@@ -69,7 +80,7 @@ export class ContainerRun {
   }
 
   private fillStorage(nowUs: number): RunState {
-    const { container, names, options, storage, transfer } = this.parts
+    const { container, names, options, storage, transaction, transfer } = this.parts
     const { kinds, error } = container.kinds()
     const stock = new ContainerStock(transfer, names, kinds.values())
     let state: RunState = 'idle'
@@ -78,10 +89,10 @@ export class ContainerRun {
       if (spare === 0 || !this.matches(item.key)) continue
       const due = Math.min(spare, this.budget.available(nowUs))
       if (due === 0) return 'moving'
-      const fitting = Number(storage.transaction().insert(item, due))
+      const fitting = Number((transaction ?? storage.transaction()).insert(item, due))
       if (fitting < due) state = 'target-full'
       if (fitting === 0) continue
-      const deposit = (moved: number) => storage.deposit(item, moved, options)
+      const deposit = (moved: number) => transaction ?? storage.deposit(item, moved, options)
       stock.add(item.key, -this.move('extract', item, fitting, amount, deposit))
     }
     if (error !== undefined) throw error

@@ -49,7 +49,7 @@ export class SaveLoader {
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly scope: string,
-    private readonly game: GameCallbacks,
+    private readonly game: Pick<GameCallbacks, 'read' | 'stopped'>,
     private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'timeoutMs'>,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,

@@ -6,8 +6,11 @@ export const SESSION_ID_BYTES = 6
 /** The maximum length of the mark that a session writes into a save, in UTF-16 code units. */
 export const MAX_SAVE_MARK_LENGTH = MAX_MARK_LENGTH + 40
 const CHECKSUM_LENGTH = 8
-/** Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`. The checksum covers all that follows it. */
-const SAVE_MARK = /^save1:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
+/**
+ * Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`, and `save2:` with a position in place of the
+ * session id. The checksum covers all that follows it.
+ */
+const SAVE_MARK = /^save[12]:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
 
 /** The parsed mark of a save that a session wrote. */
 export interface SaveMark {
@@ -18,11 +21,18 @@ export interface SaveMark {
   /** Whether the scope was fenced at this mark with nothing left to settle, so that the save needs no reconciliation. */
   readonly isClean: boolean
   readonly checkpoint: MarkFacts
+  /**
+   * Set in the mark of a game in another process, which keeps one checkpoint for its whole session. The save also contains
+   * the operations that follow the checkpoint and are numbered below this.
+   */
+  readonly position?: number
 }
 
 export function makeSaveMark(fields: Omit<SaveMark, 'text'>): SaveMark {
-  const body = `${fields.isClean ? 'closed' : 'open'}:${fields.session}:${fields.checkpoint.text}`
-  return { ...fields, text: `save1:${checksumOf(body)}:${body}` }
+  const { checkpoint, isClean, position, session } = fields
+  const detail = position?.toString(16).padStart(2 * SESSION_ID_BYTES, '0') ?? session
+  const body = `${isClean ? 'closed' : 'open'}:${detail}:${checkpoint.text}`
+  return { ...fields, text: `save${position === undefined ? 1 : 2}:${checksumOf(body)}:${body}` }
 }
 
 /** Returns undefined unless the value is an intact mark. */
@@ -34,7 +44,9 @@ export function parseSaveMark(text: unknown): SaveMark | undefined {
   return {
     text: found[0],
     owner: inner.serverId,
-    session: found[4]!,
+    ...(found[0].startsWith('save1')
+      ? { session: found[4]! }
+      : { session: '', position: Number.parseInt(found[4]!, 16) }),
     isClean: found[3] === 'closed',
     checkpoint: inner.facts,
   }

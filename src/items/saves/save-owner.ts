@@ -6,7 +6,7 @@ import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { Decisions } from '../checkpoints/decisions.js'
 import { releaseIds, rollBack } from '../checkpoints/roll-back.js'
-import { netChanges } from './corrections.js'
+import { type NetChange, netChanges } from './corrections.js'
 import { type HandoverAnswer, type HandoverRequest, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveMark } from './save-mark.js'
 import type { SaveCorrection } from './save-options.js'
@@ -54,12 +54,31 @@ export class SaveOwner {
     try {
       if (request.step === 'fence') return this.fence(request.mark, asker)
       this.parts.host.requireWritable()
-      if (request.step === 'release') return this.release(request.mark.checkpoint)
+      if (request.step === 'release') return this.release(request.mark)
       return this.reconcile(request, asker)
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       const isFinal = error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError
       return { status: isFinal ? 'unverifiable' : 'busy', detail: error.message }
+    }
+  }
+
+  /**
+   * Undoes the operations since a save that returns to this server, and leaves its mark unsealed. The next session can then
+   * begin before it has saved, since the same save would undo its operations too.
+   * @throws as `rollBack`
+   */
+  async goBack(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
+    const { host, journal, log } = this.parts
+    const { scope } = checkpoint
+    this.running.add(scope)
+    try {
+      if (position !== undefined) changeMarks(journal, [log.advancing(checkpoint, position)])
+      const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
+      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
+      return netChanges(log.since(scope, log.require(checkpoint))).map((change) => this.describe(change))
+    } finally {
+      this.running.delete(scope)
     }
   }
 
@@ -70,8 +89,11 @@ export class SaveOwner {
     return busy(session.holdsBecause)
   }
 
-  private reconcile({ mark: { checkpoint }, offset }: HandoverRequest, asker: string): HandoverAnswer {
-    const { isCertain, log, runningTime, serverId, unfinishedWithdrawals } = this.parts
+  private reconcile(
+    { mark: { checkpoint, position }, offset }: HandoverRequest,
+    asker: string,
+  ): HandoverAnswer {
+    const { isCertain, journal, log, runningTime, serverId, unfinishedWithdrawals } = this.parts
     const { scope } = checkpoint
     if (asker !== serverId && this.sessionOf(scope)) return busy('it is opening the save itself')
     if (this.running.has(scope)) return busy('it is undoing the operations since the save')
@@ -80,9 +102,13 @@ export class SaveOwner {
     if (asker !== serverId && !isCertain())
       return busy('it has just started and has yet to hear from its peers')
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
-    if (this.settled.has(mark)) return this.page(scope, mark, offset, asker)
+    const advance = position === undefined ? undefined : log.advancing(checkpoint, position)
+    // A game in another process may be opening the same save here. Sealing once more ends its session.
+    if (this.settled.has(mark) && !log.remoteMark(scope)) return this.page(scope, mark, offset, asker)
     const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
     if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
+    // This ends the session of a game in another process, in the journal and so ahead of any undo.
+    if (advance) changeMarks(journal, [advance])
     this.running.add(scope)
     this.seal(checkpoint, mark)
       .catch((error: unknown) =>
@@ -124,7 +150,7 @@ export class SaveOwner {
     const corrections: SaveCorrection[] = []
     let characters = 0
     for (const change of changes.slice(offset, offset + MAX_PAGE_CORRECTIONS)) {
-      const correction = jsonSafe({ ...change, ...this.parts.describeItem(change.item) })
+      const correction = this.describe(change)
       corrections.push(correction)
       characters += correction.text.length
       if (characters >= PAGE_CHARACTERS) break
@@ -132,12 +158,20 @@ export class SaveOwner {
     return { status: 'done', corrections, hasMore: offset + corrections.length < changes.length, awaited }
   }
 
-  private release(checkpoint: MarkFacts): HandoverAnswer {
+  private describe(change: NetChange): SaveCorrection {
+    return jsonSafe({ ...change, ...this.parts.describeItem(change.item) })
+  }
+
+  private release({ checkpoint, isClean, position }: SaveMark): HandoverAnswer {
     const { freedIds, journal, log } = this.parts
     const { isKept, kind } = log.require(checkpoint)
     // A session here has either reopened the save or is taking it back, and still needs the positions.
     if (!this.sessionOf(checkpoint.scope)) freedIds.handedOver(checkpoint.scope)
-    if (isKept && kind === 'sealed') changeMarks(journal, [log.releasing(checkpoint)])
+    // A game in another process closes its saves without this server, which may only now learn of that.
+    const isClosedRemotely =
+      isKept && isClean && position !== undefined && !this.running.has(checkpoint.scope)
+    if (isClosedRemotely) changeMarks(journal, [log.advancing(checkpoint, position)])
+    if (isClosedRemotely || (isKept && kind === 'sealed')) changeMarks(journal, [log.releasing(checkpoint)])
     return DONE
   }
 }

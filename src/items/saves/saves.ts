@@ -4,6 +4,7 @@ import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { HandoverChannel } from './handover-channel.js'
+import { RemoteSessions } from './remote-sessions.js'
 import { requireNotAborted, SaveLoader } from './save-loader.js'
 import type { SaveMark } from './save-mark.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
@@ -32,6 +33,8 @@ export interface UnreconciledSave {
  * See docs/guide/saves.md.
  */
 export class Saves {
+  /** @internal The sessions of the game API. */
+  readonly remote: RemoteSessions
   readonly #parts: SaveParts
   readonly #sessions = new Map<string, SessionDriver>()
   readonly #owner: SaveOwner
@@ -48,6 +51,10 @@ export class Saves {
     this.#parts = parts
     this.#owner = new SaveOwner(parts, (scope) => this.#sessions.get(scope))
     this.#channel = new HandoverChannel(parts, this.#owner)
+    this.remote = new RemoteSessions(parts, this.#owner, this.#channel, {
+      stopped: this.#stopped.signal,
+      isEmbedded: (scope) => this.#sessions.has(scope),
+    })
   }
 
   /**

@@ -40,7 +40,7 @@ export class Trade {
 
   /** @throws InvalidArgumentError */
   constructor(
-    private readonly parts: SaveParts,
+    private readonly parts: Pick<SaveParts, 'prepare' | 'settings' | 'storage'>,
     private readonly home: Storage,
     steps: readonly TradeStep[],
   ) {
@@ -115,6 +115,11 @@ export class Trade {
       for (const reverse of reversals) reverse()
       throw error
     }
+  }
+
+  /** Makes only the storages' side, for a game in another process. @throws TradeRefusedError, and what a batch throws */
+  commit(options: OperationOptions): Receipt {
+    return this.plan().commit(options)
   }
 
   /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */

@@ -1,5 +1,7 @@
+import { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { UnnumberedQueue } from '../../durable/commit/unnumbered-queue.js'
 import { JournalledRequest } from '../../durable/requests/journalled-request.js'
+import { RequestLog } from '../../durable/requests/request-log.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import { ReceivedWrite } from '../../items/levels/received-writes.js'
 import { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
@@ -100,6 +102,28 @@ export const retryMutants: readonly Mutant[] = [
       run.override(JournalledRequest.prototype, 'record', (original) => {
         return function (index, outcome) {
           original.call(this, index, outcome)
+        }
+      })
+    },
+  },
+  {
+    ...ofRequests,
+    name: 'a-restart-forgets-the-newest-instance',
+    apply(run) {
+      run.override(RequestLog.prototype, 'replay', (original) => {
+        return function (type, tuple) {
+          return original.call(this, type, tuple.slice(0, 6) as unknown as typeof tuple)
+        }
+      })
+    },
+  },
+  {
+    ...ofRequests,
+    name: 'the-position-of-a-save-is-ignored',
+    apply(run) {
+      run.override(CheckpointLog.prototype, 'advancing', (original) => {
+        return function (facts, _position, stage) {
+          return original.call(this, facts, this.require(facts).at, stage)
         }
       })
     },

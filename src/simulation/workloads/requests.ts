@@ -9,6 +9,7 @@ import { attempt, pauseOf } from './attempt.js'
 import { comeAbout } from './come-about.js'
 import { hasCode } from './counters.js'
 import { RESOLVED_WITHIN_MS, resolveAll } from './retries.js'
+import { REPEATED_AFTER, TravellingPlayer } from './travelling-player.js'
 import type { Workload } from './workload.js'
 
 const CHEST = 'chest'
@@ -16,17 +17,18 @@ const IMPORTED = 'imported'
 const IMPORT_BATCHES = 40
 const MOST_PAUSE_MS = 300
 const EARLY_CRASH_SHARE = 0.5
+const RELOAD_SHARE = 0.05
 const RETRY_MS = 300
 const LEVEL_TIMEOUT_MS = 1_500
 const SETTLED_WITHIN_MS = 45_000
-/** The errors after which a client sends the same request again. */
-const REPEATED_AFTER = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED'])
+const FENCED = new Set(['INSTANCE_FENCED'])
 
-const callersOfRuns = new WeakMap<Run, readonly (GameClient | Importer)[]>()
+const callersOfRuns = new WeakMap<Run, readonly (GameClient | Importer | TravellingPlayer)[]>()
 
 /**
  * Each server has a game that sends requests to the game API's runner, and an operator imports a file. Both repeat what
- * a crash has left unanswered, and every write has to take effect exactly once (W21).
+ * a crash has left unanswered, and every write has to take effect exactly once (W21). Games are reloaded, and
+ * their earlier instances keep sending. One player travels between the games, which save him when they like.
  */
 export const requests: Workload = {
   name: 'requests',
@@ -36,7 +38,11 @@ export const requests: Workload = {
     const clients = run.cluster.servers.map(
       (server) => new GameClient(run, server, random.fork(server.number)),
     )
-    callersOfRuns.set(run, [...clients, new Importer(run, random.fork('import'))])
+    callersOfRuns.set(run, [
+      ...clients,
+      new Importer(run, random.fork('import')),
+      new TravellingPlayer(run, random.fork('player')),
+    ])
   },
   finish(run) {
     comeAbout(run, 'W21', 'requests and imports that count once', SETTLED_WITHIN_MS, () => {
@@ -55,6 +61,7 @@ interface Answer {
 
 interface Request {
   readonly client: string
+  readonly instance: string
   readonly sequence: number
   readonly operations: readonly { readonly op: string; readonly [field: string]: unknown }[]
 }
@@ -67,6 +74,9 @@ class GameClient {
   /** Each request deposits one of these, so their quantity on a server tells which requests it holds. */
   private readonly counter: string
   private sequence = 0
+  /** Counts the starts of the game. */
+  private instance = 0
+  private hasClaimed = false
   private deposits = 0
   private unanswered: Request | undefined
   private readonly booked = { item: 0n, counter: 0n }
@@ -131,6 +141,11 @@ class GameClient {
     const { generation } = this.server
     const isRunning = () => this.server.generation === generation && this.server.node === node
     while (isRunning() && (this.unanswered || this.run.nowUs < this.untilUs)) {
+      if (!this.unanswered && !(await this.changeInstances(runner))) {
+        await pauseOf(node, RETRY_MS)
+        continue
+      }
+      if (!isRunning()) return
       const request = this.unanswered ?? this.nextRequest()
       this.unanswered = request
       const known = knownTo(node)
@@ -146,6 +161,38 @@ class GameClient {
     }
   }
 
+  /** Reloads the game now and then, and lets its previous instance send. Returns whether the game may send. */
+  private async changeInstances(runner: RequestRunner): Promise<boolean> {
+    const { counter, place, random, server } = this
+    if (this.hasClaimed && random.chance(RELOAD_SHARE)) {
+      this.instance += 1
+      this.hasClaimed = false
+    }
+    const { generation } = server
+    try {
+      if (!this.hasClaimed) {
+        const sequence = await runner.claim('game', String(this.instance))
+        if (server.generation !== generation) return false
+        this.sequence = sequence
+        this.hasClaimed = true
+      }
+      if (this.instance === 0) return true
+      const operations = [{ op: 'deposit', ...place, item: counter, amount: 1 }]
+      const late = {
+        client: 'game',
+        instance: String(this.instance - 1),
+        sequence: this.sequence + 1,
+        operations,
+      }
+      await runner.answer(Buffer.from(JSON.stringify(late)), late)
+      this.run.fail('W21', `${server.name} has run a request of a fenced instance`, server.number)
+    } catch (error) {
+      if (hasCode(error, FENCED)) return true
+      if (!hasCode(error, REPEATED_AFTER)) throw error
+    }
+    return false
+  }
+
   private nextRequest(): Request {
     const { counter, item, place, random } = this
     const moves = Array.from({ length: random.integer(1, 4) }, () => {
@@ -154,6 +201,7 @@ class GameClient {
     })
     return {
       client: 'game',
+      instance: String(this.instance),
       sequence: ++this.sequence,
       operations: [...moves, { op: 'deposit', ...place, item: counter, amount: 1 }],
       ...(random.chance(0.5) && { level: 'STRONG', timeoutMs: LEVEL_TIMEOUT_MS }),

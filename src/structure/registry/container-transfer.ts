@@ -5,7 +5,7 @@ import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import { checkWorldId, MAX_WORLD_ID_LENGTH } from '../../base/model/names.js'
 import { checkPosition, type Position } from '../../base/model/world-position.js'
 import type { Operation } from '../kv/commands.js'
-import { checkEntityId, decodeEntity, type Entity, type StoredEntity } from './entity.js'
+import { checkEntityId, decodeEntity, decodePayload, type Entity, type StoredEntity } from './entity.js'
 import { checkItemPatterns, type ItemPattern, MAX_ITEM_PATTERNS } from './item-patterns.js'
 import { containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
@@ -91,7 +91,15 @@ export function containerContentToWire(content: ContainerTransferContent): WireV
 
 /** Decodes a container transfer from its entry in the strong store. @throws FrameError */
 export function containerTransferOf({ key, modRevision, value }: StoredEntity): ContainerTransfer {
-  const { entity, content } = decodeEntity(lastSegment(key), modRevision, value)
+  return fromWire(decodeEntity(lastSegment(key), modRevision, value))
+}
+
+/** Decodes a container transfer from the payload of its event. @throws FrameError */
+export function decodeContainerTransfer(payload: Uint8Array): ContainerTransfer {
+  return fromWire(decodePayload(payload))
+}
+
+function fromWire({ content, entity }: ReturnType<typeof decodePayload>): ContainerTransfer {
   const [anchor, world, place, isInput, isWhitelist, enabled, items, rate, metadata, keep, leave] =
     expectTuple(content, 9, 'transfer')
   const [x, y, z] = expectTuple(place, 3, 'transfer.position')

@@ -8,7 +8,7 @@ import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
 import { ANCHOR_PREFIX, DELETION_KEY, ENTITY_PREFIX, lastSegment } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
-import { TRANSFERS } from './transfer-records.js'
+import { CONTAINER_TRANSFERS, TRANSFERS } from './transfer-records.js'
 import { WatchStream } from './watch-stream.js'
 
 /** An anchor or a transfer was created, updated or deleted. For a deletion, `entity` is its last known state. */
@@ -37,6 +37,19 @@ export interface StoredChange {
   readonly deletion: { readonly origin: string; readonly atMs: number } | undefined
 }
 
+/** Which records a feed reports. */
+interface FeedSource {
+  readonly watched: string
+  readonly listed: readonly string[]
+}
+
+const ANCHORS_AND_TRANSFERS: FeedSource = { watched: ENTITY_PREFIX, listed: [ANCHOR_PREFIX, TRANSFERS.stem] }
+/** Container transfers lie outside the prefix that earlier versions watch, so they need a feed of their own. */
+export const CONTAINERS: FeedSource = {
+  watched: CONTAINER_TRANSFERS.stem,
+  listed: [CONTAINER_TRANSFERS.stem],
+}
+
 /**
  * Reports all changes of anchors and transfers in order, from a single watch on the store.
  *
@@ -59,14 +72,17 @@ export class RegistryFeed {
   private reportedRevision = 0
   private stopped = false
 
-  constructor(private readonly options: { readonly store: StrongStore; readonly logger: Logger }) {}
+  constructor(
+    private readonly options: { readonly store: StrongStore; readonly logger: Logger },
+    private readonly source = ANCHORS_AND_TRANSFERS,
+  ) {}
 
   /** Takes the present state as known, and reports changes from here on. Idempotent. */
   start(): void {
     if (this.stopWatching) return
     const { store } = this.options
     this.startRevision = store.revision
-    this.stopWatching = store.watch(ENTITY_PREFIX, (change) => this.changed(change))
+    this.stopWatching = store.watch(this.source.watched, (change) => this.changed(change))
     for (const [key, entry] of this.read()) this.known.set(key, entry)
   }
 
@@ -197,10 +213,9 @@ export class RegistryFeed {
   private read(): Map<string, KeyValue> {
     const { store } = this.options
     return new Map(
-      [...store.list(ANCHOR_PREFIX), ...store.list(TRANSFERS.stem)].map((entry) => [
-        identityOf(entry.key),
-        entry,
-      ]),
+      this.source.listed
+        .flatMap((prefix) => store.list(prefix))
+        .map((entry) => [identityOf(entry.key), entry]),
     )
   }
 
@@ -217,5 +232,6 @@ export class RegistryFeed {
 
 /** A transfer remains the same entity when its record moves to the other prefix. */
 function identityOf(key: string): string {
-  return TRANSFERS.isHiddenFromOlder(key) ? TRANSFERS.prefixes[0] + lastSegment(key) : key
+  const records = [TRANSFERS, CONTAINER_TRANSFERS].find((each) => each.isHiddenFromOlder(key))
+  return records ? records.prefixes[0] + lastSegment(key) : key
 }

@@ -11,7 +11,7 @@ import type { StrongStore } from '../group/strong-store.js'
 import { AnchorPlaces } from './anchor-places.js'
 import { Anchors, type RegistryParts } from './anchors.js'
 import { ContainerTransfers } from './container-transfers.js'
-import { RegistryFeed } from './feed.js'
+import { CONTAINERS, RegistryFeed } from './feed.js'
 import { ItemCycles } from './item-cycles.js'
 import { RENAMES_KEY } from './keys.js'
 import { RenameStore, readRenames, readUpperCaseNamespace } from './renames.js'
@@ -48,6 +48,8 @@ export interface Registry {
   readonly anchors: Anchors
   readonly transfers: Transfers
   readonly containerTransfers: ContainerTransfers
+  /** The changes of container transfers, for games that run them through the game API. */
+  readonly containerFeed: RegistryFeed
   readonly renames: RenameStore
   readonly storages: StorageDefinitions
   /** Maps renamed items to their current names. */
@@ -82,6 +84,7 @@ export function createRegistry(options: RegistryOptions): Registry {
   // The index must watch the store before the feed does, so that a listener can find a newly created anchor.
   const places = new AnchorPlaces(store)
   const feed = new RegistryFeed({ store, logger })
+  const containerFeed = new RegistryFeed({ store, logger }, CONTAINERS)
   const parts = { store, environment, serverId, itemNamespace, feed, places }
   const hosts = new TransferHosts(store, feed, options.hostsOf)
   const ownership = new TransferOwnership({
@@ -111,6 +114,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     containerTransfers: new ContainerTransfers(parts),
     renames: new RenameStore(parts, names),
     storages: new StorageDefinitions(parts),
+    containerFeed,
     locks,
     parts,
     ownership,
@@ -119,17 +123,20 @@ export function createRegistry(options: RegistryOptions): Registry {
     feed,
     start() {
       feed.start()
+      containerFeed.start()
       ownership.start()
       locks.start()
     },
     groupEnded() {
       leases.groupEnded()
       feed.groupEnded()
+      containerFeed.groupEnded()
     },
     async stop() {
       ownership.stop()
       locks.stop()
       feed.stop()
+      containerFeed.stop()
       unwatch()
       await leases.stop()
     },

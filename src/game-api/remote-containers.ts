@@ -1,0 +1,134 @@
+import { DefinitionMissingError, InvalidArgumentError, NotFoundError } from '../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
+import { type Container, GuardedContainer } from '../items/containers/container.js'
+import { ContainerRun, type RunState } from '../items/containers/container-run.js'
+import type { Storage } from '../items/storage/storage.js'
+import type { OperationOptions } from '../items/withdrawals/withdraw-options.js'
+import type { MeshNode } from '../node/mesh-node.js'
+import type { NodeCore } from '../node/node-core.js'
+import type { ContainerTransfer } from '../structure/registry/container-transfer.js'
+
+/** The most container transfers that the game API keeps running. The one that has rested longest is forgotten. */
+export const MAX_REMOTE_TRANSFERS = 65_536
+/** A transfer that its game has not visited for this long stops following its storage. */
+const RESTING_MS = 60_000
+
+/** A container transfer with the storage of its anchor. */
+export interface ResolvedTransfer {
+  readonly transfer: ContainerTransfer
+  readonly storage: Storage
+}
+
+/** What a game has said about its container in one operation. */
+export interface Visit {
+  readonly container: Container
+  readonly options: OperationOptions
+}
+
+interface Running {
+  readonly run: ContainerRun
+  readonly visitedMs: number
+}
+
+/** Runs the container transfers of games on the library's `ContainerRun`, with a stand-in for the container. */
+export class RemoteContainers {
+  /** Ordered from the least to the most recently visited. */
+  private readonly running = new Map<string, Running>()
+  private current!: Visit & Pick<ContainerRun['parts'], 'transaction'>
+
+  constructor(
+    private readonly node: MeshNode,
+    private readonly core: NodeCore,
+  ) {}
+
+  /** @throws NotFoundError, InvalidArgumentError, WorldNotHostedError */
+  resolve(id: string, direction: ContainerTransfer['direction']): ResolvedTransfer {
+    const { node } = this
+    const transfer = node.containerTransfers.peek(id)
+    const anchor = transfer && node.anchors.peek(transfer.anchor)
+    if (!transfer || !anchor) throw new NotFoundError(`no container transfer ${id}`)
+    if (transfer.direction !== direction)
+      throw new InvalidArgumentError(
+        `container transfer ${id} is an ${transfer.direction}, not an ${direction}`,
+      )
+    return { transfer, storage: node.storageOf(anchor) }
+  }
+
+  /** Moves what the transfer allows now. @throws what the storage throws; nothing has moved */
+  visit(resolved: ResolvedTransfer, visit: Visit): RunState | 'disabled' {
+    if (!resolved.transfer.enabled) return 'disabled'
+    const nowMs = this.core.environment.clock.monotonicMs()
+    const nowUs = Math.floor(nowMs * 1_000)
+    const run = this.runOf(resolved, nowMs)
+    if (resolved.transfer.direction === 'input') {
+      // A crash must keep all deposits together with their outcome, or none.
+      const transaction = resolved.storage.transaction()
+      this.current = { ...visit, transaction }
+      const state = run.visit(nowUs)
+      transaction.commit(visit.options)
+      return state
+    }
+    this.current = visit
+    const state = fetch(run, nowUs)
+    if (state === 'moving') return state
+    // A deposit earlier in the same request has not been reported to the run yet.
+    run.searchAgain()
+    const second = fetch(run, nowUs)
+    return second === 'idle' ? state : second
+  }
+
+  stop(): void {
+    for (const { run } of this.running.values()) run.stop()
+    this.running.clear()
+  }
+
+  private runOf({ storage, transfer }: ResolvedTransfer, nowMs: number): ContainerRun {
+    let run = this.running.get(transfer.id)?.run
+    this.running.delete(transfer.id)
+    for (const [id, { run: other, visitedMs }] of this.running) {
+      if (this.running.size < MAX_REMOTE_TRANSFERS && nowMs - visitedMs < RESTING_MS) break
+      other.stop()
+      this.running.delete(id)
+    }
+    if (run?.parts.transfer !== transfer || run.parts.storage !== storage) {
+      run?.stop()
+      run = new ContainerRun(this.partsOf(transfer, storage), Math.floor(nowMs * 1_000), run)
+    }
+    this.running.set(transfer.id, { run, visitedMs: nowMs })
+    return run
+  }
+
+  /** A run lasts, whereas its container and attribution come with each visit. */
+  private partsOf(transfer: ContainerTransfer, storage: Storage): ContainerRun['parts'] {
+    const prepare = (item: string | ItemKey): PreparedItem => this.node.item(item)
+    const visit = () => this.current
+    return {
+      transfer,
+      storage,
+      prepare,
+      names: this.core.registry.names,
+      isRemote: true,
+      get container() {
+        return new GuardedContainer(visit().container, prepare)
+      },
+      get transaction() {
+        return visit().transaction
+      },
+      get options() {
+        return visit().options
+      },
+    }
+  }
+}
+
+function fetch(run: ContainerRun, nowUs: number): RunState {
+  const before = run.moved
+  try {
+    return run.visit(nowUs)
+  } catch (error) {
+    // The game has to learn of a move even if the next kind fails. A large item is skipped until its text has arrived.
+    if (run.moved > before) return 'moving'
+    if (error instanceof DefinitionMissingError) return 'waiting-for-rights'
+    throw error
+  }
+}

@@ -1,0 +1,278 @@
+import {
+  CheckpointTooOldError,
+  CheckpointUnknownError,
+  ConflictError,
+  InvalidArgumentError,
+  OverloadedError,
+  SaveDamagedError,
+  SaveUnverifiableError,
+  ScopeClosedError,
+} from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+import { type CheckpointScope, scopeKey, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { Mark } from '../../durable/checkpoints/scope-marks.js'
+import { beginMark } from '../checkpoints/marking.js'
+import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
+import type { Storage } from '../storage/storage.js'
+import type { HandoverChannel } from './handover-channel.js'
+import { SaveLoader } from './save-loader.js'
+import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save-mark.js'
+import type { SaveCorrection } from './save-options.js'
+import type { SaveOwner } from './save-owner.js'
+import type { SaveParts } from './save-parts.js'
+import { Trade, type TradeStep } from './trade.js'
+
+/** The most saves that games in other processes are opening at once. */
+export const MAX_REMOTE_OPENINGS = 65_536
+/** How long the outcome of an opening waits for a game that has stopped asking for it. */
+const OUTCOME_KEPT_MS = 60_000
+
+/** What a game has stored beside its state. */
+export interface RemoteSave {
+  readonly mark: string
+  /** The highest position among the results that the state contains. */
+  readonly position?: number | undefined
+  /** Whether the game ended the session at this position with no operation in flight. */
+  readonly closed?: boolean | undefined
+}
+
+export interface RemoteOpenOptions {
+  /** Loads a save that can never be reconciled as it is. */
+  readonly accept?: boolean | undefined
+  readonly timeoutMs: number
+}
+
+export interface RemoteSession {
+  readonly mark: string
+  readonly position: number
+  /** Whether operations may begin before the first `confirm`. */
+  readonly isReady: boolean
+  readonly corrections: readonly SaveCorrection[]
+}
+
+interface Loaded {
+  readonly corrections: readonly SaveCorrection[]
+  /** The mark of a save that was handed over, whose owner is released once a newer save is stored. */
+  readonly handedOver?: SaveMark | undefined
+  /** The mark of a save that this server has gone back to without sealing it. */
+  readonly resumed?: Mark
+}
+
+interface Opening {
+  /** The text of the mark that is being loaded. */
+  readonly text: string
+  /** Returns or throws the outcome, once there is one. */
+  outcome?: () => Loaded
+}
+
+interface Neighbours {
+  readonly stopped: AbortSignal
+  /** Whether `node.saves.open()` has the scope in this process. */
+  isEmbedded(scope: string): boolean
+}
+
+/**
+ * The save sessions of games in other processes. Such a game saves when it likes and cannot be called, so its session has
+ * one mark, and each operation returns a position that the game stores with that mark. A save contains exactly the
+ * operations below its position. The journal holds the whole session, which therefore outlives a restart of the node, and
+ * a handover is the same as for an embedded session (invariant U2).
+ */
+export class RemoteSessions {
+  private readonly openings = new Map<string, Opening>()
+  /** The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. */
+  private readonly replaced = new WeakMap<Mark, SaveMark>()
+  /** Most operations name the same session as the one before. */
+  private lastParsed: SaveMark | undefined
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly owner: SaveOwner,
+    private readonly channel: HandoverChannel,
+    private readonly neighbours: Neighbours,
+  ) {}
+
+  /**
+   * Opens a session, and ends any earlier one of the scope. It returns undefined while the save is being reconciled, and
+   * the game then asks again. The caller makes the new mark durable before it answers.
+   * @throws as `Saves.open`; ConflictError if an embedded session has the scope
+   */
+  open(
+    scope: CheckpointScope,
+    save: RemoteSave | undefined,
+    options: RemoteOpenOptions,
+  ): RemoteSession | undefined {
+    const key = scopeKey(scope)
+    const mark = save && readSave(key, save)
+    this.parts.host.requireWritable()
+    if (this.neighbours.isEmbedded(key))
+      throw new ConflictError(`${key} has a session in the process of the node; close that first`)
+    if (this.owner.isReconciling(key)) return undefined
+    if (mark === undefined) return this.begin(key, { corrections: [] })
+    if ('isClean' in mark && mark.isClean) return this.begin(key, { corrections: [], handedOver: mark })
+    const opening = this.openings.get(key)
+    if (!opening) this.startOpening(key, mark, options)
+    if (!opening?.outcome) return undefined
+    this.openings.delete(key)
+    if (opening.text !== mark.text) return undefined
+    const loaded = opening.outcome()
+    // Another server has taken the save since this one went back to it, so it has to be loaded anew.
+    if (loaded.resumed && this.parts.log.newestMark(key) !== loaded.resumed) return undefined
+    return this.begin(key, loaded)
+  }
+
+  /**
+   * Notes that a save of this session is stored. That frees the operations in it, and lets a new session begin.
+   * @throws InvalidArgumentError, ScopeClosedError
+   */
+  confirm(session: string, position: number, isClosed: boolean): void {
+    const { journal, log } = this.parts
+    const { checkpoint } = this.parse(session)
+    const mark = this.requireLive(checkpoint)
+    const replaced = this.replaced.get(mark)
+    changeMarks(journal, [
+      log.advancing(checkpoint, Math.max(position, mark.at), isClosed ? undefined : 'open'),
+    ])
+    if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
+    if (replaced) void this.channel.ask({ step: 'release', mark: replaced, offset: 0 })
+  }
+
+  /**
+   * Runs a synchronous write with the scope of a session. The position is undefined if nothing was written.
+   * @throws InvalidArgumentError, ScopeClosedError, ConflictError before the first save, and what `write` throws
+   */
+  within<Result>(
+    session: string,
+    write: (scope: CheckpointScope) => Result,
+  ): { readonly result: Result; readonly position: number | undefined } {
+    const { log } = this.parts
+    const { checkpoint } = this.parse(session)
+    if (this.requireLive(checkpoint).stage === 'opening')
+      throw new ConflictError(
+        `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
+      )
+    const scope = scopeOfKey(checkpoint.scope)
+    const before = log.nextNumber
+    // The fence is up at all other times, because the game would not count an operation that merely names the scope.
+    const result = log.fence.liftedFor(checkpoint.scope, () => write(scope))
+    return { result, position: log.nextNumber === before ? undefined : log.nextNumber }
+  }
+
+  /** @throws InvalidArgumentError */
+  trade(home: Storage, steps: readonly TradeStep[]): Trade {
+    return new Trade(this.parts, home, steps)
+  }
+
+  private begin(scope: string, { corrections, handedOver, resumed }: Loaded): RemoteSession {
+    const { log, serverId } = this.parts
+    const { facts } = beginMark(this.parts, scope, 'managed', resumed ? 'open' : 'opening')
+    const mark = log.require(facts)
+    if (handedOver) this.replaced.set(mark, handedOver)
+    const { text } = makeSaveMark({
+      owner: serverId,
+      session: '',
+      isClean: false,
+      checkpoint: facts,
+      position: mark.at,
+    })
+    return { mark: text, position: mark.at, isReady: resumed !== undefined, corrections }
+  }
+
+  private startOpening(scope: string, mark: SaveMark | MarkFacts, options: RemoteOpenOptions): void {
+    if (this.openings.size >= MAX_REMOTE_OPENINGS)
+      throw new OverloadedError(`${MAX_REMOTE_OPENINGS} saves are being opened; try again`)
+    const opening: Opening = { text: mark.text }
+    this.openings.set(scope, opening)
+    const finish = async (outcome: () => Loaded) => {
+      opening.outcome = outcome
+      await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
+      if (this.openings.get(scope) === opening) this.openings.delete(scope)
+    }
+    const loading = 'checkpoint' in mark ? this.load(mark, options) : this.loadManual(mark, options)
+    loading.then(
+      (loaded) => finish(() => loaded),
+      (error: unknown) =>
+        finish(() => {
+          throw error
+        }),
+    )
+  }
+
+  private async load(mark: SaveMark, { accept, timeoutMs }: RemoteOpenOptions): Promise<Loaded> {
+    const { host, serverId } = this.parts
+    const { checkpoint, owner, position } = mark
+    const untilMs = host.environment.clock.monotonicMs() + timeoutMs
+    if (owner === serverId && position !== undefined) {
+      // The handover refuses, or accepts, a save that this server cannot go back to.
+      const resumed = await this.resume(checkpoint, position, untilMs).catch(ignoreUnverifiable)
+      if (resumed) return resumed
+    }
+    const game = { read: async () => ({ state: null, mark: mark.text }), stopped: this.neighbours.stopped }
+    const options = { accept: accept ? mark.text : undefined, timeoutMs }
+    const loader = new SaveLoader(this.parts, this.channel, checkpoint.scope, game, options, untilMs)
+    return { corrections: (await loader.load()).corrections, handedOver: mark }
+  }
+
+  /** Loads a save that the game made with `checkpoints.begin`, before it used sessions. */
+  private async loadManual(facts: MarkFacts, { accept, timeoutMs }: RemoteOpenOptions): Promise<Loaded> {
+    const untilMs = this.parts.host.environment.clock.monotonicMs() + timeoutMs
+    const resumed = await this.resume(facts, undefined, untilMs).catch(ignoreUnverifiable)
+    if (resumed) return resumed
+    const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
+    if (!accept)
+      throw new SaveUnverifiableError(save, 'a checkpoint is valid only on its own server, and for a time')
+    this.parts.logger.warn(save, 'a save was accepted without reconciliation; items may be doubled or lost')
+    return { corrections: [] }
+  }
+
+  /** Resolves with undefined if the save has been, or is being, handed over. */
+  private async resume(
+    facts: MarkFacts,
+    position: number | undefined,
+    untilMs: number,
+  ): Promise<Loaded | undefined> {
+    const { log, runningTime } = this.parts
+    log.require(facts)
+    await awaitStartupCheck(this.parts, untilMs)
+    const isTaken = this.owner.isReconciling(facts.scope) || this.neighbours.isEmbedded(facts.scope)
+    if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
+    const corrections = await this.owner.goBack(facts, position)
+    return { corrections, resumed: log.require(facts) }
+  }
+
+  private parse(session: string): SaveMark {
+    if (this.lastParsed?.text !== session) this.lastParsed = parseSaveMark(session)
+    if (this.lastParsed?.position !== undefined) return this.lastParsed
+    throw new InvalidArgumentError('session: pass on the mark that saves.open returned, unchanged')
+  }
+
+  private requireLive({ scope, text }: MarkFacts): Mark {
+    const mark = this.parts.log.remoteMark(scope)
+    if (mark?.text === text && !this.owner.isReconciling(scope) && !this.neighbours.isEmbedded(scope))
+      return mark
+    throw new ScopeClosedError(
+      `the save session of ${scope} has ended: it was closed, or the save was opened again`,
+    )
+  }
+}
+
+/**
+ * Returns the mark of a session with the game's position in it, or the facts of a manual checkpoint.
+ * @throws SaveDamagedError
+ */
+function readSave(scope: string, { closed = false, mark: text, position }: RemoteSave): SaveMark | MarkFacts {
+  const manual = parseMark(text)?.facts
+  if (manual && manual.scope !== scope) throw new SaveDamagedError(scope, `it belongs to ${manual.scope}`)
+  if (manual) return manual
+  const mark = markOfStored({ state: null, mark: text }, scope)!
+  if (mark.position === undefined) return mark
+  if (position === undefined || position < mark.position)
+    throw new SaveDamagedError(scope, 'its position is missing or altered')
+  return makeSaveMark({ ...mark, isClean: closed, position })
+}
+
+function ignoreUnverifiable(error: unknown): undefined {
+  if (error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError) return undefined
+  throw error
+}

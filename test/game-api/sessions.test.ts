@@ -1,0 +1,163 @@
+import t from 'tap'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+import { gameOf, type Json, move } from './virtual-game.js'
+
+const scope = { player: 'ann' }
+
+function playerAt(mesh: TestMesh, node: MeshNode) {
+  const { call } = gameOf(mesh, node)
+  const load = async (save: object = {}): Promise<Json> => {
+    for (;;) {
+      const result = await call({ op: 'saves.open', scope, ...save })
+      if (!result.pending) return result
+      await mesh.pass(50)
+    }
+  }
+  const confirm = ({ mark, position }: Json, more = {}) =>
+    call({ op: 'saves.confirm', session: mark, position, ...more })
+  return {
+    call,
+    load,
+    confirm,
+    /** Opens a session and confirms its first save, which it returns. */
+    async logIn(save?: object) {
+      const { mark, position } = await load(save)
+      await confirm({ mark, position })
+      return { mark, position }
+    },
+    /** Returns the save that contains the insertion. */
+    async insert({ mark }: Json, amount: number) {
+      const { error, position } = await call(move('insert', 'gem', amount, { session: mark }))
+      if (error) throw Object.assign(new Error(error.message), error)
+      return { mark, position }
+    },
+  }
+}
+
+async function twoServers(mesh: TestMesh) {
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  return { a, b, atA: playerAt(mesh, a), atB: playerAt(mesh, b) }
+}
+
+const gems = (node: MeshNode) => node.storage('vault').quantity('gem')
+
+t.test('another server undoes exactly the moves beyond the position of the save', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  let saved = await atA.logIn()
+  for (let count = 0; count < 40; count++) saved = await atA.insert(saved, 1)
+  const lost = await atA.insert(saved, 24)
+  a.storage('vault').tryWithdraw('gem', 50)
+  const opened = await atB.load(saved)
+  t.match(opened, { ready: false, corrections: [{ item: { id: 'minecraft:gem' }, amount: '-10' }] })
+  t.equal(gems(a), 0n)
+  t.same((await atB.load(saved)).corrections, opened.corrections, 'a second login gets the same corrections')
+  await t.rejects(atA.insert(saved, 1), { code: 'SCOPE_CLOSED' })
+  t.match(await atA.confirm(lost), { error: { code: 'SCOPE_CLOSED' } })
+  t.match(await atB.load(lost), { error: { code: 'SAVE_UNVERIFIABLE', message: /"accept": true/ } })
+  t.match(await atB.load({ ...lost, accept: true }), { mark: /^save2:/ })
+})
+
+t.test('moves wait for the first save, and need the session', async (t) => {
+  await using mesh = new TestMesh()
+  const player = playerAt(mesh, await mesh.start('a'))
+  const opened = await player.load()
+  await t.rejects(player.insert(opened, 1), { code: 'CONFLICT', message: /saves.confirm/ })
+  await player.confirm(opened)
+  await player.insert(opened, 1)
+  t.match(await player.call(move('insert', 'gem', 1, { scope })), {
+    error: { code: 'SCOPE_CLOSED', message: /give the session/ },
+  })
+  t.match(await player.call(move('withdraw', 'gem', 1, { session: opened.mark })), {
+    error: { code: 'INVALID_ARGUMENT' },
+  })
+  t.strictSame(await player.call(move('take', 'air', 1, { session: opened.mark })), { amount: '0' })
+  t.match(await player.load({ mark: opened.mark }), { error: { code: 'SAVE_DAMAGED' } })
+  t.match(await player.load({ mark: opened.mark, position: 10 ** 6 }), {
+    error: { code: 'SAVE_UNVERIFIABLE' },
+  })
+})
+
+t.test('a session outlives its node, and a handover ends it for good', async (t) => {
+  await using mesh = new TestMesh()
+  const { atA, atB } = await twoServers(mesh)
+  const restart = async () => {
+    mesh.crash('a', { losePower: true })
+    const node = await mesh.start('a')
+    await mesh.pass(5_000)
+    return node
+  }
+  const first = await atA.insert(await atA.logIn(), 1)
+  const saved = await playerAt(mesh, await restart()).insert(first, 2)
+  await atB.logIn(saved)
+  const a = await restart()
+  await t.rejects(playerAt(mesh, a).insert(saved, 4), { code: 'SCOPE_CLOSED' })
+  t.equal(gems(a), 3n)
+})
+
+t.test('a save that returns to its server is ready at once, and can return again', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const saved = await atA.insert(await atA.logIn(), 1)
+  await atA.insert(saved, 2)
+  const second = await atA.load(saved)
+  t.same([second.ready, gems(a)], [true, 1n])
+  await t.rejects(atA.insert(saved, 1), { code: 'SCOPE_CLOSED' })
+  await atA.insert(second, 4)
+  await atB.load(saved)
+  t.equal(gems(a), 1n, 'the moves of the second session are undone too')
+  t.equal((await atA.load(saved)).ready, false, 'a save that was handed over needs a first save again')
+})
+
+t.test('a closed save needs no owner, and an open one waits for it', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const saved = await atA.insert(await atA.logIn(), 5)
+  mesh.cut('a', 'b')
+  t.match(await atB.load({ ...saved, timeoutMs: 500 }), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
+  const opened = await atB.load({ ...saved, closed: true })
+  mesh.heal()
+  await mesh.pass(10_000)
+  t.equal(a.saves.unreconciled().length, 1)
+  await atB.confirm(opened)
+  await mesh.pass(1_000)
+  t.same([a.saves.unreconciled(), gems(a)], [[], 5n], 'the first save at the next server releases the owner')
+})
+
+t.test('a confirmed save makes older ones unverifiable', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const player = playerAt(mesh, node)
+  const older = await player.insert(await player.logIn(), 1)
+  const newer = await player.insert(older, 2)
+  await player.confirm(newer)
+  t.match(await player.load(older), { error: { code: 'SAVE_UNVERIFIABLE' } })
+  t.same(await player.confirm(newer, { closed: true }), {})
+  t.same([node.saves.unreconciled(), gems(node)], [[], 3n])
+})
+
+t.test('a save with a manual checkpoint opens on its own server', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const { mark } = await atA.call({ op: 'checkpoints.begin', scope })
+  await atA.call(move('deposit', 'gem', 7, { scope }))
+  t.match(await atB.load({ mark }), { error: { code: 'SAVE_UNVERIFIABLE' } })
+  await atA.insert(await atA.load({ mark }), 2)
+  t.equal(gems(a), 2n)
+  await atA.load({ mark })
+  t.equal(gems(a), 0n, 'also after a crash before the first save of the session')
+})
+
+t.test('a session in the process of the node keeps its scope', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const player = playerAt(mesh, node)
+  const saved = await player.logIn()
+  const ignore = () => undefined
+  const callbacks = { read: ignore, write: ignore, apply: ignore, correct: ignore, snapshot: () => 0 }
+  await mesh.passUntil(node.saves.open(scope, callbacks))
+  await t.rejects(player.insert(saved, 1), { code: 'SCOPE_CLOSED' })
+  t.match(await player.load(saved), { error: { code: 'CONFLICT' } })
+})
