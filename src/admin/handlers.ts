@@ -7,6 +7,7 @@ import { homeHandlers } from './handlers/home.js'
 import { inventoryHandlers } from './handlers/inventory.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
+import { rollbackHandlers } from './handlers/rollback.js'
 import { structureHandlers } from './handlers/structure.js'
 import { supplyHandlers } from './handlers/supply.js'
 import { trustHandlers } from './handlers/trust.js'
@@ -32,5 +33,6 @@ export function nodeHandlers(
     ...browseHandlers(node),
     ...inventoryHandlers(node),
     ...supplyHandlers(served),
+    ...rollbackHandlers(node),
   }
 }

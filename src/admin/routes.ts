@@ -5,6 +5,7 @@ import { homeRoutes } from './routes/home.js'
 import { inventoryRoutes } from './routes/inventory.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
+import { rollbackRoutes } from './routes/rollback.js'
 import { structureRoutes } from './routes/structure.js'
 import { supplyRoutes } from './routes/supply.js'
 import { trustRoutes } from './routes/trust.js'
@@ -22,6 +23,7 @@ export const routes = {
   ...browseRoutes,
   ...inventoryRoutes,
   ...supplyRoutes,
+  ...rollbackRoutes,
 }
 
 export type Routes = typeof routes

@@ -3,6 +3,7 @@ import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
 import type { Environment, Timer } from '../base/ports/environment.js'
 import { armLimit, type Limit } from '../base/util/deadline.js'
+import type { LedgerFilter } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import {
@@ -14,6 +15,7 @@ import {
   replyFromTuple,
   replyToTuple,
 } from './core/inquiry-messages.js'
+import type { LedgerCut } from './core/unsettled.js'
 import { searchLedger } from './ledger-search.js'
 
 /** The most ledger searches that run for other servers at once, and one for each. Further askers repeat their question. */
@@ -27,6 +29,7 @@ export interface InquiriesOptions {
   readonly writeSums: () => void
   /** Runs this server's health checks, and gives their findings as JSON. */
   readonly findings: () => Promise<string>
+  readonly cutLedger: (filter: LedgerFilter) => Promise<LedgerCut>
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
@@ -82,7 +85,7 @@ export class Inquiries {
     const asked = inquiryFromTuple(tuple)
     if (!asked) return false
     const { id, inquiry } = asked
-    if (inquiry.type === 'ledger') void this.search(server, id, inquiry)
+    if (inquiry.type === 'ledger' || inquiry.type === 'cut') void this.search(server, id, inquiry)
     else if (inquiry.type === 'health') void this.checkHealth(server, id)
     else {
       const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
@@ -112,11 +115,18 @@ export class Inquiries {
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
   }
 
-  private async search(server: string, id: number, search: LedgerSearch): Promise<void> {
+  private async search(
+    server: string,
+    id: number,
+    search: Extract<Inquiry, { type: 'ledger' | 'cut' }>,
+  ): Promise<void> {
     if (this.searchingFor.has(server) || this.searchingFor.size >= MAX_SEARCHES) return
     this.searchingFor.add(server)
     try {
-      const reply = await this.searchHere(search)
+      const reply: Reply =
+        search.type === 'cut'
+          ? { type: 'cut', ...(await this.options.cutLedger(search)) }
+          : await this.searchHere(search)
       this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
     } catch {
       // The files cannot be read. The asker names this server as one that did not answer.

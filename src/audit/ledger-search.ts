@@ -1,8 +1,9 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
+import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
-import { type LedgerGroup, type LedgerSum, LedgerSums } from '../durable/ledger/sums.js'
+import { LedgerSums } from '../durable/ledger/sums.js'
 import { type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT, type Reply } from './core/inquiry-messages.js'
 
 type LedgerReply = Extract<Reply, { type: 'ledger' }>

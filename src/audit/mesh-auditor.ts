@@ -40,7 +40,7 @@ export interface AuditProgress {
   readonly total: number
 }
 
-export interface MeshAuditorOptions extends Pick<InquiriesOptions, 'findings' | 'writeSums'> {
+export interface MeshAuditorOptions extends Pick<InquiriesOptions, 'cutLedger' | 'findings' | 'writeSums'> {
   readonly environment: Environment
   readonly serverId: string
   readonly durableState: DurableState
@@ -104,6 +104,7 @@ export class MeshAuditor {
       ledger: () => durableState.ledger,
       writeSums: options.writeSums,
       findings: options.findings,
+      cutLedger: options.cutLedger,
       linkTo: (server) => this.linkTo(server),
     })
   }

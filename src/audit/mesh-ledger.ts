@@ -1,8 +1,9 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
+import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import { type LedgerEntry, passes } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
-import { type LedgerGroup, type LedgerSum, LedgerSums } from '../durable/ledger/sums.js'
+import { LedgerSums } from '../durable/ledger/sums.js'
 import type { LedgerDetails, LedgerSearch, Reply } from './core/inquiry-messages.js'
 
 /** A ledger entry, with the server whose ledger holds it. */

@@ -25,6 +25,7 @@ import { addLedger } from './commands/ledger.js'
 import { addMembers } from './commands/members.js'
 import { addDashboard, addStop } from './commands/process.js'
 import { addRaft } from './commands/raft.js'
+import { addRollback } from './commands/rollback.js'
 import { addStatus } from './commands/status.js'
 import { addStorage } from './commands/storage.js'
 import { addTransfer } from './commands/transfer.js'
@@ -93,6 +94,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
   addDuplicate(program, context)
   addAudit(program, context, setExitCode)
   addLedger(program, context, setExitCode)
+  addRollback(program, context, setExitCode)
   addBackup(program, context)
   addRaft(program, context)
   addWatch(program, context)

@@ -63,6 +63,7 @@ import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
 import { shutDown } from './lifecycle/shut-down.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
+import { cutLedger } from './rollback/cut-ledger.js'
 import type { Monitor } from './status/monitor.js'
 
 /**
@@ -360,6 +361,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       view,
       writeSums: () => this.recorder?.writeSums(),
       findings: () => answerDoctor(this),
+      cutLedger: (filter) => cutLedger(this, filter),
     })
   }
 

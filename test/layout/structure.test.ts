@@ -49,7 +49,8 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
  * Pure paths: messages and time come in, effects go out. They import nothing but each other and the helpers of
  * base/util that hold no port. `base/ports` is what drivers are given, so a pure path does not even import that.
  */
-const PURE = /^(base\/(model|codec)\/|state\/|structure\/(raft|kv)\/|(.+\/)?core\/)/
+const PURE =
+  /^(base\/(model|codec)\/|state\/|structure\/(raft|kv)\/|durable\/ledger\/entry\.ts|(.+\/)?core\/)/
 
 /** Built-in modules are effects unless named here; src/platform may use any. */
 const BUILT_INS: Readonly<

@@ -1,4 +1,5 @@
 import { NoQuorumError } from '../../base/model/errors.js'
+import { labelOf } from '../../base/model/items/item-label.js'
 import type { Lock } from '../../base/model/lock.js'
 import { checkStorageId, checkWorldId } from '../../base/model/names.js'
 import { whenAborted } from '../../base/util/abort.js'
@@ -108,6 +109,15 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
     present_keys: async ({ storage: id, world, items }) => {
       const storage = openStorage(node, id, world)
       return { keys: presentKeys(core, { storage: storage.id, world: storage.world }, items) }
+    },
+    item_labels: async ({ items }) => {
+      const labels: (string | null)[] = []
+      for (const key of items) {
+        const text = definitionOf(node, key)
+        labels.push(text && labelOf(text))
+        await nextTurn(environment.scheduler)
+      }
+      return { labels }
     },
     flush: async () => {
       // A server that refuses writes has none waiting that could still become durable.

@@ -100,7 +100,7 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
   }
 }
 
-function withRange<Query extends { since_ms?: number; until_ms?: number }>(query: Query) {
+export function withRange<Query extends { since_ms?: number; until_ms?: number }>(query: Query) {
   const { since_ms: sinceMs, until_ms: untilMs, ...rest } = query
   return { ...rest, ...(sinceMs !== undefined && { sinceMs }), ...(untilMs !== undefined && { untilMs }) }
 }

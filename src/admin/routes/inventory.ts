@@ -64,6 +64,12 @@ export const inventoryRoutes = {
     },
     v.object({ keys: v.array(v.string()) }),
   ),
+  item_labels: call(
+    'POST /v1/items/labels',
+    'Get a short name for each large item among these keys, and null for any other',
+    { items: v.pipe(v.array(v.string()), v.maxLength(MAX_ROWS_A_REQUEST)) },
+    v.object({ labels: v.array(nullableText) }),
+  ),
   flush: call(
     'POST /v1/flush',
     'Wait until all writes so far are in the journal',

@@ -9,9 +9,9 @@ import {
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
-import type { LedgerFilter } from '../../durable/ledger/entry.js'
-import type { LedgerGroup, LedgerSum } from '../../durable/ledger/sums.js'
+import type { LedgerFilter, LedgerGroup, LedgerSum } from '../../durable/ledger/entry.js'
 import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
+import { cutFromWire, cutToWire, type LedgerCut } from './unsettled.js'
 
 /** The most ledger lines that one server sends to another. Encoding them takes a few milliseconds. */
 export const MAX_LINES_ASKED = 2_000
@@ -24,6 +24,7 @@ export const MAX_SUMS_SENT = 20_000
 const CLOCK = 16
 const LEDGER = 17
 const HEALTH = 18
+const CUT = 19
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
 export interface LedgerSearch extends LedgerFilter {
@@ -50,8 +51,10 @@ export type Inquiry =
   | { readonly type: 'clock' }
   | { readonly type: 'health' }
   | ({ readonly type: 'ledger' } & LedgerSearch)
+  | ({ readonly type: 'cut' } & LedgerFilter)
 
 export type Reply =
+  | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
   /** What the server's own health checks have found, as JSON. */
   | { readonly type: 'health'; readonly findings: string }
@@ -66,8 +69,10 @@ export type Reply =
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
   if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH]
-  const { by = null, item = null, limit, loose = false, sinceMs = 0, storage = null } = inquiry
-  const { before = null, groupBy, untilMs, withUndos = false } = inquiry
+  const { by = null, item = null, loose = false, sinceMs = 0, storage = null, untilMs } = inquiry
+  if (inquiry.type === 'cut')
+    return [MessageType.audit, id, CUT, item, storage, by, timeToWire(sinceMs), timeToWire(untilMs), loose]
+  const { before = null, groupBy, limit, withUndos = false } = inquiry
   const groups = groupBy ? groupBy.map((group) => GROUPS.indexOf(group)) : null
   const added = [timeToWire(untilMs), withUndos, before, groups]
   return [MessageType.audit, id, LEDGER, item, storage, by, timeToWire(sinceMs), loose, limit, ...added]
@@ -76,6 +81,7 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
 /** Undefined for any other audit message. @throws FrameError */
 export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inquiry } | undefined {
   if (tuple[2] === HEALTH) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'health' } }
+  if (tuple[2] === CUT) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: cutInquiryOf(tuple) }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'inquiry.id')
   if (tuple[2] === CLOCK) return { id, inquiry: { type: 'clock' } }
@@ -97,8 +103,21 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
   return { id, inquiry }
 }
 
+function cutInquiryOf(tuple: WireTuple): Inquiry {
+  const [, , , item, storage, by, sinceMs, untilMs, loose] = expectTuple(tuple, 9, 'inquiry')
+  const names = { item: nameOf(item), storage: nameOf(storage), by: nameOf(by) }
+  return {
+    type: 'cut',
+    ...names,
+    sinceMs: numberOf(sinceMs),
+    untilMs: numberOf(untilMs),
+    loose: expectBoolean(loose, 'inquiry.loose'),
+  }
+}
+
 export function replyToTuple(id: number, reply: Reply): WireTuple {
   if (reply.type === 'health') return [MessageType.auditAnswer, id, HEALTH, reply.findings]
+  if (reply.type === 'cut') return [MessageType.auditAnswer, id, CUT, ...cutToWire(reply)]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
     : [
@@ -117,6 +136,8 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
     const findings = expectString(tuple[3], MAX_ANSWER_BYTES, 'reply.findings')
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'health', findings } }
   }
+  if (tuple[2] === CUT)
+    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'cut', ...cutFromWire(tuple.slice(3)) } }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'reply.id')
   if (tuple[2] === CLOCK) return { id, reply: { type: 'clock', wallMs: expectUint(tuple[3], 'reply.time') } }

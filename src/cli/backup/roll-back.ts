@@ -9,6 +9,7 @@ import type { TimedOptions } from '../commands/common.js'
 import { confirm } from '../confirm.js'
 import { findDataDir } from '../data-directory.js'
 import { RefusedError } from '../errors.js'
+import { ItemDisplay } from '../item-display.js'
 import { type Manifest, readIntactBackup } from './manifest.js'
 import { withBackupNode } from './offline-node.js'
 
@@ -69,14 +70,18 @@ export async function rollBackStorage(
       ? printJson(stdout, { storage, world: world ?? null, applied, changes })
       : void stdout.write(`${text}\n`)
   if (differences.length === 0) return report(false, `${plain(storage)} already holds what the backup holds`)
+  const display = await ItemDisplay.of(
+    client,
+    differences.map(({ key }) => key),
+  )
   printTable(
     json ? stderr : stdout,
     ['item', 'now', 'in the backup', 'change'],
     differences.map(({ inBackup, key, now }) => [
-      plain(key),
-      `${now}`,
-      `${inBackup}`,
-      `${inBackup > now ? '+' : ''}${inBackup - now}`,
+      display.item(key),
+      display.amount(key, now),
+      display.amount(key, inBackup),
+      display.change(key, inBackup - now),
     ]),
   )
   if (dryRun) return report(false, 'nothing has changed')

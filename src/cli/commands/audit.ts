@@ -5,6 +5,7 @@ import { FORGERY_TEXTS } from '../../mesh/gossip/core/signed-sum.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { type Paint, painter, printJson, printTable } from '../../terminal/output.js'
 import { ExitCode } from '../exit-codes.js'
+import { displayOf, type ItemDisplay } from '../item-display.js'
 import { addClientOptions, type TimedOptions, wholeNumber, withClient } from './common.js'
 
 type Line = Given<'audit_mesh'>
@@ -80,10 +81,16 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
       books ? describeBooks(books) : 'not reported',
     ]),
   )
-  for (const server of servers) for (const line of explain(server)) stdout.write(`${line}\n`)
+  const faulty = servers.flatMap(({ books }) => (books ? [...books.wrong, ...books.overdrawn] : []))
+  const display = await displayOf(
+    context,
+    options,
+    faulty.map(({ item }) => item),
+  )
+  for (const server of servers) for (const line of explain(server, display)) stdout.write(`${line}\n`)
   for (const { server_id, group_id } of other_groups)
     stdout.write(`${server_id} belongs to another strong group, ${group_id}: see \`silo-mesh status\`\n`)
-  for (const duplicate of duplicates) stdout.write(`${describeDuplicate(duplicate)}\n`)
+  for (const duplicate of duplicates) stdout.write(`${describeDuplicate(duplicate, display)}\n`)
   if (in_transit !== '0') stdout.write(`${in_transit} items are in transit between worlds\n`)
   const tone = { balanced: 'good', mismatch: 'bad', incomplete: 'doubtful' } as const
   stdout.write(`${paint(outcome, tone[outcome])}\n`)
@@ -102,12 +109,15 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   return outcome
 }
 
-function describeDuplicate(duplicate: NonNullable<Conclusion['duplicates']>[number]): string {
+function describeDuplicate(
+  duplicate: NonNullable<Conclusion['duplicates']>[number],
+  display: ItemDisplay,
+): string {
   const { attempts, operation_id, state, storage, world } = duplicate
-  const made = attempts.map(
-    ({ operation, server_id, taken_back }) =>
-      `${operation} on ${server_id}${taken_back === '0' ? '' : ` (${taken_back} taken back)`}`,
-  )
+  const made = attempts.map((attempt) => {
+    const { operation, takenBack } = display.attempt(attempt)
+    return `${operation} on ${attempt.server_id}${attempt.taken_back === '0' ? '' : ` (${takenBack} taken back)`}`
+  })
   const place = world === null ? storage : `${storage} (${world})`
   return `${place}: operation ${JSON.stringify(operation_id)} is duplicated, ${state}: ${made.join('; ')}`
 }
@@ -130,7 +140,7 @@ function describeBooks({ wrong_count, overdrawn_count, altered }: Books): string
   return faults.filter((fault) => fault !== false).join(', ') || 'balanced'
 }
 
-function explain({ server_id, differences, undecided, books }: Server): string[] {
+function explain({ server_id, differences, undecided, books }: Server, display: ItemDisplay): string[] {
   const lines: string[] = []
   for (const difference of differences) {
     const items = difference.items.map(({ storage, item }) => `${storage} ${item}`)
@@ -147,20 +157,29 @@ function explain({ server_id, differences, undecided, books }: Server): string[]
     )
   for (const item of books?.wrong ?? []) {
     const { storage: _, world: __, item: ___, in_transit: ____, ...amounts } = item
-    const sums = Object.entries(amounts).map(([amount, value]) => `${amount.replace('_', ' ')} ${value}`)
-    lines.push(`${server_id}: ${nameOf(item)}: ${sums.join(', ')}`)
+    const sums = Object.entries(amounts).map(
+      ([amount, value]) => `${amount.replace('_', ' ')} ${display.amount(item.item, value)}`,
+    )
+    lines.push(`${server_id}: ${nameOf(item, display)}: ${sums.join(', ')}`)
   }
   for (const item of books?.overdrawn ?? []) {
-    const takers = item.withdrawn_by.map(({ replica, withdrawn }) => `${withdrawn} by ${replica}`)
+    const takers = item.withdrawn_by.map(
+      ({ replica, withdrawn }) => `${display.amount(item.item, withdrawn)} by ${replica}`,
+    )
     const by = takers.length > 0 ? `; withdrawn: ${takers.join(', ')}` : ''
-    lines.push(`${server_id}: ${nameOf(item)}: ${item.missing} more withdrawn than there was${by}`)
+    lines.push(
+      `${server_id}: ${nameOf(item, display)}: ${display.amount(item.item, item.missing)} more withdrawn than there was${by}`,
+    )
   }
   return lines
 }
 
-function nameOf({ in_transit: isInTransit, storage, world, item }: Books['wrong'][number]): string {
+function nameOf(
+  { in_transit: isInTransit, storage, world, item }: Books['wrong'][number],
+  display: ItemDisplay,
+): string {
   const place = `${storage}${world === null ? '' : ` (${world})`}`
-  return `${isInTransit ? 'in transit to ' : ''}${place} ${item}`
+  return `${isInTransit ? 'in transit to ' : ''}${place} ${display.item(item)}`
 }
 
 function placeOf({ world, replica }: Server['undecided'][number]): string {

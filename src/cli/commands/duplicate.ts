@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
+import { displayOf } from '../item-display.js'
 import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
 
 export function addDuplicate(program: Command, context: CommandContext): void {
@@ -34,6 +35,7 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
     context.stderr.write('no open duplicate as this server sees it\n')
     return
   }
+  const display = await displayOf(context, options)
   const rows = duplicates.flatMap(({ attempts, operation_id, state, storage, world }) =>
     attempts.map(({ made_at_ms, operation, server_id, taken_back }) => [
       world === null ? storage : `${storage} (${world})`,
@@ -41,8 +43,7 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
       state,
       server_id,
       made_at_ms === null ? '' : isoTime(made_at_ms),
-      operation,
-      taken_back,
+      ...Object.values(display.attempt({ operation, taken_back })),
     ]),
   )
   printTable(

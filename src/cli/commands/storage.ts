@@ -8,11 +8,14 @@ import {
   READ_LEVELS,
   type ReadLevel,
 } from '../../base/model/consistency.js'
+import { parseDecimal } from '../../base/model/decimal.js'
 import { gameText } from '../../base/model/items/game-text.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import { UsageError } from '../errors.js'
+import { displayOf } from '../item-display.js'
 import { adviceOnStorage } from '../unknown-storage.js'
 import { addClientOptions, ask, askAll, type CommonOptions, wholeNumber } from './common.js'
 import { addInventory } from './inventory.js'
@@ -101,7 +104,10 @@ function addChange(storage: Command, kind: ChangeKind, context: CommandContext):
     .description(description)
     .argument('<storage>')
     .argument('<item>', "an item as the game writes it, like diamond or 'diamond_sword[damage=5]'")
-    .argument('<amount>', 'a whole number of any size')
+    .argument(
+      '<amount>',
+      'a whole number of any size, which for money counts its smallest unit; or money like 12.50',
+    )
     .addOption(
       new Option('--level <level>', 'the consistency level to wait for')
         .choices(CONSISTENCY_LEVELS)
@@ -183,10 +189,19 @@ async function showStorage(
     const advice = await adviceOnStorage(context, options, storage, world)
     if (advice) context.stderr.write(`${advice}\n`)
   }
+  const display = await displayOf(
+    context,
+    options,
+    items.map(({ item }) => item),
+  )
   printTable(
     context.stdout,
     ['item', 'quantity', 'attainable'],
-    items.map(({ attainable, item, quantity }) => [textOf(item), quantity, attainable]),
+    items.map(({ attainable, item, quantity }) => [
+      definitionHash(item) === undefined ? textOf(item) : display.item(item),
+      display.amount(item, quantity),
+      display.amount(item, attainable),
+    ]),
   )
   if (next !== null) context.stderr.write(`more: --after ${next}\n`)
 }
@@ -216,13 +231,16 @@ function textOf(item: string): string {
 async function change(
   context: CommandContext,
   kind: ChangeKind,
-  { id, item, amount }: { id: string; item: string; amount: string },
+  { id, item, amount: given }: { id: string; item: string; amount: string },
   { level, timeoutMs, world, mode, by, operationId, ...options }: ChangeOptions,
 ): Promise<void> {
-  if (!/^(0|[1-9]\d*)$/.test(amount))
-    throw new UsageError(
-      `amount ${JSON.stringify(amount)}: a whole number expected, without a sign or leading zeros`,
-    )
+  const refused = new UsageError(
+    `amount ${JSON.stringify(given)}: a whole number expected, without a sign or leading zeros`,
+  )
+  if (!/^(0|[1-9]\d*)(\.\d+)?$/.test(given)) throw refused
+  const display = await displayOf(context, options, [item])
+  if (given.includes('.') && display.scaleOf(item) === 0) throw refused
+  const amount = given.includes('.') ? String(parseDecimal(given, display.scaleOf(item))) : given
   const asked = {
     storage: id,
     item,
@@ -236,6 +254,8 @@ async function change(
   // The timeout applies twice: once to borrowing the rights, and once to reaching the level.
   const extraMs = 2 * timeoutMs
   const explain = async (error: unknown): Promise<never> => {
+    if (error instanceof ReportedError && error.code.startsWith('INSUFFICIENT_') && display.scaleOf(item) > 0)
+      error.message += ` (counted in units of ${display.amount(item, 1n)})`
     if (error instanceof ReportedError && error.code === 'INSUFFICIENT_QUANTITY') {
       const advice = await adviceOnStorage(context, options, id, world)
       if (advice) error.message += `. ${advice}`
@@ -251,9 +271,10 @@ async function change(
     printJson(context.stdout, done)
     return
   }
-  const moved = done.amount === amount ? amount : `${done.amount} of ${amount}`
+  const shown = (units: string) => display.amount(item, units)
+  const moved = done.amount === amount ? shown(amount) : `${shown(done.amount)} of ${shown(amount)}`
   context.stdout.write(
-    `${CHANGES[kind].verb} ${moved} ${plain(item)}; ${done.storage} now holds ${done.quantity}\n`,
+    `${CHANGES[kind].verb} ${moved} ${display.item(item)}; ${done.storage} now holds ${shown(done.quantity)}\n`,
   )
   if (taken?.kind === 'provisional')
     context.stdout.write(

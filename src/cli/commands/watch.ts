@@ -3,6 +3,7 @@ import type { Given } from '../../admin/routes.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson } from '../../terminal/output.js'
+import { ItemDisplay, placeName } from '../item-display.js'
 import { addClientOptions, type CommonOptions, withClient } from './common.js'
 import { addItemFilter, type FilterOptions, filterOf } from './item-filter.js'
 
@@ -31,14 +32,16 @@ async function watch(context: CommandContext, options: WatchOptions): Promise<vo
   const asked = { storage: options.storage, ...filterOf(options) }
   try {
     await withClient(context, options, async (client) => {
+      const display = await ItemDisplay.of(client)
       for await (const item of client.follow('watch', asked, signal)) {
         if (item.type === 'watching') stderr.write('watching; Ctrl-C ends\n')
         if (options.json) {
           printJson(stdout, item)
           continue
         }
+        if (item.type === 'change') await display.learn([item.item])
         const when = isoTime(environment.clock.wallMs()).slice(11, 23)
-        stdout.write(`${paint(when, 'dim')} ${describe(item)}\n`)
+        stdout.write(`${paint(when, 'dim')} ${describe(item, display)}\n`)
       }
     })
   } finally {
@@ -46,12 +49,12 @@ async function watch(context: CommandContext, options: WatchOptions): Promise<vo
   }
 }
 
-function describe(item: Given<'watch'>): string {
+function describe(item: Given<'watch'>, display: ItemDisplay): string {
   switch (item.type) {
     case 'watching':
       return `this is ${item.server_id}`
     case 'change':
-      return `${item.storage}${item.world === null ? '' : ` (${item.world})`}  ${item.item}  ${item.quantity}`
+      return `${placeName(item)}  ${display.item(item.item)}  ${display.amount(item.item, item.quantity)}`
     case 'event':
       return `${item.event_type}  ${item.entity_id}  (from ${item.origin})`
     case 'link_up':

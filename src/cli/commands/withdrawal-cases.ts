@@ -2,6 +2,7 @@ import { Argument, type Command } from 'commander'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
+import { displayOf } from '../item-display.js'
 import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
 
 export function addConflict(program: Command, context: CommandContext): void {
@@ -53,11 +54,16 @@ async function listCases(
     context.stderr.write(
       'take the items back from the player, then: silo-mesh compensation acknowledge <id>\n',
     )
+  const display = await displayOf(
+    context,
+    options,
+    all.map(({ item }) => item),
+  )
   const rows = all.map(({ id, storage, item, amount, made_at_ms }) => [
     id,
     storage,
-    item,
-    amount,
+    display.item(item),
+    display.amount(item, amount),
     isoTime(made_at_ms),
   ])
   printTable(context.stdout, ['withdrawal', 'storage', 'item', 'amount', 'made'], rows)

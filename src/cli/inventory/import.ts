@@ -11,6 +11,7 @@ import { plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
 import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
+import { ItemDisplay } from '../item-display.js'
 import { bindImport } from './import-binding.js'
 import { type Batching, type ImportPlan, type PlanOptions, planImport, type Row } from './import-plan.js'
 
@@ -56,7 +57,7 @@ export async function importFile(
     ? due.reduce((sum, { rows }) => sum + rows.length, 0)
     : await apply(context, client, batching.id, due, binding?.lost)
   const doubled = await doubledRows(client, batching)
-  if (!options.json) reportDoubled(context, doubled)
+  if (!options.json) reportDoubled(context, doubled, new ItemDisplay(rules.item_scales, rules.item_namespace))
   const before = plan.rows - added
   if (options.json) {
     const counts = {
@@ -75,6 +76,8 @@ export async function importFile(
   else {
     const rest = before > 0 ? `; the other ${before} were imported before` : ` with ${plan.items} items`
     context.stdout.write(`${dryRun ? 'would import' : 'imported'} ${added} rows${rest}\n`)
+    if (!dryRun)
+      context.stderr.write(`to reverse it: silo-mesh rollback --import ${batching.id.slice(0, 12)}\n`)
   }
 }
 
@@ -188,13 +191,19 @@ async function doubledRows(client: ControlClient<Routes>, { batches, id }: Batch
   return doubled
 }
 
-function reportDoubled({ stderr }: CommandContext, doubled: readonly DoubledRow[]): void {
+function reportDoubled(
+  { stderr }: CommandContext,
+  doubled: readonly DoubledRow[],
+  display: ItemDisplay,
+): void {
   if (doubled.length === 0) return
   stderr.write(
     `warning: several servers have imported ${doubled.length} of these rows. Withdraw the surplus:\n`,
   )
   for (const { item, quantity, storage, world } of doubled.slice(0, LINES_SHOWN))
-    stderr.write(`  ${plain(`${quantity} ${item} in ${storage}${world === null ? '' : ` (${world})`}`)}\n`)
+    stderr.write(
+      `  ${plain(`${display.amount(item, quantity)} ${item} in ${storage}${world === null ? '' : ` (${world})`}`)}\n`,
+    )
   if (doubled.length > LINES_SHOWN) stderr.write('  and more, of which --json lists all\n')
 }
 

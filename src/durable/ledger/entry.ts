@@ -69,6 +69,30 @@ export interface LedgerGap {
 /** One entry of the ledger: a line, or a gap where lines are missing. */
 export type LedgerEntry = LedgerLine | LedgerGap
 
+/** A field by which lines are summed. */
+export type LedgerGroup = 'by' | 'item' | 'storage'
+
+/**
+ * What was deposited and withdrawn in one group of lines. Refused operations do not count, and an undo or a compensation
+ * is subtracted from the sum of the original actor.
+ */
+export interface LedgerSum {
+  /** The actor. Undefined for lines without one, and unless the sums are grouped by actor. */
+  readonly by: string | undefined
+  /** Undefined unless the sums are grouped by storage. */
+  readonly storage: string | undefined
+  /** The storage's world, or undefined for a shared storage. */
+  readonly world: string | undefined
+  /** Canonical item key. Different items are never added up. */
+  readonly item: string
+  /** How many items went in. */
+  readonly deposited: bigint
+  /** How many items came out. */
+  readonly withdrawn: bigint
+  /** `deposited` minus `withdrawn`. */
+  readonly net: bigint
+}
+
 /** Selects ledger entries. Gaps match any item, storage or actor, because their contents are unknown. */
 export interface LedgerFilter {
   readonly item?: string | undefined
@@ -84,7 +108,10 @@ export interface LedgerFilter {
   readonly withUndos?: boolean | undefined
 }
 
-export function passes(entry: LedgerEntry, filter: LedgerFilter): boolean {
+/** The fields of a line that a filter looks at. */
+type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes'>
+
+export function passes(entry: SearchedLine | LedgerGap, filter: LedgerFilter): boolean {
   const { item, storage, by, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
   if (untilMs !== undefined && entry.timeMs >= untilMs) return false
@@ -107,7 +134,7 @@ export function folded(name: string): string {
 }
 
 /** The folded texts under which a loose search finds a line: an item also by its id, and an actor without its prefix. */
-export function searchTerms(line: LedgerLine, field: (typeof SEARCHED_FIELDS)[number]): string[] {
+export function searchTerms(line: SearchedLine, field: (typeof SEARCHED_FIELDS)[number]): string[] {
   const whole = line[field]
   if (whole === undefined) return []
   if (field === 'storage') return [folded(whole)]

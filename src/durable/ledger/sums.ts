@@ -1,32 +1,8 @@
 import { type Pacing, sortInSlices } from '../../base/util/slices.js'
-import type { LedgerEntry, LedgerLine } from './entry.js'
+import type { LedgerEntry, LedgerGroup, LedgerLine, LedgerSum } from './entry.js'
 
 /** The most sums that one search holds in memory. Lines that would need another are left out, and the result says so. */
 export const MAX_SUMS = 200_000
-
-/** A field by which lines are summed. */
-export type LedgerGroup = 'by' | 'item' | 'storage'
-
-/**
- * What was deposited and withdrawn in one group of lines. Refused operations do not count, and an undo or a compensation
- * is subtracted from the sum of the original actor.
- */
-export interface LedgerSum {
-  /** The actor. Undefined for lines without one, and unless the sums are grouped by actor. */
-  readonly by: string | undefined
-  /** Undefined unless the sums are grouped by storage. */
-  readonly storage: string | undefined
-  /** The storage's world, or undefined for a shared storage. */
-  readonly world: string | undefined
-  /** Canonical item key. Different items are never added up. */
-  readonly item: string
-  /** How many items went in. */
-  readonly deposited: bigint
-  /** How many items came out. */
-  readonly withdrawn: bigint
-  /** `deposited` minus `withdrawn`. */
-  readonly net: bigint
-}
 
 /** What a line adds to the deposits and withdrawals of its actor, or undefined if it moved nothing. */
 export function effectOf(line: LedgerLine): Pick<LedgerSum, 'deposited' | 'withdrawn'> | undefined {

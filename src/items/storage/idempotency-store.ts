@@ -85,6 +85,11 @@ export class IdempotencyStore {
     return this.lookUp(storage, operationId) !== undefined
   }
 
+  /** What the id was used for, or undefined if it is free. @throws InvalidArgumentError for a malformed id */
+  contentOf(storage: string, operationId: string): string | undefined {
+    return this.lookUp(storage, operationId)?.content
+  }
+
   /** Reserves an operation id while `work` runs. */
   async reserving<Result>(
     storage: string,

@@ -45,8 +45,6 @@ export interface Made {
 export const MAX_LINES_UNDER_WAY = 65_536
 /** How often to check whether a sum of transfer moves is due for the ledger. */
 const SUMS_EVERY_MS = 1_000
-/** The most provisional withdrawals whose actor is remembered for the settlement line. */
-const MAX_ACTORS_REMEMBERED = 10_000
 
 /**
  * Records this server's operations in the ledger. A line is held back until the group commit that carries its
@@ -59,7 +57,6 @@ export class LedgerRecorder {
   private readonly sums: MoveSums
   private areSumsWatched = false
   private linesUnderWay = 0
-  private readonly actors = new Map<string, string>()
   private lastGroup = 0
 
   constructor(
@@ -71,7 +68,6 @@ export class LedgerRecorder {
 
   made(operation: Operation, who: Attribution | undefined, group: WriteGroup, made?: Made): void {
     const withdrawalId = made?.kind === 'provisional' ? made.id : undefined
-    if (withdrawalId !== undefined && who?.by !== undefined) this.remember(withdrawalId, who.by)
     const kind = operation.type === 'deposit' ? undefined : (made?.kind ?? 'backed')
     this.wait(group, this.line(operation, who, { outcome: 'durable', withdrawalId, kind }))
   }
@@ -125,14 +121,10 @@ export class LedgerRecorder {
   }
 
   /** Records a state change of a provisional withdrawal. The change is already durable. */
-  settled({ id, storage, item, amount, state }: WithdrawalCase, world: string | undefined): void {
+  settled({ id, storage, item, amount, state, by }: WithdrawalCase, world: string | undefined): void {
     if (state !== 'confirmed' && state !== 'compensated' && state !== 'kept' && state !== 'parked') return
-    const by = this.actors.get(id)
-    if (state !== 'parked') this.actors.delete(id)
     const operation = { type: 'settlement', storage, world, item, amount } as const
-    this.ledger.record(
-      this.line(operation, by === undefined ? undefined : { by }, { outcome: state, withdrawalId: id }),
-    )
+    this.ledger.record(this.line(operation, { by }, { outcome: state, withdrawalId: id }))
   }
 
   private takeMoves(group: WriteGroup): readonly Move[] {
@@ -222,11 +214,6 @@ export class LedgerRecorder {
     this.underWay.delete(group)
     this.linesUnderWay -= lines.length
     return lines
-  }
-
-  private remember(withdrawalId: string, by: string): void {
-    this.actors.set(withdrawalId, by)
-    if (this.actors.size > MAX_ACTORS_REMEMBERED) this.actors.delete(this.actors.keys().next().value!)
   }
 }
 

@@ -23,6 +23,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     item-name/<former id>                      a renamed item: its present id, who renamed it, and when
  *     item-upper-case                            present while upper-case item ids mean their lower-case forms
  *     counter/<key>                              value of a strong counter, in decimals
+ *     rollback/<id>, rollbacks                   see node/rollback/plan-index.ts
  *
  * Both kinds of entities lie under one prefix so that one watch sees them in the order in which they happened.
  */

@@ -1,0 +1,62 @@
+import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
+import { whenAborted } from '../../base/util/abort.js'
+import { uuidV7 } from '../../base/util/uuid.js'
+import { coreOf } from '../../node/internals.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import type { PlanReport } from '../../node/rollback/report.js'
+import { type Draft, type RollbackRequest, Rollbacks } from '../../node/rollback/rollbacks.js'
+import type { Handlers, Send } from '../handler.js'
+import type { HandlerInput, Output } from '../route.js'
+import type { rollbackRoutes } from '../routes/rollback.js'
+import { toWire } from '../wire.js'
+import { withRange } from './reports.js'
+
+type Routes = typeof rollbackRoutes
+type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
+
+export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
+  const rollbacks = new Rollbacks(node)
+  const drafts = new Map<string, Draft>()
+  return {
+    rollbacks: async ({ timeout_ms: timeoutMs }, send, signal) => {
+      for (const rollback of await rollbacks.list({ timeoutMs, signal })) await send(toWire(rollback))
+    },
+    rollback_draft: async ({ timeout_ms: timeoutMs, ...asked }, send, signal) => {
+      const draft = await rollbacks.draft(requestOf(asked), { timeoutMs, signal })
+      await sendPlans(draft.plans, send)
+      for (const by of draft.actors) await send({ type: 'actor', by })
+      for (const place of draft.overfull) await send({ type: 'overfull', ...toWire(place) })
+      for (const { cause, serverId, timeMs } of draft.doubts)
+        await send({ type: 'doubt', ...toWire({ serverId, cause, timeMs }) })
+      for (const row of draft.skipped) await send({ type: 'skipped', ...toWire(row) })
+      const id = uuidV7(coreOf(node).environment)
+      drafts.set(id, draft)
+      await send({ type: 'ready', draft: id })
+      await whenAborted(signal)
+      drafts.delete(id)
+    },
+    rollback_run: async ({ draft: id, timeout_ms: timeoutMs }, send, signal) => {
+      const draft = drafts.get(id)
+      if (!draft) throw new NotFoundError('that draft has ended: plan the rollback again')
+      drafts.delete(id)
+      const onProgress = (done: number, total: number) => send({ type: 'progress', done, total })
+      await sendPlans(await draft.run({ timeoutMs, signal }, onProgress), send)
+    },
+  }
+}
+
+function requestOf(asked: Omit<HandlerInput<Routes['rollback_draft']>, 'timeout_ms'>): RollbackRequest {
+  const { resume, undo, ...filter } = asked
+  if (resume === undefined && undo === undefined) return withRange(filter)
+  if (Object.keys(asked).filter((name) => name !== 'loose').length > 1)
+    throw new InvalidArgumentError('resume and undo name a whole rollback, and go with no other selection')
+  return undo === undefined ? { resume: resume! } : { undo }
+}
+
+async function sendPlans(plans: readonly PlanReport[], send: Send<PlanLine>): Promise<void> {
+  for (const { created, rows, ...plan } of plans) {
+    await send({ type: 'plan', ...toWire(plan) })
+    for (const { done: _, sinceMs: __, ...row } of rows) await send({ type: 'row', ...toWire(row) })
+    for (const item of created) await send({ type: 'created', ...toWire(item) })
+  }
+}

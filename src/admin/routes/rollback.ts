@@ -1,0 +1,104 @@
+import * as v from 'valibot'
+import { stream } from '../route.js'
+import {
+  flag,
+  nullableNumber,
+  nullableText,
+  optionalNumber,
+  optionalText,
+  quantity,
+  timeoutMs,
+} from './fields.js'
+
+const place = { storage: v.string(), world: nullableText }
+
+const selection = v.object({
+  by: v.nullish(v.string()),
+  storage: v.nullish(v.string()),
+  item: v.nullish(v.string()),
+  loose: v.boolean(),
+  since_ms: v.number(),
+  until_ms: v.number(),
+})
+
+/** A plan is followed by its rows. */
+const planLines = [
+  v.object({
+    type: v.literal('plan'),
+    id: v.string(),
+    action: v.picklist(['new', 'resume', 'undo']),
+    selection,
+    other_worlds: v.array(v.string()),
+  }),
+  v.object({
+    type: v.literal('row'),
+    ...place,
+    item: v.string(),
+    change: quantity,
+    short: quantity,
+    obstacle: v.nullable(v.picklist(['gone', 'rights', 'world', 'data'])),
+    takers: v.nullable(v.array(v.object({ by: nullableText, amount: quantity }))),
+  }),
+  v.object({ type: v.literal('created'), item: v.string(), amount: quantity }),
+] as const
+
+/** The routes behind `silo-mesh rollback`. */
+export const rollbackRoutes = {
+  rollbacks: stream(
+    'GET /v1/rollbacks',
+    'List the recorded rollbacks, oldest first',
+    { timeout_ms: timeoutMs },
+    v.object({
+      id: v.string(),
+      made_at_ms: v.number(),
+      selection,
+      is_undone: v.boolean(),
+      progress: v.picklist(['unfinished', 'short', 'done']),
+    }),
+  ),
+  rollback_draft: stream(
+    'POST /v1/rollbacks/drafts',
+    'Plan a rollback, or the rest or the undo of a recorded one; the draft can be run while the response is open',
+    {
+      by: optionalText,
+      storage: optionalText,
+      item: optionalText,
+      loose: flag,
+      since_ms: optionalNumber,
+      until_ms: optionalNumber,
+      resume: optionalText,
+      undo: optionalText,
+      timeout_ms: timeoutMs,
+    },
+    v.variant('type', [
+      ...planLines,
+      v.object({ type: v.literal('actor'), by: v.string() }),
+      v.object({ type: v.literal('overfull'), ...place }),
+      v.object({
+        type: v.literal('doubt'),
+        server_id: v.string(),
+        cause: v.string(),
+        time_ms: nullableNumber,
+      }),
+      v.object({
+        type: v.literal('skipped'),
+        ...place,
+        item: v.string(),
+        change: quantity,
+        since_ms: v.number(),
+        server_id: v.string(),
+        reason: v.picklist(['save', 'withdrawal', 'duplicate']),
+      }),
+      v.object({ type: v.literal('ready'), draft: v.string() }),
+    ]),
+  ),
+  rollback_run: stream(
+    'POST /v1/rollbacks/drafts/{draft}/run',
+    'Record a draft and act on it, until it is done or the response is closed',
+    { draft: v.string(), timeout_ms: timeoutMs },
+    v.variant('type', [
+      ...planLines,
+      v.object({ type: v.literal('progress'), done: v.number(), total: v.number() }),
+    ]),
+  ),
+}

@@ -1,0 +1,107 @@
+import type { ClientInput } from '../../admin/route.js'
+import type { Given, Routes } from '../../admin/routes.js'
+import { isoTime } from '../../base/util/time-text.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson, printTable } from '../../terminal/output.js'
+import { ask, type TimedOptions } from '../commands/common.js'
+import { ExitCode } from '../exit-codes.js'
+import { displayOf, placeName } from '../item-display.js'
+import { printEntry } from './print-entry.js'
+
+type Query = ClientInput<Routes['ledger_mesh']> & { readonly limit: number }
+type Source = Given<'ledger_mesh'>['servers'][number]
+
+/** The most lines that a server returns at once. */
+const PAGE = 2_000
+/** This server's own ledger is read to its end, whatever the timeout. */
+const OWN_LEDGER_MS = 120_000
+
+const SHORTFALLS = {
+  unreachable: 'did not answer: this server cannot reach it, so its lines are missing',
+  silent: 'did not answer in time or runs an earlier version, so its lines are missing',
+  'no-ledger': 'keeps no ledger',
+  truncated: 'has more than fits into its answer: narrow the search',
+} as const
+
+/** Prints the newest lines of all servers, and returns the exit code. */
+export async function showAllLedgers(
+  context: CommandContext,
+  options: TimedOptions,
+  query: Query,
+): Promise<number> {
+  const { json, timeoutMs } = options
+  const pages: Given<'ledger_mesh'>[] = []
+  let { before, limit: left } = query
+  do {
+    const asked = { ...query, before, limit: Math.min(left, PAGE), timeout_ms: timeoutMs }
+    const page = await ask(context, options, 'ledger_mesh', asked, timeoutMs + OWN_LEDGER_MS)
+    pages.unshift(page)
+    left -= page.entries.length
+    before = page.next ?? undefined
+  } while (before !== undefined && left > 0)
+  const entries = pages.flatMap((page) => page.entries)
+  // A page that was cut for its size is continued by the next, so only the last one can lack lines for that reason.
+  const servers = pages.flatMap((page, index) =>
+    page.servers.filter(({ state }) => index === 0 || state !== 'truncated'),
+  )
+  const width = Math.max(...servers.map(({ server_id }) => server_id.length)) + 2
+  const display = json ? undefined : await displayOf(context, options)
+  for (const entry of entries) await printEntry(context, display, entry, entry.server_id.padEnd(width))
+  if (entries.every(({ type }) => type === 'gap'))
+    context.stderr.write('no matching line on the servers that answered\n')
+  // A server of version 0.2 does not say whether there are more.
+  if (before !== undefined || (left === 0 && pages[0]!.next === undefined))
+    context.stderr.write(
+      `older lines are left out: raise --limit${before ? `, or continue with --before ${before}` : ''}\n`,
+    )
+  return reportSources(context, servers)
+}
+
+/** Prints the sums of all servers, and returns the exit code. */
+export async function showSums(
+  context: CommandContext,
+  options: TimedOptions,
+  query: Query,
+  groups: readonly string[],
+): Promise<number> {
+  const { stderr, stdout } = context
+  const asked = { ...query, group_by: groups.join(), timeout_ms: options.timeoutMs }
+  const found = await ask(context, options, 'ledger_sums', asked, options.timeoutMs + OWN_LEDGER_MS)
+  const { gaps, servers, sums, total } = found
+  if (options.json) printJson(stdout, found)
+  else {
+    const display = await displayOf(
+      context,
+      options,
+      sums.map(({ item }) => item),
+    )
+    const isShown = [groups.includes('by'), groups.includes('storage')]
+    const shown = (cells: string[]) => cells.filter((_, column) => isShown[column] ?? true)
+    const rows = sums.map(({ by, deposited, item, net, storage, withdrawn, world }) => [
+      by ?? '-',
+      placeName({ storage: storage ?? '', world }),
+      display.item(item),
+      display.amount(item, deposited),
+      display.amount(item, withdrawn),
+      display.change(item, net),
+    ])
+    printTable(stdout, shown(['by', 'storage', 'item', 'deposited', 'withdrawn', 'net']), rows.map(shown))
+  }
+  if (sums.length < total)
+    stderr.write(`these are the ${sums.length} largest of ${total} net deposits: raise --limit\n`)
+  if (gaps > 0)
+    stderr.write(
+      `the ledgers have ${gaps} gap${gaps === 1 ? '' : 's'} in this time, so lines may be missing\n`,
+    )
+  return reportSources(context, servers)
+}
+
+function reportSources({ stderr }: CommandContext, servers: readonly Source[]): number {
+  const notices = servers.flatMap(({ kept_since_ms: keptMs, server_id, state }) => [
+    ...(state === 'answered' ? [] : [`${server_id} ${SHORTFALLS[state]}`]),
+    ...(keptMs ? [`${server_id} has removed its lines before ${isoTime(keptMs)}`] : []),
+  ])
+  for (const notice of new Set(notices)) stderr.write(`${notice}\n`)
+  const isMissing = servers.some(({ state }) => state === 'unreachable' || state === 'silent')
+  return isMissing ? ExitCode.tryAgain : ExitCode.ok
+}

@@ -1,0 +1,127 @@
+import { isoTime } from '../../base/util/time-text.js'
+import type { TextSink } from '../../terminal/context.js'
+import { printTable } from '../../terminal/output.js'
+import { type ItemDisplay, placeName } from '../item-display.js'
+import type { Findings, Plan, Row } from './findings.js'
+
+/** The most rows of one table. */
+const ROWS_SHOWN = 200
+
+const LEFT_OUT = 'so its operations are left to a repeat of this command'
+const DOUBTS: Readonly<Record<string, string>> = {
+  unreachable: `cannot be reached, ${LEFT_OUT}`,
+  silent: `did not answer in time or runs an earlier version, ${LEFT_OUT}`,
+  unsettled: `has too many operations that are not saved yet, ${LEFT_OUT}`,
+  'no-ledger': 'keeps no ledger, so its operations are missing',
+}
+const SKIPPED = {
+  save: 'a save can still undo it',
+  withdrawal: 'a withdrawal is not settled',
+  duplicate: 'a duplicate is being taken back',
+} as const
+const OBSTACLES = {
+  gone: 'the storage no longer holds them',
+  rights: 'a server that is away holds the rights',
+  world: 'this server does not host the world',
+  data: "the mesh no longer has the item's data",
+} as const
+
+export function describeSelection({ by, item, since_ms, storage, until_ms }: Plan['selection']): string {
+  const names = [by && `by ${by}`, item && `of ${item}`, storage && `in ${storage}`].filter(Boolean)
+  return `${names.join(' ')} from ${isoTime(since_ms)} until ${isoTime(until_ms)}`
+}
+
+/** Everything that the operator should know before confirming. */
+export function printDraft(sink: TextSink, findings: Findings, display: ItemDisplay): void {
+  const { actors, overfull, plans, skipped } = findings
+  for (const plan of plans) {
+    const title = { new: 'Rollback', resume: 'The rest of rollback', undo: 'The undo of rollback' }[
+      plan.action
+    ]
+    sink.write(`${title} ${plan.id}, of the operations ${describeSelection(plan.selection)}\n`)
+    printRows(sink, ['storage', 'item', 'change'], plan.rows, (row) => [
+      placeName(row),
+      display.item(row.item),
+      display.change(row.item, row.change),
+    ])
+    const why =
+      plan.action === 'undo' ? 'which the rollback took' : 'because whoever withdrew them still holds them'
+    for (const { amount, item } of plan.created)
+      sink.write(`This creates ${display.amount(item, amount)} ${display.item(item)}, ${why}.\n`)
+    printShortfalls(sink, plan, display, 'It cannot reverse:')
+  }
+  if (actors.length > 1)
+    sink.write(`The name matches several actors: ${actors.join(', ')}. --exact takes only one.\n`)
+  if (overfull.length > 0)
+    sink.write(`These storages will exceed their capacity: ${overfull.map(placeName).join(', ')}\n`)
+  if (skipped.length > 0) sink.write('Skipped for now. Repeat the command later, or pass --wait:\n')
+  printRows(sink, ['server', 'storage', 'item', 'change', 'since', 'why'], skipped, (row) => [
+    row.server_id,
+    placeName(row),
+    display.item(row.item),
+    display.change(row.item, row.change),
+    isoTime(row.since_ms),
+    SKIPPED[row.reason],
+  ])
+}
+
+export function printDoubts(sink: TextSink, { doubts }: Findings): void {
+  const departed = doubts.filter(({ cause }) => cause === 'departed').map(({ server_id }) => server_id)
+  if (departed.length > 0)
+    sink.write(
+      `warning: the ledgers of servers that have left or were retired are missing: ${departed.join(', ')}\n`,
+    )
+  for (const { cause, server_id, time_ms: timeMs } of doubts) {
+    if (cause === 'departed') continue
+    const when = isoTime(timeMs ?? 0)
+    const gap =
+      cause === 'removed'
+        ? `has removed its lines before ${when}`
+        : `has a gap in its ledger (${cause}, noticed at ${when})`
+    sink.write(`warning: ${server_id} ${DOUBTS[cause] ?? `${gap}, so operations may be missing`}\n`)
+  }
+}
+
+export function printResult(sink: TextSink, plan: Plan, display: ItemDisplay): void {
+  const { action, id, rows } = plan
+  const whole = rows.filter(({ obstacle }) => obstacle === null).length
+  sink.write(
+    action === 'undo'
+      ? `Made ${whole} of ${rows.length} changes to undo rollback ${id}.\n`
+      : `Made ${whole} of ${rows.length} changes of rollback ${id}. To reverse it: silo-mesh rollback --undo ${id}\n`,
+  )
+  printShortfalls(sink, plan, display, 'Not reversed:')
+  if (whole < rows.length) sink.write(`To try the rest again: silo-mesh rollback --resume ${id}\n`)
+}
+
+function printShortfalls(sink: TextSink, plan: Plan, display: ItemDisplay, title: string): void {
+  const short = plan.rows.filter(({ obstacle }) => obstacle !== null && obstacle !== 'world')
+  if (short.length > 0) sink.write(`${title}\n`)
+  printRows(sink, ['storage', 'item', 'amount', 'why', 'withdrawn there since by'], short, (row) => [
+    placeName(row),
+    display.item(row.item),
+    display.amount(row.item, row.short),
+    OBSTACLES[row.obstacle!],
+    takersOf(row, display),
+  ])
+  for (const world of plan.other_worlds)
+    sink.write(
+      `World ${world} needs a server that hosts it. Run there: silo-mesh rollback --resume ${plan.id}\n`,
+    )
+}
+
+function takersOf({ item, obstacle, takers }: Row, display: ItemDisplay): string {
+  if (obstacle !== 'gone') return ''
+  if (takers === null) return 'see: ledger --storage … --sum player'
+  return takers.map(({ amount, by }) => `${by ?? '(no name)'}: ${display.amount(item, amount)}`).join('\n')
+}
+
+function printRows<Each>(
+  sink: TextSink,
+  head: string[],
+  rows: readonly Each[],
+  cells: (row: Each) => string[],
+): void {
+  if (rows.length > 0) printTable(sink, head, rows.slice(0, ROWS_SHOWN).map(cells))
+  if (rows.length > ROWS_SHOWN) sink.write(`and ${rows.length - ROWS_SHOWN} more, which --json lists\n`)
+}

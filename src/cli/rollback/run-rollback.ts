@@ -1,0 +1,124 @@
+import type { ControlClient } from '../../admin/client.js'
+import type { ClientInput } from '../../admin/route.js'
+import type { Routes } from '../../admin/routes.js'
+import { AbortedError } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson } from '../../terminal/output.js'
+import { ProgressBar } from '../../terminal/progress-bar.js'
+import { allPlain } from '../../terminal/visible.js'
+import type { TimedOptions } from '../commands/common.js'
+import { confirm } from '../confirm.js'
+import { ExitCode } from '../exit-codes.js'
+import { ItemDisplay } from '../item-display.js'
+import { addFinding, type Findings, isUnfinished, noFindings } from './findings.js'
+import { printDoubts, printDraft, printResult } from './print-findings.js'
+
+export interface RunOptions extends TimedOptions {
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  /** In milliseconds. */
+  readonly wait?: number
+}
+
+type Client = ControlClient<Routes>
+type Request = ClientInput<Routes['rollback_draft']>
+
+/** The server keeps a draft until it is disposed of. */
+interface Draft extends Disposable {
+  readonly id: string
+  readonly findings: Findings
+}
+
+const REPLAN_MS = 1_000
+
+/** Plans, shows, asks and acts. Returns the exit code. */
+export async function runRollback(
+  context: CommandContext,
+  client: Client,
+  request: Request,
+  options: RunOptions,
+): Promise<number> {
+  const { stderr, stdout } = context
+  const { dryRun = false, json, timeoutMs } = options
+  using draft = await settledDraft(context, client, { ...request, timeout_ms: timeoutMs }, options.wait ?? 0)
+  const { findings } = draft
+  const rows = [...findings.plans.flatMap((plan) => plan.rows), ...findings.skipped]
+  const display = await ItemDisplay.of(
+    client,
+    rows.map(({ item }) => item),
+  )
+  const shown = json ? allPlain(findings) : findings
+  printDraft(json ? stderr : stdout, shown, display)
+  printDoubts(stderr, shown)
+  const applied = !dryRun && findings.plans.length > 0
+  if (applied) {
+    if (findings.plans.some((plan) => plan.rows.length > 0 || plan.action === 'undo'))
+      await confirm(context, 'Go ahead?', options.yes)
+    findings.plans = await act(context, client, draft.id, timeoutMs)
+  }
+  if (json) printJson(stdout, { applied, ...findings })
+  else if (applied) for (const plan of findings.plans) printResult(stdout, plan, display)
+  else stdout.write(findings.plans.length > 0 ? 'Nothing has changed.\n' : 'There is nothing to roll back.\n')
+  if (isUnfinished(findings)) return ExitCode.tryAgain
+  const isShort = findings.plans.some((plan) => plan.rows.some(({ obstacle }) => obstacle !== null))
+  return isShort ? ExitCode.failed : ExitCode.ok
+}
+
+/** Plans again until nothing is skipped or the time is up. The range ends when the wait begins, or it might never settle. */
+async function settledDraft(
+  context: CommandContext,
+  client: Client,
+  request: Request,
+  waitMs: number,
+): Promise<Draft> {
+  const { clock, scheduler } = context.environment
+  const endMs = clock.monotonicMs() + waitMs
+  const fixed = { ...request, until_ms: request.until_ms ?? clock.wallMs() }
+  for (let round = 0; ; round++) {
+    const draft = await makeDraft(client, round === 0 ? request : fixed)
+    if (draft.findings.skipped.length === 0 || clock.monotonicMs() >= endMs) return draft
+    draft[Symbol.dispose]()
+    if (round === 0) context.stderr.write('waiting until the operations are saved and settled\n')
+    await pause(scheduler, REPLAN_MS)
+  }
+}
+
+async function makeDraft(client: Client, request: Request): Promise<Draft> {
+  const released = new AbortController()
+  const lines = client.follow('rollback_draft', request, released.signal)
+  const findings = noFindings()
+  // Leaving a `for await` would close the response, and with it the draft.
+  for (let next = await lines.next(); !next.done; next = await lines.next()) {
+    const line = next.value
+    if (line.type === 'ready') return { id: line.draft, findings, [Symbol.dispose]: () => released.abort() }
+    addFinding(findings, line)
+  }
+  throw new AbortedError('the server stopped while it planned the rollback; nothing has changed')
+}
+
+async function act(context: CommandContext, client: Client, draft: string, timeoutMs: number) {
+  const { signal, release } = context.interruption()
+  const result = noFindings()
+  let progress: ProgressBar | undefined
+  try {
+    for await (const line of client.follow('rollback_run', { draft, timeout_ms: timeoutMs }, signal)) {
+      if (line.type !== 'progress') addFinding(result, line)
+      else {
+        progress ??= new ProgressBar(context, 'rolling back', line.total)
+        progress.update(line.done)
+      }
+    }
+    if (signal.aborted || result.plans.length === 0) throw new AbortedError('it was interrupted')
+    return result.plans
+  } catch (error) {
+    // The cause's own advice may say that nothing has changed, which is no longer true.
+    if (!progress) throw error
+    throw new AbortedError('the rollback stopped halfway: repeat the command, and it does only the rest', {
+      cause: error,
+    })
+  } finally {
+    progress?.end()
+    release()
+  }
+}

@@ -1,0 +1,175 @@
+import type { Unsettled } from '../../../audit/core/unsettled.js'
+import { InvalidArgumentError } from '../../../base/model/errors.js'
+import { type LedgerLine, passes } from '../../../durable/ledger/entry.js'
+
+/** The most pairs of storage and item in one rollback. Its plan is held in memory and recorded on every server. */
+export const MAX_ROLLBACK_ROWS = 200_000
+/** How the actor of a rollback's own ledger lines begins. */
+export const ROLLBACK_BY = 'rollback:'
+
+/** The operations that a rollback reverses. Names match as in a search of the ledger. */
+export interface Selection {
+  readonly by?: string | undefined
+  readonly storage?: string | undefined
+  readonly item?: string | undefined
+  readonly loose: boolean
+  readonly sinceMs: number
+  /** Exclusive. */
+  readonly untilMs: number
+}
+
+/** The part of one server's ledger that a plan has read. */
+export interface Cover {
+  readonly serverId: string
+  /** By that server's clock, so that nothing which it does later can fall into the plan's range. */
+  readonly untilMs: number
+  /** What the plan has left to a later one. */
+  readonly skipped: readonly Unsettled[]
+}
+
+/** A plan accounts for the lines that its selection matches within its covers. */
+export interface Reach {
+  readonly selection: Selection
+  readonly covers: readonly Cover[]
+}
+
+/** A change of one item in one storage. */
+export interface Row {
+  readonly storage: string
+  readonly world: string | undefined
+  readonly item: string
+  /** Negative to take items, and positive to give them back. */
+  readonly change: bigint
+  /** The time of the first operation that it reverses. */
+  readonly sinceMs: number
+}
+
+export interface SkippedRow extends Row {
+  readonly serverId: string
+  readonly reason: Unsettled['reason']
+}
+
+type PresentKey = (item: string) => string
+
+/**
+ * Turns ledger lines into the changes that reverse them. Every line counts in at most one standing plan, so plans that
+ * overlap never reverse an operation twice.
+ */
+export class Planner {
+  /** The actors whose lines count, which a loose name may make several. */
+  readonly actors = new Set<string>()
+  private readonly rows = new Map<string, Row>()
+  private readonly skipped = new Map<string, SkippedRow>()
+
+  constructor(
+    private readonly selection: Selection,
+    /** The recorded plans that have not been undone. */
+    private readonly standing: readonly Reach[],
+    private readonly presentKey: PresentKey,
+  ) {}
+
+  /**
+   * Begins one server's ledger. `add` takes its lines from the newest to the oldest, so that a compensation precedes its
+   * withdrawal. `takenBack` holds the lines that have reversed its duplicate deposits.
+   */
+  server(offered: Cover, takenBack: readonly LedgerLine[]): { add(line: LedgerLine): void; cover(): Cover } {
+    const { serverId } = offered
+    const own = new CoveredLines(this.selection, offered, this.presentKey)
+    const earlier = this.standing.flatMap(({ covers, selection }) =>
+      covers
+        .filter((cover) => cover.serverId === serverId)
+        .map((cover) => new CoveredLines(selection, cover, this.presentKey)),
+    )
+    const compensated = new Set<string | undefined>()
+    const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
+    const skipped = new Set<Unsettled>()
+    const add = (written: LedgerLine) => {
+      if (written.outcome === 'compensated') compensated.add(written.withdrawalId)
+      if (written.outcome !== 'durable' || written.by?.startsWith(ROLLBACK_BY)) return
+      if (written.kind === 'provisional' && compensated.delete(written.withdrawalId)) return
+      if (written.by === 'duplicate' && duplicates.has(operationKey(written))) return
+      const line = asOriginal(written, this.presentKey)
+      if (!own.selects(line) || earlier.some((lines) => lines.includes(line))) return
+      const { storage, world, item, amount, timeMs: sinceMs } = line
+      const change = line.type === 'withdraw' ? amount : (duplicates.get(operationKey(line)) ?? 0n) - amount
+      const row = { storage, world, item, change, sinceMs }
+      const unsettled = own.unsettled(line)
+      if (unsettled) {
+        const { reason } = unsettled
+        skipped.add(unsettled)
+        addRow(this.skipped, `${serverId}\n${reason}\n${placeKey(row)}`, { ...row, serverId, reason })
+      } else {
+        addRow(this.rows, placeKey(row), row)
+        if (line.by !== undefined && this.selection.by !== undefined) this.actors.add(line.by)
+      }
+    }
+    return { add, cover: () => ({ ...offered, skipped: [...skipped] }) }
+  }
+
+  /** Takes come first, so that a move is never in both of its storages at once. */
+  changes(): Row[] {
+    const rows = [...this.rows].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, row]) => row)
+    return [...rows.filter(({ change }) => change < 0n), ...rows.filter(({ change }) => change > 0n)]
+  }
+
+  skippedChanges(): SkippedRow[] {
+    return [...this.skipped.values()]
+  }
+}
+
+/** Decides which lines of one server a plan accounts for. */
+class CoveredLines {
+  private readonly filter: Selection
+  private readonly skipped = new Map<string, Unsettled>()
+
+  constructor(selection: Selection, { skipped, untilMs }: Cover, presentKey: PresentKey) {
+    this.filter = { ...selection, untilMs, item: selection.item && presentKey(selection.item) }
+    for (const each of skipped) {
+      const key = each.operationId ? operationKey(each) : actorKey({ ...each, item: presentKey(each.item) })
+      if (each.sinceMs < (this.skipped.get(key)?.sinceMs ?? Number.POSITIVE_INFINITY))
+        this.skipped.set(key, each)
+    }
+  }
+
+  selects(line: LedgerLine): boolean {
+    return passes(line, this.filter)
+  }
+
+  /** Lines do not say which save they belong to, so an actor's later lines at the same place wait as well. */
+  unsettled(line: LedgerLine): Unsettled | undefined {
+    if (this.skipped.size === 0) return undefined
+    return [this.skipped.get(actorKey(line)), this.skipped.get(operationKey(line))].find(
+      (each) => each && each.sinceMs <= line.timeMs,
+    )
+  }
+
+  includes(line: LedgerLine): boolean {
+    return this.selects(line) && !this.unsettled(line)
+  }
+}
+
+/** An undo takes the actor and time of its operation, so the two are selected together and cancel out. */
+function asOriginal({ undoes, ...line }: LedgerLine, presentKey: PresentKey): LedgerLine {
+  return { ...line, ...undoes, item: presentKey(line.item) }
+}
+
+function addRow<Kind extends Row>(rows: Map<string, Kind>, key: string, row: Kind): void {
+  const { change = 0n, sinceMs = row.sinceMs } = rows.get(key) ?? {}
+  rows.set(key, { ...row, change: change + row.change, sinceMs: Math.min(sinceMs, row.sinceMs) })
+  if (rows.size > MAX_ROLLBACK_ROWS)
+    throw new InvalidArgumentError(
+      `a rollback changes at most ${MAX_ROLLBACK_ROWS} items of storages: roll back one item or a shorter time at once`,
+    )
+}
+
+export function placeKey({ storage, world = '', item }: Pick<Row, 'storage' | 'world' | 'item'>): string {
+  return `${world}\n${storage}\n${item}`
+}
+
+function actorKey(place: Pick<LedgerLine, 'storage' | 'world' | 'item' | 'by'>): string {
+  return `actor\n${place.by ?? ''}\n${placeKey(place)}`
+}
+
+function operationKey(place: Pick<LedgerLine, 'storage' | 'world' | 'operationId'>): string {
+  return `id\n${place.world ?? ''}\n${place.storage}\n${place.operationId ?? ''}`
+}

@@ -1,0 +1,64 @@
+import { type LedgerCut, MAX_UNSETTLED, type Unsettled } from '../../audit/core/unsettled.js'
+import { pause } from '../../base/util/deadline.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { inSlices } from '../../base/util/slices.js'
+import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { type LedgerFilter, passes } from '../../durable/ledger/entry.js'
+import type { NodeCore } from '../node-core.js'
+
+/**
+ * Fixes the end of this server's part in a rollback. The order matters: an operation that is no longer unsettled when the
+ * list is made has its undo or compensation in the ledger after the flush.
+ */
+export async function cutLedger(core: NodeCore, filter: LedgerFilter): Promise<LedgerCut> {
+  const { clock, scheduler } = core.environment
+  core.recorder?.writeSums()
+  const untilMs = Math.min(filter.untilMs ?? Number.POSITIVE_INFINITY, Math.floor(clock.wallMs()) + 1)
+  // Whatever happens after this pause has a later time.
+  await pause(scheduler, 2)
+  const item = filter.item && core.itemNames.current(filter.item)
+  // An operation's line may bear a slightly later time than its entry in the undo log.
+  const wanted = { ...filter, item, sinceMs: (filter.sinceMs ?? 0) - 1_000, untilMs }
+  const found = new Map<string, Unsettled>()
+  const add = (each: Unsettled) => {
+    const key = [each.storage, each.world, each.item, each.by, each.operationId].join('\n')
+    const known = found.get(key)
+    if (known ? each.sinceMs < known.sinceMs : found.size <= MAX_UNSETTLED) found.set(key, each)
+  }
+  const addIfWanted = (each: Omit<Unsettled, 'operationId'>) => {
+    if (
+      passes(
+        { ...each, item: core.itemNames.current(each.item), type: 'deposit', timeMs: each.sinceMs },
+        wanted,
+      )
+    )
+      add({ ...each, operationId: undefined })
+  }
+  for (const partition of core.durableState.partitions.byName.values()) {
+    if (partition.takes !== 'everything') continue
+    const world = worldOfPartition(partition.name)
+    for (const { caller, item, madeAtMs, storage } of core.settlements.of(partition).open())
+      addIfWanted({
+        reason: 'withdrawal',
+        storage,
+        world,
+        item,
+        by: caller?.by,
+        sinceMs: Math.floor(madeAtMs),
+      })
+  }
+  for (const { operationId, state, storage, world } of core.duplicates.list())
+    if (state === 'reversing')
+      add({ reason: 'duplicate', storage, world, item: '', by: undefined, operationId, sinceMs: 0 })
+  await inSlices(core.environment, core.durableState.checkpoints.unsealed(), (operation) => {
+    if (operation.isCompensation || isUndone(operation)) return
+    const { by, changes, madeAtMs: sinceMs, partition } = operation
+    const world = worldOfPartition(partition)
+    for (const { item, storage } of changes)
+      addIfWanted({ reason: 'save', storage, world, item, by, sinceMs })
+  })
+  if (core.isWritable) await core.flush('LOCAL', {})
+  await nextTurn(scheduler)
+  return { untilMs, unsettled: found.size > MAX_UNSETTLED ? undefined : [...found.values()] }
+}

@@ -1,0 +1,96 @@
+import type { BatchWrite } from '../../items/storage/batch.js'
+import type { Receipt } from '../../items/storage/receipt.js'
+import type { MeshNode } from '../mesh-node.js'
+import { RecordedWrites } from '../recorded-writes.js'
+import { type Plan, SHARED } from './core/plan.js'
+import { ROLLBACK_BY, type Row } from './core/planner.js'
+
+/** A longer text would be replaced by its hash. */
+const RECORD_LENGTH = 1_500
+/** Begins every record, so that none can equal a text that has a meaning for operation ids. */
+const PREFIX = 'rollback '
+
+type StoredRow = [storage: string, item: string, change: string, sinceMs: number]
+
+/**
+ * The records of one rollback in one partition. Its plan and rows lie in the shared partition, and the changes that each
+ * run has made to a batch lie with the batch's items. A value is JSON, divided among as many records as it needs.
+ */
+export class PlanRecords {
+  readonly writes: RecordedWrites
+
+  constructor(
+    node: MeshNode,
+    private readonly id: string,
+    world = SHARED,
+  ) {
+    this.writes = new RecordedWrites(node, 'silo-mesh:rollbacks', world || undefined)
+  }
+
+  plan(): Plan | undefined {
+    return this.read('plan')
+  }
+
+  rows({ worlds }: Plan, batch: number): Row[] | undefined {
+    const world = worlds[batch] || undefined
+    return this.read<StoredRow[]>(`rows-${batch}`)?.map(([storage, item, change, sinceMs]) => ({
+      storage,
+      world,
+      item,
+      change: BigInt(change),
+      sinceMs,
+    }))
+  }
+
+  /** For each run that has changed something in a batch, the change of each row. */
+  runs(batch: number): bigint[][] {
+    const runs: bigint[][] = []
+    for (;;) {
+      const changes = this.read<string[]>(`run-${batch}-${runs.length}`)
+      if (!changes) return runs
+      runs.push(changes.map(BigInt))
+    }
+  }
+
+  writePlan(plan: Plan): void {
+    for (const record of this.recordsOf('plan', plan)) this.writes.write([], [record], this.by)
+  }
+
+  writeRows(batch: number, rows: readonly Row[]): void {
+    const stored = rows.map(
+      ({ storage, item, change, sinceMs }): StoredRow => [storage, item, `${change}`, sinceMs],
+    )
+    for (const record of this.recordsOf(`rows-${batch}`, stored)) this.writes.write([], [record], this.by)
+  }
+
+  /** Makes the changes, and records them in the same atomic write. */
+  writeRun(batch: number, changes: readonly bigint[], writes: readonly BatchWrite[]): Receipt {
+    const name = `run-${batch}-${this.runs(batch).length}`
+    return this.writes.write(writes, this.recordsOf(name, changes.map(String)), this.by)
+  }
+
+  private get by(): string {
+    return ROLLBACK_BY + this.id
+  }
+
+  private recordsOf(name: string, value: unknown): [string, string][] {
+    // Only ASCII, so that no character is cut in two.
+    const text = JSON.stringify(value).replace(
+      /[^ -~]/g,
+      (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    )
+    return Array.from({ length: Math.ceil(text.length / RECORD_LENGTH) }, (_, part) => [
+      `${this.id}/${name}/${part}`,
+      PREFIX + text.slice(part * RECORD_LENGTH, (part + 1) * RECORD_LENGTH),
+    ])
+  }
+
+  private read<Value>(name: string): Value | undefined {
+    let text = ''
+    for (let part = 0; ; part++) {
+      const record = this.writes.read(`${this.id}/${name}/${part}`)
+      if (record === undefined) return part === 0 ? undefined : JSON.parse(text)
+      text += record.slice(PREFIX.length)
+    }
+  }
+}

@@ -1,0 +1,180 @@
+import { AbortedError, NotFoundError, ReadLevelNotReachedError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import type { FreshRead } from '../../items/levels/fresh-reads.js'
+import type { BatchWrite } from '../../items/storage/batch.js'
+import { Room } from '../../items/storage/room.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import {
+  madeOf,
+  type Obstacle,
+  type Outcome,
+  type Plan,
+  type PlanState,
+  SHARED,
+  type Step,
+  stepsOf,
+} from './core/plan.js'
+import { placeKey, type Row } from './core/planner.js'
+import { PlanRecords } from './plan-records.js'
+
+/** Does one rollback's work in the storages that this server hosts. */
+export class PlanWork {
+  /** The plan's worlds that this server hosts. */
+  readonly worlds: readonly string[]
+  private readonly core
+  private readonly shared: PlanRecords
+  private readonly records = new Map<string, PlanRecords>()
+
+  constructor(
+    private readonly node: MeshNode,
+    readonly plan: Plan,
+    readonly isUndone: boolean,
+    /** The rows of a plan that is not recorded yet. */
+    readonly newBatches?: readonly (readonly Row[])[],
+  ) {
+    this.core = coreOf(node)
+    this.shared = new PlanRecords(node, plan.id)
+    const hosted = new Set([SHARED, ...node.worlds.list()])
+    this.worlds = [...new Set(plan.worlds)].filter((world) => hosted.has(world))
+    for (const world of this.worlds) this.records.set(world, new PlanRecords(node, plan.id, world))
+  }
+
+  /**
+   * Waits until this server has every change that earlier runs have made. A run that ended has brought its changes to a
+   * majority, and any other is asked for them.
+   * @throws ReadLevelNotReachedError, AbortedError
+   */
+  async catchUp(state: PlanState | undefined, { signal, timeoutMs }: Limit): Promise<void> {
+    const { core } = this
+    for (const [world, { writes }] of this.records) {
+      const read = (how: FreshRead) =>
+        core.read(writes.partition, { ...how, timeoutMs, ...(signal && { signal }) }, () => undefined)
+      await read({ level: 'QUORUM' })
+      for (const { replica, worlds } of state?.actors ?? []) {
+        if (!worlds.includes(world) || replica === writes.partition.ownReplica.replica) continue
+        const server = serverOfReplica(replica)
+        const card = core.directory.get(server)
+        // What is left of a replica that has ended may be on any server.
+        const isAlive = card?.replica === replica && core.view.isKnown(server, writes.partition.name)
+        await read({ level: 'STRONG', ...(isAlive && { from: server }) }).catch((error: unknown) => {
+          if (error instanceof ReadLevelNotReachedError)
+            error.message += `. ${server} was interrupted in rollback ${this.plan.id}, and only it knows how far it got: start the servers that are away, or retire them`
+          throw error
+        })
+      }
+    }
+  }
+
+  /** Writes a new plan, which takes effect only once the index lists it. */
+  async record(): Promise<void> {
+    for (const [batch, rows] of this.newBatches?.entries() ?? []) {
+      this.shared.writeRows(batch, rows)
+      await nextTurn(this.core.environment.scheduler)
+    }
+    if (this.newBatches) this.shared.writePlan(this.plan)
+  }
+
+  /**
+   * What a run would do now, for every row whose progress this server knows. `overfull` receives the storages that would
+   * then exceed their capacity.
+   */
+  async foresee(overfull: (step: Step) => void): Promise<Outcome[]> {
+    const outcomes: Outcome[] = []
+    const rooms = new Map<string, Room>()
+    for (const [batch, world] of this.plan.worlds.entries()) {
+      const records = this.records.get(world)
+      if (!records) {
+        for (const row of this.newBatches?.[batch] ?? [])
+          outcomes.push(blocked({ ...row, done: 0n }, 'world'))
+        continue
+      }
+      for (const outcome of this.judge(records, batch, 'quantity')) {
+        outcomes.push(outcome)
+        const { item, storage } = outcome
+        const { capacity } = this.storageOf(outcome).totals()
+        if (!capacity) continue
+        const { partition } = records.writes
+        const key = `${world}\n${storage}`
+        const room =
+          rooms.get(key) ?? new Room(capacity, { partition, entries: this.entriesOf(records) }, storage)
+        rooms.set(key, room)
+        const made = madeOf(outcome)
+        if (made > 0n && room.fits(item, made) < made) overfull(outcome)
+        room.add(item, made)
+      }
+      await nextTurn(this.core.environment.scheduler)
+    }
+    return outcomes
+  }
+
+  /** Makes what remains of a batch, as far as the rights that can be borrowed allow, and waits for the journal. */
+  async apply(batch: number, limit: Limit, fence: AbortSignal): Promise<Outcome[]> {
+    const records = this.records.get(this.plan.worlds[batch]!)
+    if (!records) return (this.newBatches?.[batch] ?? []).map((row) => blocked({ ...row, done: 0n }, 'world'))
+    const write = () => {
+      fence.throwIfAborted()
+      if (limit.signal?.aborted) throw new AbortedError('the rollback was interrupted')
+      const outcomes = this.judge(records, batch, 'takeable')
+      const writes = writesOf(outcomes)
+      return { outcomes, receipt: writes.length > 0 && records.writeRun(batch, outcomes.map(madeOf), writes) }
+    }
+    const writes = writesOf(this.judge(records, batch, 'quantity'))
+    const { outcomes, receipt } =
+      writes.length > 0
+        ? await records.writes.storage.withRights({ writes, acceptsFewer: true }, limit, write)
+        : write()
+    await (receipt ? receipt.durable : nextTurn(this.core.environment.scheduler))
+    return outcomes
+  }
+
+  /** Limits each take to what the storage holds, or to what this server may withdraw at this moment. */
+  private judge(records: PlanRecords, batch: number, measure: 'quantity' | 'takeable'): Outcome[] {
+    const rows = this.newBatches?.[batch] ?? this.shared.rows(this.plan, batch)
+    if (!rows) throw new NotFoundError(`the mesh has lost a part of the plan of rollback ${this.plan.id}`)
+    // A rename since the plan may have made one item of two rows.
+    const taken = new Map<string, bigint>()
+    return stepsOf(rows, records.runs(batch), this.isUndone).map((planned) => {
+      const step = { ...planned, item: this.entriesOf(records).presentKey(planned.storage, planned.item) }
+      const { change, item } = step
+      if (change === 0n) return { ...step, short: 0n, obstacle: undefined }
+      const hash = definitionHash(item)
+      if (hash !== undefined && !records.writes.partition.definitions.has(hash))
+        return blocked(step, change > 0n ? 'data' : 'gone')
+      if (change > 0n) return { ...step, short: 0n, obstacle: undefined }
+      const storage = this.storageOf(step)
+      const before = taken.get(placeKey(step)) ?? 0n
+      const held = storage.quantity(item) - before
+      const amount = [-change, held, storage[measure](item) - before].reduce((least, each) =>
+        each < least ? each : least,
+      )
+      taken.set(placeKey(step), before + amount)
+      const short = -change - amount
+      return { ...step, short, obstacle: short === 0n ? undefined : amount < held ? 'rights' : 'gone' }
+    })
+  }
+
+  private storageOf({ storage, world }: Row) {
+    return this.node.storage(storage, world === undefined ? {} : { world })
+  }
+
+  private entriesOf({ writes }: PlanRecords) {
+    return this.core.settlements.of(writes.partition).entries
+  }
+}
+
+function blocked(step: Step, obstacle: Obstacle): Outcome {
+  return { ...step, short: step.change < 0n ? -step.change : step.change, obstacle }
+}
+
+function writesOf(outcomes: readonly Outcome[]): BatchWrite[] {
+  return outcomes.flatMap((outcome): BatchWrite[] => {
+    const { item, storage } = outcome
+    const made = madeOf(outcome)
+    if (made === 0n) return []
+    return [made > 0n ? { storage, item, deposit: made } : { storage, item, withdraw: -made }]
+  })
+}

@@ -1,0 +1,91 @@
+import type { Limit } from '../../base/util/deadline.js'
+import { passes } from '../../durable/ledger/entry.js'
+import type { MeshNode } from '../mesh-node.js'
+import { createdBy, type Outcome, type PlanState } from './core/plan.js'
+import { ROLLBACK_BY, type Selection } from './core/planner.js'
+import type { PlanWork } from './plan-work.js'
+
+/** The most rows with missing items for which a report searches the ledgers for whoever took them. */
+export const MAX_ROWS_TRACED = 20
+const TAKERS_SHOWN = 10
+
+export interface ReportedRow extends Outcome {
+  /** Who else has withdrawn the item there since, largest amount first. Undefined if that was not searched. */
+  readonly takers: readonly { readonly by: string | undefined; readonly amount: bigint }[] | undefined
+}
+
+/** What a rollback is going to do, or has done. */
+export interface PlanReport {
+  readonly id: string
+  readonly action: 'new' | 'resume' | 'undo'
+  readonly selection: Selection
+  readonly rows: readonly ReportedRow[]
+  /** The items of which it gives back more than it takes. */
+  readonly created: readonly { readonly item: string; readonly amount: bigint }[]
+  /** The worlds in which a server that hosts them has yet to do its part. */
+  readonly otherWorlds: readonly string[]
+}
+
+export async function reportOn(
+  node: MeshNode,
+  work: PlanWork,
+  state: PlanState | undefined,
+  outcomes: readonly Outcome[],
+  limit: Limit,
+): Promise<PlanReport> {
+  const { isUndone, newBatches, plan, worlds } = work
+  const rows: ReportedRow[] = []
+  let traced = 0
+  for (const outcome of outcomes) {
+    if (outcome.change === 0n) continue
+    const isTraced = outcome.obstacle === 'gone' && traced++ < MAX_ROWS_TRACED
+    const sinceMs = isUndone ? plan.madeAtMs : outcome.sinceMs
+    rows.push({
+      ...outcome,
+      takers: isTraced
+        ? await takersOf(
+            node,
+            outcome,
+            { ...plan.selection, ...(isUndone && { by: undefined }), sinceMs },
+            limit,
+          )
+        : undefined,
+    })
+  }
+  const ended = new Map(state?.isUndone === isUndone ? state.ended : [])
+  return {
+    id: plan.id,
+    action: isUndone ? 'undo' : newBatches ? 'new' : 'resume',
+    selection: plan.selection,
+    rows,
+    created: [...createdBy(outcomes, isUndone)].map(([item, amount]) => ({ item, amount })),
+    otherWorlds: [...new Set(plan.worlds)].filter((world) => !worlds.includes(world) && !ended.has(world)),
+  }
+}
+
+/** The selected actor is left out, since the plan has already subtracted its withdrawals. */
+async function takersOf(
+  node: MeshNode,
+  { item, storage, world }: Outcome,
+  { by: actor, loose, sinceMs }: Selection,
+  limit: Limit,
+) {
+  const isSelected = (by: string | undefined) =>
+    actor !== undefined &&
+    passes({ type: 'withdraw', timeMs: sinceMs, storage, item, by }, { by: actor, loose })
+  const { signal, timeoutMs } = limit
+  const { sums } = await node.ledger.sums({
+    storage,
+    sinceMs,
+    groupBy: ['by', 'storage'],
+    limit: 100_000,
+    timeoutMs,
+    ...(signal && { signal }),
+  })
+  return sums
+    .filter((sum) => sum.item === item && sum.world === world && sum.withdrawn > 0n)
+    .filter(({ by }) => !by?.startsWith(ROLLBACK_BY) && !isSelected(by))
+    .map(({ by, withdrawn }) => ({ by, amount: withdrawn }))
+    .sort((left, right) => Number(right.amount - left.amount))
+    .slice(0, TAKERS_SHOWN)
+}

@@ -1,0 +1,236 @@
+import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
+import type { Lock } from '../../base/model/lock.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import {
+  batchesOf,
+  endsOf,
+  isResumedBy,
+  type Outcome,
+  type Plan,
+  type PlanState,
+  progressOf,
+  SHARED,
+} from './core/plan.js'
+import { Planner, ROLLBACK_BY, type Selection, type SkippedRow } from './core/planner.js'
+import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
+import { PlanRecords } from './plan-records.js'
+import { PlanWork } from './plan-work.js'
+import { type Doubt, readLedgers } from './read-ledgers.js'
+import { type PlanReport, reportOn } from './report.js'
+
+/** How long a run waits for another one, which is enough for the largest plan. */
+const LOCK_WAIT_MS = 30 * 60_000
+
+/** Selects operations in the ledgers, or names a recorded rollback. */
+export type RollbackRequest =
+  | Pick<LedgerOptions, 'by' | 'storage' | 'item' | 'loose' | 'sinceMs' | 'untilMs'>
+  | { readonly resume: string }
+  | { readonly undo: string }
+
+/** What a request would do. Nothing is recorded until it is run. */
+export interface Draft {
+  /** The newest plan comes first, since it may give back what an older one has yet to take. */
+  readonly plans: readonly PlanReport[]
+  readonly actors: readonly string[]
+  readonly skipped: readonly SkippedRow[]
+  readonly doubts: readonly Doubt[]
+  /** The storages that will exceed their capacity. */
+  readonly overfull: readonly { readonly storage: string; readonly world: string | undefined }[]
+  /** @throws ConflictError if another rollback was recorded since the draft; as `Rollbacks.draft` and `Storage.batch` */
+  run(limit: Limit, onProgress?: (done: number, total: number) => unknown): Promise<PlanReport[]>
+}
+
+/** Plans and runs the rollbacks that operators ask of this server. */
+export class Rollbacks {
+  private readonly core
+
+  constructor(private readonly node: MeshNode) {
+    this.core = coreOf(node)
+  }
+
+  /** The recorded rollbacks, oldest first. @throws NoQuorumError, ReadLevelNotReachedError */
+  async list(limit: Limit) {
+    return this.plansOf(await this.index(limit)).map(({ plan, state }) => {
+      const { id, madeAtMs, selection } = plan
+      return { id, madeAtMs, selection, isUndone: state.isUndone, progress: progressOf(plan, state) }
+    })
+  }
+
+  /** @throws InvalidArgumentError, NotFoundError, NoQuorumError, ReadLevelNotReachedError, AbortedError */
+  async draft(request: RollbackRequest, limit: Limit): Promise<Draft> {
+    const asked = 'resume' in request || 'undo' in request ? request : this.selectionOf(request)
+    const index = await this.index(limit)
+    const { works, ...findings } =
+      'sinceMs' in asked ? await this.planFor(asked, index, limit) : this.recorded(asked, index)
+    const overfull = new Map<string, Draft['overfull'][number]>()
+    const plans: PlanReport[] = []
+    for (const work of works) {
+      const state = index.states.get(work.plan.id)
+      await work.catchUp(state, limit)
+      const outcomes = await work.foresee(({ storage, world }) =>
+        overfull.set(`${world}\n${storage}`, { storage, world }),
+      )
+      plans.push(await reportOn(this.node, work, state, outcomes, limit))
+    }
+    const { basis } = index
+    const run: Draft['run'] = ({ signal, timeoutMs }, onProgress) =>
+      this.node.locks.executeAtomic(
+        'silo-mesh:rollback',
+        (lock) => this.run(works, basis, lock, { signal, timeoutMs }, onProgress),
+        { timeoutMs: LOCK_WAIT_MS, ...(signal && { signal }) },
+      )
+    return { ...findings, plans, overfull: [...overfull.values()], run }
+  }
+
+  private selectionOf(options: LedgerOptions): Selection {
+    const {
+      by,
+      item,
+      loose = false,
+      sinceMs = 0,
+      storage,
+      untilMs,
+    } = checkQuery(options, this.core.config.itemNamespace)
+    if (by === undefined && item === undefined && storage === undefined)
+      throw new InvalidArgumentError('a rollback needs an actor, an import, a storage or an item')
+    if (by?.toLowerCase().startsWith(ROLLBACK_BY))
+      throw new InvalidArgumentError(`to reverse a rollback, pass --undo ${by.slice(ROLLBACK_BY.length)}`)
+    const nowMs = Math.floor(this.core.environment.clock.wallMs())
+    return {
+      by,
+      storage,
+      item,
+      loose,
+      sinceMs: Math.max(0, Math.floor(sinceMs), nowMs - ROLLBACK_REACH_MS),
+      untilMs: Math.floor(untilMs ?? Number.MAX_SAFE_INTEGER),
+    }
+  }
+
+  private async planFor(asked: Selection, index: PlanIndex, limit: Limit) {
+    const { core, node } = this
+    const standing = this.plansOf(index).filter(({ state }) => !state.isUndone)
+    const earlier = standing
+      .map(({ plan }) => plan)
+      .filter(({ selection }) => selection.untilMs > asked.sinceMs)
+    const planner = new Planner(asked, earlier, (item) => core.itemNames.current(item))
+    const { covers, doubts } = await readLedgers(core, asked, planner, limit)
+    const works = standing
+      .filter(({ plan, state }) => isResumedBy(asked, plan, state))
+      .map(({ plan }) => new PlanWork(node, plan, false))
+    const batches = batchesOf(planner.changes())
+    if (batches.length > 0) {
+      const selection = { ...asked, untilMs: Math.max(...covers.map(({ untilMs }) => untilMs)) }
+      const madeAtMs = Math.floor(core.environment.clock.wallMs())
+      const id = contentHash(
+        `${core.config.serverId} ${madeAtMs} ${core.environment.random.uniform()}`,
+      ).slice(0, 12)
+      const worlds = batches.map(([first]) => first!.world ?? SHARED)
+      works.push(new PlanWork(node, { id, madeAtMs, selection, covers, worlds }, false, batches))
+    }
+    return { works: works.reverse(), doubts, actors: [...planner.actors], skipped: planner.skippedChanges() }
+  }
+
+  private recorded(request: { resume: string } | { undo: string }, index: PlanIndex) {
+    const id = 'undo' in request ? request.undo : request.resume
+    const found = this.plansOf(index).find(({ plan }) => plan.id === id)
+    if (!found)
+      throw new NotFoundError(`there is no rollback ${JSON.stringify(id)}: see \`silo-mesh rollback --list\``)
+    const work = new PlanWork(this.node, found.plan, 'undo' in request || found.state.isUndone)
+    return { works: [work], doubts: [], actors: [], skipped: [] }
+  }
+
+  private async run(
+    works: readonly PlanWork[],
+    basis: string,
+    lock: Lock,
+    limit: Limit,
+    onProgress: Parameters<Draft['run']>[1],
+  ): Promise<PlanReport[]> {
+    const index = await this.index(limit)
+    if (index.basis !== basis) throw changedMeanwhile()
+    const total = works.reduce((sum, { plan }) => sum + plan.worlds.length, 0)
+    let done = 0
+    const reports: PlanReport[] = []
+    for (const work of works) {
+      const { id, worlds } = work.plan
+      await work.catchUp(index.states.get(id), limit)
+      const begun = await this.begin(work, index, limit)
+      const outcomes: Outcome[] = []
+      try {
+        for (const batch of worlds.keys()) {
+          await onProgress?.(done++, total)
+          outcomes.push(...(await work.apply(batch, limit, lock.signal)))
+        }
+      } catch (error) {
+        // If this succeeds, any other server can resume without asking this one.
+        await this.end(work, begun, [], index, limit).catch(() => undefined)
+        throw error
+      }
+      const state = await this.end(work, begun, endsOf(work.worlds, outcomes), index, limit)
+      reports.push(await reportOn(this.node, work, state, outcomes, limit))
+    }
+    return reports
+  }
+
+  /** Records the plan, and that this replica is about to act on it. */
+  private async begin(work: PlanWork, index: PlanIndex, { timeoutMs }: Limit): Promise<PlanState> {
+    const { isUndone, plan, worlds } = work
+    await work.record()
+    await this.core.flush('QUORUM', { timeoutMs })
+    const { actors = [], ended = [], isUndone: wasUndone = false } = index.states.get(plan.id) ?? {}
+    const { replica } = this.shared.ownReplica
+    const own = actors.find((actor) => actor.replica === replica)
+    const state = {
+      madeAtMs: plan.madeAtMs,
+      isUndone,
+      ended: wasUndone === isUndone ? ended.filter(([world]) => !worlds.includes(world)) : [],
+      actors: [...actors.filter((actor) => actor !== own), { replica, worlds }],
+    }
+    await index.put(plan.id, state, { timeoutMs })
+    return state
+  }
+
+  /** Brings the changes to a majority, and records how far the run got. */
+  private async end(
+    { plan }: PlanWork,
+    begun: PlanState,
+    ended: PlanState['ended'],
+    index: PlanIndex,
+    { timeoutMs }: Limit,
+  ): Promise<PlanState> {
+    await this.core.flush('QUORUM', { timeoutMs })
+    const state = { ...begun, ended: [...begun.ended, ...ended], actors: begun.actors.slice(0, -1) }
+    await index.put(plan.id, state, { timeoutMs })
+    return state
+  }
+
+  /** The present list of rollbacks. Their plans reached a majority before they were listed, so this server then has them. */
+  private async index({ signal, timeoutMs }: Limit): Promise<PlanIndex> {
+    const { core } = this
+    const { store } = core.registry.parts
+    const options = { timeoutMs, ...(signal && { signal }) }
+    await store.barrier(options)
+    const index = new PlanIndex(store, core.environment.clock.wallMs())
+    await core.read(this.shared, { level: 'QUORUM', ...options }, () => undefined)
+    return index
+  }
+
+  /** A plan is missing if the items were restored from a backup that is older than it, which lacks its changes too. */
+  private plansOf({ states }: PlanIndex): { plan: Plan; state: PlanState }[] {
+    return [...states]
+      .flatMap(([id, state]) => {
+        const plan = new PlanRecords(this.node, id).plan()
+        return plan ? [{ plan, state }] : []
+      })
+      .sort((left, right) => left.plan.madeAtMs - right.plan.madeAtMs)
+  }
+
+  private get shared() {
+    return this.core.partition(SHARED_PARTITION)!
+  }
+}
