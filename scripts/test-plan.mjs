@@ -38,6 +38,7 @@ export const SLOW = [
   'docs/examples',
   'durable/journal/real-disk',
   'game-api/clients',
+  'game-api/jar',
   'platform/odd-file-systems',
   'process/',
   // A browser.

@@ -17,6 +17,8 @@ export interface ForegroundOptions {
   readonly logger: Logger
   /** Whether the server is joining for the first time, in which case a permanent refusal ends the command. */
   readonly isFirstEntry: boolean
+  /** Whether the end of standard input stops the node, in place of a signal. */
+  readonly isSupervised?: boolean | undefined
   readonly gameApi?: GameApiOptions | undefined
   readonly onStarted: (node: MeshNode, admin: AdminServer) => void
 }
@@ -32,7 +34,7 @@ const FINAL_REFUSALS: ReadonlySet<RefusalReason> = new Set([
 /** Runs a node until SIGINT or SIGTERM. @throws as `MeshNode.start`; RefusedError, DiskError */
 export async function runInForeground(context: CommandContext, options: ForegroundOptions): Promise<void> {
   const { dataDir, config, logger } = options
-  const { signal, release } = context.interruption()
+  const { signal, release } = context.interruption(options.isSupervised)
   try {
     const nodeConfig = nodeOptions(dataDir, config)
     const node = await startNode(context, dataDir, {

@@ -1,7 +1,7 @@
 import type { Environment } from '../base/ports/environment.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
-import { type Interruption, interruption } from './signals.js'
+import { endOfSupervision, type Interruption, interruption } from './signals.js'
 
 /** Where text goes. */
 export interface TextSink {
@@ -22,8 +22,8 @@ export interface CommandContext {
   readonly stdin: AsyncIterable<Uint8Array | string> & { readonly isTTY?: boolean | undefined }
   readonly variables: Readonly<Record<string, string | undefined>>
   readonly environment: Environment
-  /** Begins to listen for the operator's wish that the command ends. */
-  readonly interruption: () => Interruption
+  /** Begins to listen for the operator's wish that the command ends, or for that of a supervising parent. */
+  readonly interruption: (isSupervised?: boolean) => Interruption
 }
 
 export function processContext(): CommandContext {
@@ -34,6 +34,7 @@ export function processContext(): CommandContext {
     stdin: process.stdin,
     variables: process.env,
     environment,
-    interruption: () => interruption(environment.clock),
+    interruption: (isSupervised) =>
+      isSupervised ? endOfSupervision(environment.scheduler) : interruption(environment.clock),
   }
 }

@@ -1,4 +1,5 @@
-import type { Clock } from '../base/ports/environment.js'
+import { finished } from 'node:stream'
+import type { Clock, Scheduler } from '../base/ports/environment.js'
 
 /** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK'] as const
@@ -34,4 +35,23 @@ export function interruption(clock: Clock): Interruption {
   }
   for (const name of SIGNALS) process.on(name, onSignal)
   return { signal: abort.signal, release }
+}
+
+/** A supervised process that has not stopped this long after its parent let go is killed. Its journal makes that safe. */
+const SUPERVISED_STOP_MS = 20_000
+
+/**
+ * Fires when standard input ends, and ignores the signals. A hosting panel signals the whole process group, while the game
+ * still needs its node for the last saves. The operating system closes the pipe however the parent ends.
+ */
+export function endOfSupervision(scheduler: Scheduler): Interruption {
+  const abort = new AbortController()
+  for (const name of SIGNALS) process.on(name, () => undefined)
+  // Once the parent is gone, nobody reads the log.
+  process.stderr.on('error', () => undefined)
+  finished(process.stdin.resume(), () => {
+    abort.abort('end of standard input')
+    scheduler.after(SUPERVISED_STOP_MS, () => process.kill(process.pid, 'SIGKILL'))
+  })
+  return { signal: abort.signal, release: () => void process.stdin.destroy() }
 }

@@ -26,6 +26,7 @@ interface JoinOptions extends CommonOptions, SwarmFlags {
   readonly http?: string
   readonly logLevel?: LogLevel
   readonly logFormat?: LogFormat
+  readonly supervised?: boolean
   readonly gameApi?: string
   readonly gameApiTokenFile?: string
   readonly gameApiAllowRemote?: boolean
@@ -70,6 +71,7 @@ export function addJoin(program: Command, context: CommandContext): void {
 function addRunOptions(command: Command): Command {
   return command
     .option('--http <host:port>', 'serve /livez, /readyz, /metrics and the dashboard there')
+    .option('--supervised', 'as the child of a game: ignore signals, and stop when standard input ends')
     .option('--game-api <host:port>', 'serve games in other languages, like 127.0.0.1:7420')
     .option('--game-api-token-file <path>', 'their token (default: game-api.token in the data directory)')
     .option('--game-api-allow-remote', 'allow an address other than loopback, although there is no TLS')
@@ -119,6 +121,8 @@ async function join(
   // A wrong flag must not spend the token.
   if (options.http !== undefined) parseHostAndPort(options.http, '--http')
   const gameApi = gameApiOf(options)
+  if (options.supervised && argument === '-')
+    throw new UsageError(`--supervised needs standard input for itself: give the token in ${TOKEN_VARIABLE}`)
   const token = await readToken(context, argument, options)
   const home = token === undefined ? await returnHome(context, options) : await enter(context, token, options)
   const settings = await loadSettings(context, home.dataDir, options)
@@ -144,7 +148,14 @@ async function join(
         process_id: process.pid,
       })
   }
-  await runInForeground(context, { ...home, config: settings.config, logger, onStarted, gameApi })
+  await runInForeground(context, {
+    ...home,
+    config: settings.config,
+    logger,
+    onStarted,
+    gameApi,
+    isSupervised: options.supervised,
+  })
   await portKept
 }
 

@@ -1,0 +1,59 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import silomesh.EmbeddedNode;
+import silomesh.Item;
+import silomesh.SiloMeshClient;
+import silomesh.SiloMeshException;
+import silomesh.TickExecutor;
+
+/** A game that runs its node from the jar, and answers each line of its input with one line. */
+public final class Host {
+    private static final Duration PATIENCE = Duration.ofMinutes(2);
+    private static final TickExecutor GAME = new TickExecutor();
+    private static final Item COAL = Item.of("coal");
+
+    private Host() {}
+
+    public static void main(String[] arguments) throws Exception {
+        EmbeddedNode node;
+        try {
+            node = EmbeddedNode.start(Path.of(arguments[0]), System.getenv("INVITE"));
+        } catch (SiloMeshException refused) {
+            System.out.println(refused.getMessage().replace('\n', ' '));
+            return;
+        }
+        SiloMeshClient mesh = node.client("host", GAME);
+        GAME.await(mesh.connect(), PATIENCE);
+        // A game saves in its shutdown hook, some time after the signal.
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            try {
+                Thread.sleep(1_000);
+                System.out.println("last " + answer("deposit", node, mesh));
+            } catch (Exception failure) {
+                System.out.println("last " + failure);
+            }
+            node.close();
+        }));
+        System.out.println("started");
+        BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line = input.readLine(); line != null; line = input.readLine()) {
+            System.out.println(answer(line, node, mesh));
+        }
+    }
+
+    private static String answer(String line, EmbeddedNode node, SiloMeshClient mesh) throws Exception {
+        return switch (line) {
+            case "invite" -> node.invite();
+            case "node" -> ProcessHandle.current().children().map(child -> child.pid() + "").toList().get(0);
+            case "status" -> node.command("status", "--json").strip();
+            case "deposit" -> {
+                mesh.storage("vault").deposit(COAL, 1);
+                yield answer("quantity", node, mesh);
+            }
+            default -> GAME.await(mesh.storage("vault").quantity(COAL), PATIENCE).toString();
+        };
+    }
+}

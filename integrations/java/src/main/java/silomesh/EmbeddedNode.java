@@ -1,0 +1,243 @@
+package silomesh;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+
+/**
+ * A silo-mesh node that the game runs as its child process, from the jar that {@code npm run jar} builds.
+ *
+ * <pre>{@code
+ * EmbeddedNode node = EmbeddedNode.start(pluginFolder, invite); // or EmbeddedNode.FOUND on the first server
+ * SiloMeshClient mesh = node.client("my-plugin", game);
+ *
+ * // After the last save:
+ * node.close();
+ * }</pre>
+ *
+ * <p>The node is restarted if it dies, while the clients' calls wait for it. It ignores the signals with which a hosting
+ * panel stops the whole process group, so it serves the game's last saves. It stops when its standard input closes, and
+ * therefore also when the game is killed.
+ */
+public final class EmbeddedNode implements AutoCloseable {
+    /** In place of an invite, this founds a new mesh. Exactly one server of a mesh uses it. */
+    public static final String FOUND = "found";
+
+    /** Longer than a supervised node takes to give up on its own stop. */
+    private static final long STOP_TIMEOUT_MS = 25_000;
+    private static final long FIRST_PAUSE_MS = 250;
+    private static final long LONGEST_PAUSE_MS = 30_000;
+    private static final String DATA = "data";
+
+    private final Path folder;
+    private final NodeSettings settings;
+    private final List<String> program;
+    /** It stays the same across restarts, because the clients know it. */
+    private final int port;
+    /** By name. A client that takes the name of an earlier one replaces it here, as it does at the node. */
+    private final Map<String, SiloMeshClient> clients = new ConcurrentHashMap<>();
+    private NodeProcess process;
+    private Thread supervisor;
+    private boolean isClosed;
+
+    private EmbeddedNode(Path folder, Map<String, String> defaults) throws IOException {
+        this.folder = Files.createDirectories(folder).toAbsolutePath();
+        this.settings = NodeSettings.load(this.folder, defaults);
+        this.program = BundledRuntime.unpack(this.folder.resolve("runtime")).command(settings.values().get("nodejs"));
+        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            this.port = free.getLocalPort();
+        }
+    }
+
+    /** As {@link #start(Path, String, Map)}, without defaults. */
+    public static EmbeddedNode start(Path folder, String invite) throws IOException, InterruptedException {
+        return start(folder, invite, Map.of());
+    }
+
+    /**
+     * Starts the node, and blocks until it serves the game API. That takes a few seconds, so call it while the game starts.
+     *
+     * @param folder a folder for this node alone, which gets its settings, its data and the unpacked runtime
+     * @param invite a token from {@link #invite()}, or {@link #FOUND}; it is ignored once the folder belongs to a mesh
+     * @param defaults settings that the owner can override in {@code silo-mesh.properties}, such as {@code server}
+     * @throws SiloMeshException if the node cannot start or the mesh refuses it, with the cause and the remedy
+     */
+    public static EmbeddedNode start(Path folder, String invite, Map<String, String> defaults)
+            throws IOException, InterruptedException {
+        EmbeddedNode node = new EmbeddedNode(folder, defaults);
+        try {
+            node.enter(invite == null ? "" : invite.strip());
+        } catch (IOException | InterruptedException | RuntimeException failure) {
+            node.close();
+            throw failure;
+        }
+        return node;
+    }
+
+    /** Creates a client of this node, which has yet to connect. {@link #close()} closes it before the node stops. */
+    public SiloMeshClient client(String name, Executor game) {
+        SiloMeshClient client = new SiloMeshClient(url(), tokenFile(), name, game);
+        clients.put(name, client);
+        return client;
+    }
+
+    /** Where the node serves the game API. */
+    public URI url() {
+        return URI.create("http://127.0.0.1:" + port);
+    }
+
+    /** The file with the token of the game API. */
+    public Path tokenFile() {
+        return folder.resolve(DATA).resolve("game-api.token");
+    }
+
+    /** Makes a token with which one further server can join. It blocks, and the token is as secret as a password. */
+    public String invite() throws IOException, InterruptedException {
+        return command("invite").strip();
+    }
+
+    /**
+     * Runs a command of {@code silo-mesh} on this node, such as {@code doctor}, for an owner who has no shell. It blocks
+     * until the command ends, and returns its output. A command that would ask a question needs {@code --yes}.
+     *
+     * @throws SiloMeshException if the command fails without an output
+     */
+    public String command(String... words) throws IOException, InterruptedException {
+        NodeProcess command = spawn(List.of(words), Map.of());
+        try {
+            command.closeInput();
+            StringBuilder output = new StringBuilder();
+            for (String line = command.readLine(); line != null; line = command.readLine()) {
+                output.append(line).append('\n');
+            }
+            if (command.await() != 0 && output.isEmpty()) {
+                throw command.failure();
+            }
+            if (!command.remarks().isEmpty()) {
+                Threads.LOG.log(Level.INFO, command.remarks());
+            }
+            return output.toString();
+        } finally {
+            command.stop(0);
+        }
+    }
+
+    /** Closes the clients, which first send their queued calls, and then stops the node. Call it after the last save. */
+    @Override
+    public void close() {
+        clients.values().forEach(SiloMeshClient::close);
+        clients.clear();
+        NodeProcess running;
+        synchronized (this) {
+            isClosed = true;
+            running = process;
+            if (supervisor != null) {
+                supervisor.interrupt();
+            }
+        }
+        if (running != null) {
+            running.stop(STOP_TIMEOUT_MS);
+        }
+    }
+
+    private void enter(String invite) throws IOException, InterruptedException {
+        String server = settings.values().get("server");
+        if (Files.exists(folder.resolve(DATA).resolve("config.json"))) {
+            launchOnceFree();
+        } else if (invite.equalsIgnoreCase(FOUND)) {
+            String cluster = settings.values().getOrDefault("cluster", "games");
+            command("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0");
+            launchOnceFree();
+        } else if (invite.isEmpty()) {
+            throw SiloMeshException.refused(
+                    "CONFIG_INVALID", folder + " belongs to no mesh yet: give an invite, or \"found\" on the first server");
+        } else {
+            // A variable keeps the token out of the process list.
+            launch(List.of("join", "--server", server), Map.of("SILO_MESH_TOKEN", invite));
+        }
+        synchronized (this) {
+            supervisor = Threads.start("supervisor", this::supervise);
+        }
+    }
+
+    /** The node of a game that was killed a moment ago may still be stopping. */
+    private void launchOnceFree() throws IOException, InterruptedException {
+        long untilNs = System.nanoTime() + STOP_TIMEOUT_MS * 1_000_000;
+        while (true) {
+            try {
+                launch(List.of("up"), Map.of());
+                return;
+            } catch (SiloMeshException failure) {
+                if (!failure.code().equals("DIRECTORY_IN_USE") || System.nanoTime() - untilNs > 0) {
+                    throw failure;
+                }
+                Thread.sleep(FIRST_PAUSE_MS);
+            }
+        }
+    }
+
+    /** Starts a node, and waits for the line by which it says that it runs. */
+    private void launch(List<String> command, Map<String, String> variables) throws IOException, InterruptedException {
+        List<String> words = new ArrayList<>(command);
+        words.addAll(List.of("--supervised", "--json", "--log-format", "text", "--game-api", "127.0.0.1:" + port));
+        NodeProcess started;
+        synchronized (this) {
+            if (isClosed) {
+                throw new InterruptedException("the node was closed");
+            }
+            started = spawn(words, variables);
+            process = started;
+        }
+        if (started.readLine() == null) {
+            throw started.failure();
+        }
+    }
+
+    private NodeProcess spawn(List<String> words, Map<String, String> more) {
+        List<String> command = new ArrayList<>(program);
+        command.addAll(words);
+        Map<String, String> variables = new HashMap<>(settings.variables());
+        variables.put("SILO_MESH_DATA_DIR", folder.resolve(DATA).toString());
+        variables.putAll(more);
+        return new NodeProcess(command, folder, variables);
+    }
+
+    private synchronized NodeProcess current() {
+        return process;
+    }
+
+    /** Restarts the node until it is closed, or until an operator has stopped it or made it leave the mesh. */
+    private void supervise() {
+        long pauseMs = FIRST_PAUSE_MS;
+        try {
+            while (true) {
+                long sinceNs = System.nanoTime();
+                if (current().await() == 0) {
+                    Threads.LOG.log(Level.WARNING, "an operator has stopped the node; it starts again with the game");
+                    return;
+                }
+                boolean hadRun = System.nanoTime() - sinceNs > LONGEST_PAUSE_MS * 1_000_000;
+                pauseMs = hadRun ? FIRST_PAUSE_MS : Math.min(LONGEST_PAUSE_MS, 2 * pauseMs);
+                Threads.LOG.log(Level.ERROR, current().failure().getMessage() + " It restarts in " + pauseMs + " ms.");
+                Thread.sleep(pauseMs);
+                try {
+                    launch(List.of("up"), Map.of());
+                } catch (IOException | SiloMeshException failure) {
+                    Threads.LOG.log(Level.DEBUG, "the restart has failed, which the next round reports", failure);
+                }
+            }
+        } catch (InterruptedException closed) {
+            // `close` stops the process.
+        }
+    }
+}

@@ -1,0 +1,119 @@
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { delimiter, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import t, { type Test } from 'tap'
+import { buildNodeJar } from '../../scripts/play/jar-build.js'
+import { temporaryDirectory } from '../cli/harness.js'
+import { eventually } from '../cli/served.js'
+
+const pathOf = (program: string) =>
+  spawnSync('sh', ['-c', `command -v ${program}`])
+    .stdout?.toString()
+    .trim()
+
+function isRunning(processId: number): boolean {
+  try {
+    // An orphan that nobody reaps stays a zombie.
+    return !/\) Z /.test(readFileSync(`/proc/${processId}/stat`, 'utf8'))
+  } catch {
+    return false
+  }
+}
+
+const skip = process.platform === 'linux' ? !pathOf('javac') && 'service missing: javac' : 'it looks at /proc'
+
+t.test('the jar brings its node', { skip }, async (t) => {
+  const root = await temporaryDirectory(t)
+  const { classes, jar } = buildNodeJar(root, ['embedded'])
+  t.match(execFileSync('jar', ['--list', '--file', jar]).toString(), /META-INF\/LICENSE-nodejs/)
+
+  /** A game in a process group of its own, with nothing on its PATH. */
+  function host(t: Test, name: string, invite: string, classPath = [jar, classes]) {
+    const child = spawn(pathOf('java'), ['-cp', classPath.join(delimiter), 'Host', join(root, name)], {
+      env: { PATH: '', INVITE: invite },
+      detached: true,
+      stdio: ['pipe', 'pipe', 'pipe'],
+    })
+    const game = { log: '', processId: child.pid!, exit: once(child, 'exit'), next, ask }
+    child.stderr.on('data', (bytes) => (game.log += bytes))
+    t.teardown(() => child.kill('SIGKILL'))
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+    async function next(): Promise<string> {
+      return (await lines.next()).value ?? `it has ended: ${game.log}`
+    }
+    function ask(line: string): Promise<string> {
+      child.stdin.write(`${line}\n`)
+      return next()
+    }
+    return game
+  }
+
+  let lobby = host(t, 'lobby of Zoe', 'found')
+  t.equal(await lobby.next(), 'started')
+  t.equal(await lobby.ask('deposit'), '1')
+  const runtimes = join(root, 'lobby of Zoe', 'runtime')
+  const [unpacked] = readdirSync(runtimes)
+  const unpackedAt = statSync(join(runtimes, unpacked!)).birthtimeMs
+
+  await t.test('a second game joins by invite, on a Node.js that its owner names', async (t) => {
+    const invite = await lobby.ask('invite')
+    t.match(await host(t, 'mine', '').next(), /^CONFIG_INVALID: .*give an invite/)
+    t.match(await host(t, 'mine', invite.slice(0, -3)).next(), /token is damaged/)
+    const settings = join(root, 'mine', 'silo-mesh.properties')
+    appendFileSync(settings, 'nodejs = "C:\\nowhere\\node.exe"\r\n')
+    t.match(
+      await host(t, 'mine', invite).next(),
+      /Node.js does not start.*C:\\nowhere\\node.exe.*silo-mesh.properties/,
+    )
+    writeFileSync(settings, `\uFEFFserver=mine\r\nnodejs=${process.execPath}\r\nworlds=nether\r\n`, 'utf16le')
+    const mine = host(t, 'mine', ` ${invite}\n`)
+    t.equal(await mine.next(), 'started')
+    await eventually(async () => (await mine.ask('quantity')) === '1')
+    const commandLine = readFileSync(`/proc/${await mine.ask('node')}/cmdline`, 'utf8')
+    t.ok(commandLine.startsWith(`${process.execPath}\0`))
+    t.notOk(commandLine.includes(invite))
+    t.match(await mine.ask('status'), /"server_id":"mine".*world:nether/)
+  })
+
+  await t.test('a node that dies is restarted, and the calls wait for it', async (t) => {
+    const node = await lobby.ask('node')
+    process.kill(Number(node), 'SIGKILL')
+    t.equal(await lobby.ask('deposit'), '2')
+    t.not(await lobby.ask('node'), node)
+    t.match(lobby.log, /exit code 137.*restarts in/s)
+  })
+
+  await t.test('the node does not outlive a game that is killed', async (t) => {
+    const node = Number(await lobby.ask('node'))
+    process.kill(lobby.processId, 'SIGKILL')
+    mkdirSync(join(runtimes, 'of-an-older-jar'))
+    lobby = host(t.parent as Test, 'lobby of Zoe', 'found')
+    t.equal(await lobby.next(), 'started')
+    await eventually(() => !isRunning(node))
+    t.equal(await lobby.ask('quantity'), '2')
+    t.same(readdirSync(runtimes), [unpacked])
+    t.equal(statSync(join(runtimes, unpacked!)).birthtimeMs, unpackedAt, 'the runtime was unpacked once')
+  })
+
+  await t.test('a signal to the process group leaves the node to the last save', async (t) => {
+    const node = Number(await lobby.ask('node'))
+    process.kill(-lobby.processId, 'SIGTERM')
+    t.equal(await lobby.next(), 'last 3')
+    await lobby.exit
+    t.notOk(isRunning(node))
+    t.notMatch(lobby.log, /restarts in/)
+    t.notOk(existsSync(join(root, 'lobby of Zoe', 'data', 'control.sock')), 'it has stopped properly')
+  })
+
+  t.match(await host(t, 'plain', 'found', [classes]).next(), /holds only the client/)
+})
