@@ -13,9 +13,8 @@ import { armLimit } from '../../base/util/deadline.js'
 import { checkedCommand, requestToTuple } from '../kv/command-codec.js'
 import { type Command, withoutSession } from '../kv/commands.js'
 import type { Result } from '../kv/results.js'
-import type { ProposeResult } from '../raft/proposals.js'
-import type { ReadResult } from '../raft/reads.js'
 import type { ProposalOutcome, ReadOutcome } from '../raft/ready.js'
+import type { ProposeResult, ReadResult } from '../raft/transitions.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from './strong-store.js'
 
 /** Commands of this server that may be under way; the state machine remembers at most 1,024 results a session. */

@@ -1,5 +1,4 @@
 import type { RaftCore } from './core.js'
-import { loyalToLeader } from './election.js'
 import type { Message, MessageType } from './messages.js'
 
 /** Why this member rejected a message. A message for another node is ignored and needs no reason. */
@@ -85,7 +84,7 @@ function reasonInSender(core: RaftCore, message: Message, isMember: boolean): Re
   if (!isMember && core.membership.current.voters.length > 0 && !isAnswer && !isOfClient(message)) {
     // Accept a leader or candidate whose promotion has not arrived here yet, but only once the current leader is
     // silent.
-    if (loyalToLeader(core) || !(FROM_LEADER.has(type) || isElection(type))) return 'not-a-member'
+    if (core.isLoyalToLeader || !(FROM_LEADER.has(type) || isElection(type))) return 'not-a-member'
   }
   if (FROM_LEADER.has(type) && term === core.term && core.leader !== undefined && core.leader !== from)
     return 'second-leader'

@@ -1,5 +1,15 @@
+/**
+ * A member is unconfirmed while its disk may be an older copy, so that it may have forgotten a vote or acknowledged
+ * entries. Its responses say so, and a quorum that counts them needs one response more than a majority
+ * (`quorum.ts`). Every decision then has a majority without the forgetful member, so it can participate from the
+ * start. This also holds when all members are unconfirmed after a power failure.
+ *
+ * The member is confirmed when an entry that it proposed in this run commits, because a majority of the others then
+ * holds that entry. Any forgotten vote or acknowledgement is older than the entry, so what it supported either
+ * precedes the entry in the log or can never gain a majority.
+ */
+
 import type { RaftCore } from './core.js'
-import { propose } from './proposals.js'
 import type { Entry } from './types.js'
 
 /** No CBOR value begins with this byte, so a mark is a no-op for the state machine. */
@@ -11,29 +21,6 @@ export function createMark(random: () => number): Uint8Array {
   return Uint8Array.from({ length: MARK_LENGTH }, (_, at) =>
     at === 0 ? MARK_BYTE : Math.floor(random() * 256),
   )
-}
-
-/**
- * Proposes this member's mark until it is confirmed.
- *
- * A member is unconfirmed while its disk may be an older copy, so that it may have forgotten a vote or acknowledged
- * entries. Its responses say so, and a quorum that counts them needs one response more than a majority
- * (`quorum.ts`). Every decision then has a majority without the forgetful member, so it can participate from the
- * start. This also holds when all members are unconfirmed after a power failure.
- *
- * The member is confirmed when an entry that it proposed in this run commits, because a majority of the others then
- * holds that entry. Any forgotten vote or acknowledgement is older than the entry, so what it supported either
- * precedes the entry in the log or can never gain a majority.
- */
-export function seekConfirmation(core: RaftCore): void {
-  const { mark, seeking, term, ticks } = core
-  if (mark === undefined || core.leader === undefined) return
-  const isFirst = seeking?.term !== term
-  if (!isFirst && ticks < seeking.againTick) return
-  // Back off exponentially, or a slow follower would never reach the end of a log that its own marks keep extending.
-  const pauseTicks = isFirst ? core.options.electionTicks : 2 * seeking.pauseTicks
-  core.seeking = { term, pauseTicks, againTick: ticks + pauseTicks }
-  propose(core, { kind: 'command', data: mark })
 }
 
 /** Confirms this member if its mark is among the entries, which are committed and locally durable. */

@@ -84,9 +84,8 @@ export class Outbox {
 }
 
 /**
- * The state of one Raft member and the few operations on it that every role needs. The rules are functions in other
- * files, one file per concern: election, leadership, replication, follower, snapshots, proposals, membership, reads,
- * transfer.
+ * The state of one Raft member and the few operations on it that every role needs. The rules that change it are in
+ * transitions.ts.
  */
 export class RaftCore {
   readonly id: NodeId
@@ -181,6 +180,11 @@ export class RaftCore {
     return (
       this.membership.currentIndex > this.log.committed && this.membership.previous.voters.includes(this.id)
     )
+  }
+
+  /** Whether a voter has heard from its leader so recently that no election is due (thesis 4.2.3, 6.4.1). */
+  get isLoyalToLeader(): boolean {
+    return this.isLeader || (this.leader !== undefined && this.electionElapsed < this.options.electionTicks)
   }
 
   /** Until a leader has committed in its own term it cannot know what is committed (thesis 6.4). */

@@ -13,26 +13,33 @@ import type { RejectionReason } from './admission.js'
 import { type Configuration, EMPTY_CONFIGURATION, type MembershipChange } from './configuration.js'
 import { noteCommitted } from './confirmation.js'
 import { Outbox, RaftCore, type RestoredState } from './core.js'
-import { forgetLeader, startPreVote } from './election.js'
 import { type FollowerPosition, messageFor, positionOf, type StoredSnapshot } from './following.js'
 import { RAFT_INVARIANTS } from './invariants.js'
 import type { Message } from './messages.js'
 import { type RaftOptions, validateRaftOptions } from './options.js'
-import { type ProposeResult, propose } from './proposals.js'
-import { flushReads, type ReadResult, requestRead } from './reads.js'
 import type { Ready, SoftState } from './ready.js'
 import type { Refusal } from './refusals.js'
+import { type RaftStatus, statusOf } from './status.js'
 import {
+  abandonSnapshot,
   advanceCommit,
   announceCommit,
   flushAppends,
+  flushReads,
+  forgetLeader,
   handleUnreachable,
   hasUnannouncedCommit,
-} from './replication.js'
-import { abandonSnapshot, type ProvidedChunk, sendSnapshotChunk } from './snapshots.js'
-import { type RaftStatus, statusOf } from './status.js'
-import { step, tick } from './step.js'
-import { startTransfer } from './transfer.js'
+  type ProposeResult,
+  type ProvidedChunk,
+  propose,
+  type ReadResult,
+  requestRead,
+  sendSnapshotChunk,
+  startPreVote,
+  startTransfer,
+  step,
+  tick,
+} from './transitions.js'
 import {
   type HardState,
   type LogIndex,
