@@ -1,4 +1,3 @@
-import { finished } from 'node:stream'
 import type { Clock, Scheduler } from '../base/ports/environment.js'
 
 /** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
@@ -49,9 +48,10 @@ export function endOfSupervision(scheduler: Scheduler): Interruption {
   for (const name of SIGNALS) process.on(name, () => undefined)
   // Once the parent is gone, nobody reads the log.
   process.stderr.on('error', () => undefined)
-  finished(process.stdin.resume(), () => {
+  const onEnd = () => {
     abort.abort('end of standard input')
     scheduler.after(SUPERVISED_STOP_MS, () => process.kill(process.pid, 'SIGKILL'))
-  })
+  }
+  process.stdin.on('end', onEnd).on('error', onEnd).resume()
   return { signal: abort.signal, release: () => void process.stdin.destroy() }
 }

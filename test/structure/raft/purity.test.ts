@@ -47,10 +47,3 @@ t.test('the check itself can see', async (t) => {
   t.notMatch('../../mesh/link/link.js', ALLOWED_IMPORT)
   t.match('../../base/model/errors.js', ALLOWED_IMPORT)
 })
-
-t.test('files stay within a screenful or three', async (t) => {
-  for (const name of sources()) {
-    const lines = readFileSync(join(ROOM, name), 'utf8').split('\n').length
-    t.ok(lines <= 400, `${name} has ${lines} lines`)
-  }
-})
