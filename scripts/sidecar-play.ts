@@ -55,6 +55,7 @@ class Server {
   state: GameMessage = {}
   taken = 0
   fed = 0
+  switches = 0
 
   constructor(
     readonly node: Sidecar,
@@ -65,6 +66,7 @@ class Server {
       this.state = { ...this.state, ...message }
       this.taken += message.moved ?? 0
       this.fed += message.fed ?? 0
+      this.switches += message.switched ?? 0
     })
   }
 
@@ -119,6 +121,7 @@ class Stage {
     lobby.node.start()
     await this.until('the node to start again', () => lobby.node.isUp)
     await this.moves(0.25)
+    await this.until('players to change servers', () => lobby.switches + mine.switches >= game.leastSwitches)
     return this.judge(game, lobby, mine)
   }
 
@@ -213,6 +216,7 @@ class Stage {
       moves: fed + taken,
       fed,
       debts,
+      switches: lobby.switches + mine.switches,
     }
     if (this.options.json)
       console.log(JSON.stringify({ ...verdict, ...extra?.facts, items, seconds: this.seconds() }))

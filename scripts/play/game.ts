@@ -7,6 +7,8 @@ export interface GameMessage {
   /** A move out of the storage, or into it. */
   readonly moved?: number
   readonly fed?: number
+  /** A player has left for the other game. */
+  readonly switched?: number
   /** After the file `finish` has appeared in its directory: whether nothing is on its way. */
   readonly idle?: boolean
   /** After the file `report` has appeared: what it owns, less its debts. */
@@ -33,6 +35,8 @@ export interface Game {
   readonly title: string
   /** Whether the games take everything out of the storage before the count. */
   readonly emptiesStorage: boolean
+  /** How often players have to change servers. */
+  readonly leastSwitches: number
   /** Prepares the directory of the game beside a node, and returns its command line. */
   install(node: Pick<Sidecar, 'directory' | 'url'>, checkpoints: boolean): Promise<readonly string[]>
   extra?(founder: Sidecar, address: string): Promise<Extra>

@@ -14,6 +14,7 @@ export function java(directory: string): Game {
   return {
     title: 'Java games',
     emptiesStorage: false,
+    leastSwitches: 10,
     install: async ({ directory: home, url }, checkpoints) => [
       'java',
       '-cp',

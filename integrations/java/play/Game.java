@@ -5,100 +5,165 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import silomesh.Item;
 import silomesh.MeshLock;
 import silomesh.SiloMeshClient;
 import silomesh.TickExecutor;
 
 /**
- * A game loop of 20 ticks a second, in which a player uses the example's chest and the game contends for a lock. It
- * reports to the play in lines of JSON.
+ * A game loop of 20 ticks a second, in which players use the example's chest and change servers, the engine saves at
+ * random ticks, and the game contends for a lock. It reports to the play in lines of JSON.
  */
 public final class Game {
     private static final Map<String, Long> KIT =
             Map.of("minecraft:diamond", 640L, "minecraft:oak_log", 1_920L, "minecraft:diamond_sword{damage:17}", 12L);
     private static final Duration PATIENCE = Duration.ofMinutes(2);
     private static final long TICK_MS = 50;
-    private static final int TICKS_BETWEEN_SAVES = 40;
+    private static final double SAVE_CHANCE = 0.04;
+    private static final double SWITCH_CHANCE = 0.04;
+    /** Each game has two players at first, who are named after it. */
+    private static final List<String> PLAYERS = List.of("lobby-1", "lobby-2", "mine-1", "mine-2");
 
     private final TickExecutor executor = new TickExecutor();
     private final Random random = new Random();
+    private final Map<SavedPlayer, SharedChest> online = new HashMap<>();
     private final Path directory;
+    private final Path players;
+    private final String name;
+    private final String otherGame;
+    private final boolean usesCheckpoints;
     private final SiloMeshClient mesh;
     private int pending;
     private boolean isContending;
 
-    private Game(URI url, Path directory) {
+    private Game(URI url, Path directory, boolean usesCheckpoints) throws IOException {
         this.directory = directory;
+        this.players = Files.createDirectories(directory.resolveSibling("players"));
+        this.name = directory.getFileName().toString();
+        this.otherGame = name.equals("lobby") ? "mine" : "lobby";
+        this.usesCheckpoints = usesCheckpoints;
         this.mesh = new SiloMeshClient(url, directory.resolve("game-api.token"), "game", executor);
     }
 
-    /** The arguments are the node's URL, the game's directory, and whether to reconcile a loaded save. */
+    /** The arguments are the node's URL, the game's directory, and whether to load the stamp of a save. */
     public static void main(String[] arguments) throws Exception {
-        new Game(URI.create(arguments[0]), Path.of(arguments[1])).run(Boolean.parseBoolean(arguments[2]));
+        new Game(URI.create(arguments[0]), Path.of(arguments[1]), Boolean.parseBoolean(arguments[2])).run();
     }
 
-    private void run(boolean usesCheckpoints) throws Exception {
-        Path file = directory.resolve("player.save");
-        SharedChest chest = new SharedChest(file, KIT);
-        if (!usesCheckpoints && Files.exists(file)) {
-            chest.apply(chest.read().orElseThrow().state());
-            Files.delete(file);
-        }
+    private void run() throws Exception {
         executor.await(mesh.connect(), PATIENCE);
-        executor.await(chest.open(mesh, "steve"), PATIENCE);
-        System.out.println("{\"kit\":" + json(KIT) + "}");
-        for (int tick = 1; ; tick++) {
+        Map<String, Long> kit = new HashMap<>();
+        for (String player : PLAYERS) {
+            if (player.startsWith(name)) {
+                KIT.forEach((key, amount) -> kit.merge(key, amount, Long::sum));
+            }
+            // The players of a game that has crashed log in at the other one.
+            if (isHere(player) && Files.exists(players.resolve(player + ".save"))) {
+                new SavedPlayer(players, player).sendTo(otherGame);
+            }
+        }
+        System.out.println("{\"kit\":" + json(kit) + "}");
+        for (; ; Thread.sleep(TICK_MS)) {
             executor.runPending();
+            boolean isReported = Files.exists(directory.resolve("report"));
+            logIn();
             if (Files.notExists(directory.resolve("finish"))) {
-                act(chest, tick);
-            } else if (pending == 0) {
-                break;
+                act();
+            } else if (pending == 0 && online.values().stream().allMatch(chest -> chest.session.isReady())) {
+                System.out.println(isReported ? report() : "{\"idle\":true}");
             }
             mesh.flush();
-            Thread.sleep(TICK_MS);
         }
-        executor.await(chest.save(), PATIENCE);
-        Map<String, Long> saved = chest.read().orElseThrow().state();
-        long debts = saved.values().stream().mapToLong(count -> Math.max(0, -count)).sum();
-        System.out.println("{\"idle\":true,\"debts\":" + debts + ",\"held\":" + json(saved) + "}");
-        Thread.sleep(PATIENCE.toMillis());
     }
 
-    private void act(SharedChest chest, int tick) {
-        List<String> keys = List.copyOf(KIT.keySet());
-        for (int click = 0; click < 3 && pending < 30; click++) {
-            String key = keys.get(random.nextInt(keys.size()));
-            boolean puts = random.nextBoolean();
-            long most = 1 + random.nextInt(16);
-            pending++;
-            (puts ? chest.put(key, most) : chest.take(key, most)).whenComplete((amount, failure) -> {
-                pending--;
-                if (failure != null) {
-                    failure.printStackTrace();
-                } else if (amount > 0) {
-                    System.out.println(puts ? "{\"fed\":1}" : "{\"moved\":1}");
-                }
-            });
+    private boolean isHere(String player) throws IOException {
+        Path file = players.resolve(player + ".at");
+        return Files.exists(file) ? Files.readString(file).equals(name) : player.startsWith(name);
+    }
+
+    private void logIn() throws IOException {
+        for (String id : PLAYERS) {
+            if (isHere(id) && online.keySet().stream().noneMatch(player -> player.name.equals(id))) {
+                SavedPlayer player = new SavedPlayer(players, id);
+                player.load(KIT);
+                player.stamp = usesCheckpoints ? player.stamp : null;
+                online.put(player, new SharedChest(mesh, id, player));
+            }
         }
-        if (tick % TICKS_BETWEEN_SAVES == 0) {
-            chest.save();
+        // A session ends by itself if the previous server stays away for long.
+        online.replaceAll((player, chest) -> chest.session.ended().isDone() ? reopen(player, chest) : chest);
+    }
+
+    private SharedChest reopen(SavedPlayer player, SharedChest ended) {
+        ended.session.ended().whenComplete((done, failure) -> System.err.println(player.name + ": " + failure));
+        return new SharedChest(mesh, player.name, player);
+    }
+
+    private void act() {
+        for (SavedPlayer player : List.copyOf(online.keySet())) {
+            SharedChest chest = online.get(player);
+            if (!chest.session.isReady()) {
+                continue;
+            }
+            // Half of those who leave have just clicked, and so have a move in flight.
+            boolean leaves = random.nextDouble() < SWITCH_CHANCE;
+            if (pending < 30 && (!leaves || random.nextBoolean())) {
+                click(chest);
+            }
+            if (leaves) {
+                online.remove(player).session.close();
+                player.save();
+                player.sendTo(otherGame);
+                System.out.println("{\"switched\":1}");
+            } else if (random.nextDouble() < SAVE_CHANCE) {
+                player.save();
+            }
         }
         if (!isContending) {
             isContending = true;
-            mesh.withLock("auction", Duration.ofSeconds(2), lock -> bid(chest, lock))
+            mesh.withLock("auction", Duration.ofSeconds(2), this::bid)
                     .whenComplete((done, failure) -> isContending = false);
         }
     }
 
+    private void click(SharedChest chest) {
+        Item item = Item.of(List.copyOf(KIT.keySet()).get(random.nextInt(KIT.size())));
+        boolean puts = random.nextBoolean();
+        long most = 1 + random.nextInt(16);
+        pending++;
+        (puts ? chest.vault.insert(item, most) : chest.vault.take(item, most)).whenComplete((amount, failure) -> {
+            pending--;
+            if (failure != null) {
+                System.err.println(failure);
+            } else if (amount > 0) {
+                System.out.println(puts ? "{\"fed\":1}" : "{\"moved\":1}");
+            }
+        });
+    }
+
+    private String report() {
+        Map<String, Long> held = new HashMap<>();
+        long debts = 0;
+        for (SavedPlayer player : online.keySet()) {
+            player.items.forEach((key, amount) -> held.merge(key, amount, Long::sum));
+            for (Map.Entry<Item, Long> debt : online.get(player).session.debts().entrySet()) {
+                held.merge(debt.getKey().text(), debt.getValue(), Long::sum);
+                debts += Math.max(0, -debt.getValue());
+            }
+        }
+        return "{\"idle\":true,\"debts\":" + debts + ",\"held\":" + json(held) + "}";
+    }
+
     /** Holds the lock for a round trip, and notes both ends in a file that the two games share. */
-    private CompletableFuture<Void> bid(SharedChest chest, MeshLock lock) {
+    private CompletableFuture<Void> bid(MeshLock lock) {
         note("enter", lock);
-        return chest.page(null, null).thenRun(() -> note("leave", lock));
+        return mesh.storage("vault").totals().thenRun(() -> note("leave", lock));
     }
 
     private void note(String what, MeshLock lock) {

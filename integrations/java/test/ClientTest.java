@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import silomesh.ConsistencyLevel;
 import silomesh.Item;
 import silomesh.MeshEvent;
 import silomesh.ServerIdentity;
@@ -23,8 +24,8 @@ import silomesh.TickExecutor;
 
 /** Runs against a node behind a proxy that loses the first answer to every numbered request and to every poll. */
 public final class ClientTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
-    private static final TickExecutor GAME = new TickExecutor();
+    static final Duration PATIENCE = Duration.ofMinutes(2);
+    static final TickExecutor GAME = new TickExecutor();
     private static final Item COAL = Item.of("coal");
 
     private static URI url;
@@ -42,7 +43,8 @@ public final class ClientTest {
         items();
         provider();
         cursors();
-        saves();
+        SessionTest.run(mesh);
+        HostTest.run(url, tokenFile);
         restarting();
     }
 
@@ -67,6 +69,7 @@ public final class ClientTest {
         check("answers come in order", List.of(answers.size(), answers.get(4_321)), List.of(5_000, 4_322L));
         check("on the game's thread", await(thread), Thread.currentThread());
         check("a bad call fails alone", codeOf(refused), "INVALID_ARGUMENT");
+        check("a level", await(mesh.reached(ConsistencyLevel.STRONG, Duration.ofSeconds(30))), null);
         check("an oversized call too", codeOf(vault.deposit(Item.of("x".repeat(5_000_000)), 1)), "TOO_LARGE");
     }
 
@@ -123,24 +126,6 @@ public final class ClientTest {
                 List.of(await(missed).item().id(), await(missed).amount()), List.of("minecraft:coal", 2L));
     }
 
-    private static void saves() throws Exception {
-        Path file = tokenFile.resolveSibling("player.save");
-        SharedChest chest = new SharedChest(file, Map.of("minecraft:gold", 64L));
-        await(chest.open(mesh, "steve"));
-        chest.put("minecraft:gold", 30);
-        chest.take("minecraft:gold", 10);
-        CompletableFuture<Void> saved = chest.save();
-        await(chest.put("minecraft:gold", 7));
-        await(saved);
-        check("a save holds the operations before it",
-                chest.read().orElseThrow().state(), Map.of("minecraft:gold", 44L));
-        await(mesh.storage("vault").take(Item.of("gold"), 25));
-
-        SharedChest loaded = new SharedChest(file, Map.of());
-        await(loaded.open(mesh, "steve"));
-        check("what cannot be undone is corrected", loaded.snapshot(), Map.of("minecraft:gold", 39L));
-    }
-
     private static void restarting() throws Exception {
         CompletableFuture<Long> last = mesh.incrementCounter("restart", 1);
         await(mesh.disconnect());
@@ -150,12 +135,12 @@ public final class ClientTest {
         check("a restarted client continues its numbers", await(mesh.incrementCounter("restart", 1)), 2L);
     }
 
-    private static <T> T await(CompletableFuture<T> future) throws Exception {
+    static <T> T await(CompletableFuture<T> future) throws Exception {
         mesh.flush();
         return GAME.await(future, PATIENCE);
     }
 
-    private static String codeOf(CompletableFuture<?> future) throws Exception {
+    static String codeOf(CompletableFuture<?> future) throws Exception {
         try {
             return "succeeded with " + await(future);
         } catch (ExecutionException failure) {
@@ -163,7 +148,7 @@ public final class ClientTest {
         }
     }
 
-    private static void check(String name, Object found, Object expected) {
+    static void check(String name, Object found, Object expected) {
         System.out.println(
                 Objects.equals(found, expected) ? "ok " + name : name + ": " + found + " instead of " + expected);
     }

@@ -14,15 +14,17 @@ import java.util.Objects;
 public final class Item {
     private final Map<String, Object> fields;
     private final String json;
+    private final String text;
 
-    private Item(Map<String, Object> fields, String json) {
+    private Item(Map<String, Object> fields, String json, String text) {
+        this.text = text;
         this.fields = fields;
         this.json = json;
     }
 
     /** An item by its id, its key, or its text as in Minecraft's {@code /give}: {@code diamond_sword[damage=5]}. */
     public static Item of(String text) {
-        return new Item(Map.of(), Json.write(Objects.requireNonNull(text)));
+        return new Item(Map.of(), Json.write(Objects.requireNonNull(text)), text);
     }
 
     /**
@@ -39,7 +41,12 @@ public final class Item {
     }
 
     static Item fromJson(Object json) {
-        return new Item(Json.object(json), Json.write(json));
+        return json instanceof String text ? of(text) : new Item(Json.object(json), Json.write(json), null);
+    }
+
+    /** The text that the item was made from, or else its key. It is null for one that the game has made from parts. */
+    public String text() {
+        return text == null ? key() : text;
     }
 
     /** The canonical key, or null unless the node has returned this item. */

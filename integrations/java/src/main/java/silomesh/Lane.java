@@ -10,9 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 
 /**
  * An ordered queue of calls under one client name. Its thread sends one request at a time, and repeats that request
@@ -31,59 +29,62 @@ final class Lane {
     private static final String RECONCILE = "{\"op\":\"checkpoints.reconcile\"";
     private static final long UNKNOWN = -1;
 
-    private record Call<T>(String operation, Function<Map<String, Object>, T> decode, CompletableFuture<T> future) {
-        void complete(Map<String, Object> result) {
-            if (result.containsKey("error")) {
-                future.completeExceptionally(SiloMeshException.fromJson(result.get("error")));
-                return;
-            }
-            try {
-                future.complete(decode.apply(result));
-            } catch (RuntimeException unreadable) {
-                future.completeExceptionally(unreadable);
-            }
-        }
+    /** Gets the outcome of a call on the game's thread: its result, or else its failure. */
+    interface Receiver {
+        /** Runs for all calls of a request before any of them completes, and must not call into the game. */
+        default void book(Map<String, Object> result, SiloMeshException failure) {}
+
+        void complete(Map<String, Object> result, SiloMeshException failure);
     }
 
+    private record Call(String operation, Receiver receiver, CompletableFuture<Void> done) {}
+
     private final String name;
+    private final String instance;
     private final Transport transport;
-    private final Executor game;
+    private final GameThread game;
     private final Thread thread;
 
-    private final ArrayDeque<Call<?>> waiting = new ArrayDeque<>();
+    private final ArrayDeque<Call> waiting = new ArrayDeque<>();
     /** How many of the waiting calls have been flushed. */
     private int flushed;
     private long lingerEndNanos;
     private boolean isEnding;
-    private CompletableFuture<?> newest = CompletableFuture.completedFuture(null);
+    /** Completes when the newest call has. */
+    private CompletableFuture<Void> newest = CompletableFuture.completedFuture(null);
     private CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
+    private volatile CloseReport givenUp = new CloseReport(List.of(), List.of());
 
     /** The number of the last request. Only the lane's thread uses it. */
-    private long sequence = UNKNOWN;
+    private long sequence;
+    /** Whether an attempt of the present request may have reached the node. */
+    private boolean mayHaveArrived;
 
-    Lane(String name, Transport transport, Executor game) {
+    /** The instance has claimed the name, and was told the number of its last request. */
+    Lane(String name, String instance, long sequence, Transport transport, GameThread game, Workers workers) {
         this.name = name;
+        this.instance = instance;
+        this.sequence = sequence;
         this.transport = transport;
         this.game = game;
-        this.thread = Threads.start(name, this::run);
+        this.thread = workers.start(name, this::run);
     }
 
-    synchronized <T> CompletableFuture<T> enqueue(String operation, Function<Map<String, Object>, T> decode) {
+    /** Returns the reason if the call is refused, in which case the receiver hears nothing. */
+    synchronized SiloMeshException enqueue(String operation, Receiver receiver) {
         if (isEnding) {
-            return CompletableFuture.failedFuture(SiloMeshClient.notConnected());
+            return SiloMeshClient.notConnected();
         }
         if (waiting.size() >= MOST_WAITING) {
-            String message = MOST_WAITING + " calls are waiting for the node";
-            return CompletableFuture.failedFuture(new SiloMeshException("OVERLOADED", message, true, false));
+            return new SiloMeshException("OVERLOADED", MOST_WAITING + " calls are waiting for the node", true, false);
         }
         if (waiting.size() == flushed) {
             lingerEndNanos = System.nanoTime() + LINGER_NANOS;
             notifyAll();
         }
-        Call<T> call = new Call<>(operation, decode, new CompletableFuture<>());
-        waiting.add(call);
-        newest = call.future();
-        return call.future();
+        newest = new CompletableFuture<>();
+        waiting.add(new Call(operation, receiver, newest));
+        return null;
     }
 
     synchronized void flush() {
@@ -94,7 +95,7 @@ final class Lane {
     /** Flushes, and returns a future that completes when all calls so far have ended in any way. */
     synchronized CompletableFuture<?> drained() {
         flush();
-        return newest.handle((result, failure) -> null);
+        return newest.copy();
     }
 
     /** Holds back further requests until the future completes. */
@@ -108,32 +109,38 @@ final class Lane {
         flush();
     }
 
-    /** Waits until the lane has ended, and after the timeout gives up the calls that are left. */
-    void awaitEnd(long timeoutMs) throws InterruptedException {
-        try {
-            thread.join(timeoutMs);
-        } finally {
-            thread.interrupt();
-        }
+    Thread thread() {
+        return thread;
+    }
+
+    /** The calls that were left when the lane's thread was stopped. */
+    CloseReport givenUp() {
+        return givenUp;
     }
 
     private void run() {
+        List<Call> calls = List.of();
         try {
-            for (List<Call<?>> calls = next(); !calls.isEmpty(); calls = next()) {
+            while (!(calls = next()).isEmpty()) {
                 send(calls);
+                calls = List.of();
             }
         } catch (InterruptedException closed) {
-            List<Call<?>> unsent;
+            List<Call> unknown = mayHaveArrived ? calls : List.of();
+            List<Call> unsent = new ArrayList<>(mayHaveArrived ? List.of() : calls);
             synchronized (this) {
-                unsent = List.copyOf(waiting);
+                isEnding = true;
+                unsent.addAll(waiting);
                 waiting.clear();
             }
-            fail(unsent, SiloMeshClient.notConnected());
+            givenUp = new CloseReport(operationsOf(unknown), operationsOf(unsent));
+            deliver(unknown, null, SiloMeshException.unknownOutcome("the client was closed before the node answered"));
+            deliver(unsent, null, SiloMeshClient.notConnected());
         }
     }
 
     /** Waits for the calls of the next request. The list is empty once the lane has ended. */
-    private synchronized List<Call<?>> next() throws InterruptedException {
+    private synchronized List<Call> next() throws InterruptedException {
         while (flushed == 0 && !isEnding) {
             long leftNanos = lingerEndNanos - System.nanoTime();
             if (waiting.isEmpty()) {
@@ -144,7 +151,7 @@ final class Lane {
                 flushed = waiting.size();
             }
         }
-        List<Call<?>> calls = new ArrayList<>();
+        List<Call> calls = new ArrayList<>();
         long characters = 0;
         while (flushed > 0 && calls.size() < MOST_OPERATIONS) {
             String operation = waiting.element().operation();
@@ -162,52 +169,57 @@ final class Lane {
         return calls;
     }
 
-    private void send(List<Call<?>> calls) throws InterruptedException {
-        boolean mayHaveArrived = false;
-        try {
-            awaitGate();
-            for (int failures = 0; ; Transport.pause(failures++)) {
-                boolean isPosting = false;
-                try {
-                    if (sequence == UNKNOWN) {
-                        sequence = (Long) transport.get("/v1/client", Map.of("name", name)).get("sequence");
-                    }
-                    isPosting = true;
-                    List<Map<String, Object>> results = Json.objects(transport.post(bodyOf(calls)).get("results"));
-                    sequence++;
-                    game.execute(() -> {
-                        for (int index = 0; index < calls.size(); index++) {
-                            calls.get(index).complete(results.get(index));
-                        }
-                    });
-                    return;
-                } catch (IOException away) {
-                    mayHaveArrived |= isPosting && !(away instanceof ConnectException);
-                    if (failures == 3) {
-                        Threads.LOG.log(Level.WARNING, "{0} waits for its silo-mesh node: {1}", name, away);
-                    }
-                } catch (SiloMeshException refusal) {
-                    sequence = UNKNOWN;
-                    // The node has forgotten this client, or a request of its previous process arrived late. Calls that
-                    // have certainly not been applied can simply take the next number.
-                    if (mayHaveArrived || !refusal.code().startsWith("SEQUENCE_")) {
-                        fail(calls, mayHaveArrived ? SiloMeshException.unknownOutcome(refusal.getMessage()) : refusal);
-                        return;
-                    }
+    private void send(List<Call> calls) throws InterruptedException {
+        mayHaveArrived = false;
+        awaitGate();
+        for (int failures = 0; ; Transport.pause(failures++)) {
+            boolean isPosting = false;
+            try {
+                if (sequence == UNKNOWN) {
+                    sequence = (Long) transport.get("/v1/client", Map.of("name", name)).get("sequence");
                 }
+                isPosting = true;
+                Map<String, Object> answer = transport.post("/v1/operations", bodyOf(calls));
+                List<Map<String, Object>> results = Json.objects(answer.get("results")).subList(0, calls.size());
+                sequence++;
+                deliver(calls, results, null);
+                return;
+            } catch (IOException away) {
+                mayHaveArrived |= isPosting && !(away instanceof ConnectException);
+                warn(failures, away);
+            } catch (SiloMeshException refusal) {
+                // The operator is changing the token. The same bytes are still good once the file has the new one.
+                if (refusal.code().equals("UNAUTHENTICATED")) {
+                    warn(failures, refusal);
+                    continue;
+                }
+                sequence = UNKNOWN;
+                // The node has forgotten this client. Calls that have certainly not been applied take the next number.
+                if (mayHaveArrived || !refusal.code().startsWith("SEQUENCE_")) {
+                    SiloMeshException unknown = SiloMeshException.unknownOutcome(refusal.getMessage());
+                    deliver(calls, null, mayHaveArrived ? unknown : refusal);
+                    return;
+                }
+            } catch (RuntimeException unreadable) {
+                sequence = UNKNOWN;
+                deliver(calls, null, SiloMeshException.unknownOutcome("the answer is unreadable: " + unreadable));
+                return;
             }
-        } catch (InterruptedException closed) {
-            String message = "the client was closed before the node answered";
-            fail(calls, mayHaveArrived ? SiloMeshException.unknownOutcome(message) : SiloMeshClient.notConnected());
-            throw closed;
         }
     }
 
-    private byte[] bodyOf(List<Call<?>> calls) {
+    private void warn(int failures, Exception cause) {
+        if (failures == 3) {
+            Workers.LOG.log(Level.WARNING, "{0} waits for its silo-mesh node: {1}", name, cause);
+        }
+    }
+
+    private byte[] bodyOf(List<Call> calls) {
         StringBuilder body = new StringBuilder(calls.size() * 160);
         body.append("{\"client\":").append(Json.write(name)).append(",\"sequence\":").append(sequence + 1);
+        body.append(",\"instance\":").append(Json.write(instance));
         String separator = ",\"operations\":[";
-        for (Call<?> call : calls) {
+        for (Call call : calls) {
             body.append(separator).append(call.operation());
             separator = ",";
         }
@@ -230,7 +242,32 @@ final class Lane {
         }
     }
 
-    private void fail(List<Call<?>> calls, SiloMeshException failure) {
-        game.execute(() -> calls.forEach(call -> call.future().completeExceptionally(failure)));
+    /**
+     * The positions of a request's results are in no particular order after a crash of the node, so a session has to
+     * book all of them before the game can save.
+     */
+    private void deliver(List<Call> calls, List<Map<String, Object>> results, SiloMeshException ofAll) {
+        List<Runnable> bookings = new ArrayList<>();
+        List<Runnable> completions = new ArrayList<>();
+        for (int index = 0; index < calls.size(); index++) {
+            Call call = calls.get(index);
+            Map<String, Object> result = ofAll == null ? results.get(index) : Map.of();
+            Object error = result.get("error");
+            SiloMeshException failure = error == null ? ofAll : SiloMeshException.fromJson(error);
+            bookings.add(() -> call.receiver().book(result, failure));
+            completions.add(() -> {
+                try {
+                    call.receiver().complete(result, failure);
+                } finally {
+                    call.done().complete(null);
+                }
+            });
+        }
+        completions.add(0, () -> bookings.forEach(GameThread::run));
+        game.executeAll(completions);
+    }
+
+    private static List<String> operationsOf(List<Call> calls) {
+        return calls.stream().map(Call::operation).toList();
     }
 }

@@ -26,6 +26,7 @@ public final class MeshLock {
     private volatile long fencingToken;
     private volatile long validUntilNanos;
     private volatile boolean isHeld;
+    private volatile boolean mayLackWrites;
 
     MeshLock(Transport transport, String key) {
         this.transport = transport;
@@ -35,6 +36,11 @@ public final class MeshLock {
     /** Larger than the token of every earlier holder. A guarded resource must refuse a lower one than it has seen. */
     public long fencingToken() {
         return fencingToken;
+    }
+
+    /** Whether this server may lack writes that an earlier holder made under the lock before it was interrupted. */
+    public boolean mayLackWrites() {
+        return mayLackWrites;
     }
 
     /** False once the lock is known to be lost. The node is asked once a second, so rely on the token for safety. */
@@ -48,7 +54,9 @@ public final class MeshLock {
             long leftMs = Duration.ofNanos(endNanos - System.nanoTime()).toMillis();
             try {
                 long waitMs = Math.max(1, Math.min(leftMs, LONGEST_WAIT_MS));
-                fencingToken = Json.quantity(call("locks.acquire", LEASE_MS, waitMs), "fencingToken");
+                Map<String, Object> grant = call("locks.acquire", LEASE_MS, waitMs);
+                fencingToken = Json.quantity(grant, "fencingToken");
+                mayLackWrites = Boolean.TRUE.equals(grant.get("mayLackWrites"));
                 // The client cannot tell when the first lease began, so it counts from a renewal.
                 renew();
             } catch (IOException away) {
@@ -105,7 +113,7 @@ public final class MeshLock {
         Object operation =
                 Json.fields("op", name, "key", key, "holder", holder, "leaseMs", leaseMs, "timeoutMs", timeoutMs);
         byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
-        Map<String, Object> result = Json.objects(transport.post(body).get("results")).get(0);
+        Map<String, Object> result = Json.objects(transport.post("/v1/operations", body).get("results")).get(0);
         if (result.containsKey("error")) {
             throw SiloMeshException.fromJson(result.get("error"));
         }

@@ -11,7 +11,8 @@ import java.util.function.Supplier;
 /**
  * Keeps a saved world or player consistent with the storages, so that a crash of the game neither doubles nor loses an
  * item. It writes a checkpoint mark into each save, and when a save is loaded it has the node undo what followed the
- * mark. A mark is valid only on the server that made it.
+ * mark. A mark is valid only on the server that made it, and a save that follows a move has to wait for the node.
+ * {@link InventorySession} has neither limit, and opens these marks too.
  *
  * <p>Use a session only on the game's thread.
  *
@@ -23,7 +24,7 @@ public final class SaveSession<S> {
      *
      * @param <S> the type of the state
      * @param state the game's own data
-     * @param mark a short string, which must be stored atomically with the state
+     * @param mark a short string, which must be stored atomically with the state; null in a save from before the plugin
      */
     public record Save<S>(S state, String mark) {}
 
@@ -71,20 +72,27 @@ public final class SaveSession<S> {
     private CompletableFuture<Void> nextSave;
     /** Set once an operation has ended without a known outcome. */
     private Throwable doubt;
+    /** The mark of the last snapshot. */
+    private String mark;
+    private String committed;
+    private CompletableFuture<Void> closing;
 
     private SaveSession(SiloMeshClient client, Scope scope, Handler<S> handler) {
         this.client = client;
-        this.scope = scope;
+        // The client refers to this very instance weakly.
+        this.scope = new Scope(scope.kind(), scope.id());
         this.handler = handler;
     }
 
     /**
-     * Loads the save, reconciles the storages with it, and writes a first save. The game must not use the state before
-     * the future completes, or if it fails.
+     * Loads the save, reconciles the storages with it, and writes a first save. It waits for any save of the scope that
+     * is still under way. The game must not use the state before the future completes, or if it fails.
      */
     public static <S> CompletableFuture<SaveSession<S>> open(SiloMeshClient client, Scope scope, Handler<S> handler) {
         SaveSession<S> session = new SaveSession<>(client, scope, handler);
-        return Threads.offThread("load", client.game(), handler::read)
+        return client.manualSaves()
+                .afterSaves(scope)
+                .thenCompose(saved -> Workers.detached("load", client.game(), handler::read))
                 .thenCompose(stored -> stored.map(session::load).orElse(CompletableFuture.completedFuture(null)))
                 .thenCompose(loaded -> session.save())
                 .thenApply(saved -> session);
@@ -101,6 +109,9 @@ public final class SaveSession<S> {
      * its mark, the supplier is called a tick or two later.
      */
     public <T> CompletableFuture<T> run(Supplier<CompletableFuture<T>> operation) {
+        if (closing != null) {
+            return CompletableFuture.failedFuture(closedError());
+        }
         CompletableFuture<Void> turn = new CompletableFuture<>();
         CompletableFuture<T> result = turn.thenCompose(started -> operation.get()).whenComplete((value, failure) -> {
             if (SiloMeshException.isIndeterminate(failure)) {
@@ -120,6 +131,9 @@ public final class SaveSession<S> {
      * since the live state may be wrong: open the session again, which goes back to the last save.
      */
     public CompletableFuture<Void> save() {
+        if (closing != null) {
+            return CompletableFuture.failedFuture(closedError());
+        }
         if (nextSave != null) {
             return nextSave.copy();
         }
@@ -128,11 +142,24 @@ public final class SaveSession<S> {
         CompletableFuture<Void> save = turn.thenCompose(begun -> capture()).thenCompose(this::store);
         lastSave = save;
         nextSave = save;
+        client.manualSaves().saving(scope, save);
         previous.whenComplete((done, failure) -> {
             nextSave = null;
             turn.complete(null);
         });
         return save.copy();
+    }
+
+    /** Writes a last save, and refuses further operations and saves. Call it when the player logs out. */
+    public CompletableFuture<Void> close() {
+        if (closing == null) {
+            closing = save();
+        }
+        return closing.copy();
+    }
+
+    private SiloMeshException closedError() {
+        return SiloMeshException.refused("SCOPE_CLOSED", "the session of " + scope + " has been closed");
     }
 
     private void start(CompletableFuture<Void> turn) {
@@ -145,6 +172,10 @@ public final class SaveSession<S> {
     }
 
     private CompletableFuture<Void> load(Save<S> save) {
+        if (save.mark() == null) {
+            handler.apply(save.state());
+            return CompletableFuture.completedFuture(null);
+        }
         Map<String, Object> loaded = Json.fields("scope", scope, "mark", save.mark());
         return client.call("checkpoints.reconcile", loaded).thenAccept(result -> {
             handler.apply(save.state());
@@ -159,10 +190,8 @@ public final class SaveSession<S> {
     private CompletableFuture<Save<S>> capture() {
         deferred = new ArrayList<>();
         idle = running == 0 ? CompletableFuture.completedFuture(null) : new CompletableFuture<>();
-        return idle.thenCompose(ended -> doubt == null
-                        ? client.call("checkpoints.begin", Map.of("scope", scope))
-                        : CompletableFuture.failedFuture(doubt))
-                .thenApply(result -> new Save<>(handler.snapshot(), (String) result.get("mark")))
+        return idle.thenCompose(ended -> doubt == null ? exactMark() : CompletableFuture.<String>failedFuture(doubt))
+                .thenApply(exact -> new Save<>(handler.snapshot(), exact))
                 .whenComplete((save, failure) -> {
                     List<Runnable> waiting = deferred;
                     deferred = null;
@@ -171,12 +200,28 @@ public final class SaveSession<S> {
                 });
     }
 
+    /** The last mark is still exact if no write has followed it, and the save then needs no node. */
+    private CompletableFuture<String> exactMark() {
+        if (mark != null && client.manualSaves().isUnchanged(scope)) {
+            return CompletableFuture.completedFuture(mark);
+        }
+        mark = null;
+        client.manualSaves().marking(scope);
+        return client.call("checkpoints.begin", Map.of("scope", scope))
+                .thenApply(result -> mark = (String) result.get("mark"));
+    }
+
     private CompletableFuture<Void> store(Save<S> save) {
-        return Threads.offThread("save", client.game(), () -> {
+        return Workers.detached("save", client.game(), () -> {
                     handler.write(save);
                     return save.mark();
                 })
-                .thenCompose(mark -> client.call("checkpoints.commit", Map.of("mark", mark)))
-                .thenApply(committed -> null);
+                // The save is stored either way. A commit only frees earlier operations, so nobody waits for it.
+                .thenAccept(stored -> {
+                    if (!stored.equals(committed)) {
+                        committed = stored;
+                        client.call("checkpoints.commit", Map.of("mark", stored));
+                    }
+                });
     }
 }

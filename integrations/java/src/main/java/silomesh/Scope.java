@@ -16,4 +16,9 @@ public record Scope(String kind, String id) {
     public static Scope player(String id) {
         return new Scope("player", id);
     }
+
+    /** Who the ledger names for this scope's moves, within the node's limit of 128 characters. */
+    String actor() {
+        return kind.length() + id.length() < 128 ? kind + ":" + id : id;
+    }
 }

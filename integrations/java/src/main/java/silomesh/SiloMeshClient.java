@@ -1,14 +1,19 @@
 package silomesh;
 
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -29,7 +34,7 @@ import java.util.regex.Pattern;
  *
  * // In each tick:
  * game.runPending();
- * mesh.storage("vault").insert(Item.of("diamond"), 64).thenAccept(amount -> ...);
+ * session.storage("vault").insert(Item.of("diamond"), 64); // See InventorySession.
  * mesh.flush();
  * }</pre>
  *
@@ -38,30 +43,41 @@ import java.util.regex.Pattern;
  */
 public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(30);
-    private static final long CLOSE_TIMEOUT_MS = 5_000;
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
     /** Each lock that is awaited occupies one of the node's request slots. */
     private static final int MOST_LOCKS = 32;
+    private static final int MOST_LOGGED = 20;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
     /** These wait for a majority of servers, so they have a lane of their own and never delay the items. */
     private static final Pattern STRONG = Pattern.compile(
-            "strongCounters\\..*|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
+            "flush|strongCounters\\..*"
+                    + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
     private record Connection(ServerIdentity node, Lane main, Lane strong) {}
 
     private final Transport transport;
     private final String name;
-    private final Executor game;
+    private final GameThread game;
+    private final Workers workers;
+    private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
+    private final ManualSaves manualSaves = new ManualSaves();
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
     private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
     private final Map<SyncSubscriber, Subscription> subscribers = new ConcurrentHashMap<>();
+    /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
+    private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
+    private volatile List<Thread> endingLanes = List.of();
+    /** Counts the disconnections, which tells a connect that it has been overtaken. */
+    private volatile int closings;
 
     /**
      * Creates a client, which does nothing before {@link #connect()}.
      *
      * @param url where the node serves the game API, such as {@code http://127.0.0.1:7420}
      * @param tokenFile the node's {@code game-api.token}
-     * @param name up to 56 letters, digits and {@code _.-}; the same after each restart, and unique on this node
+     * @param name up to 56 letters, digits and {@code _.-}; the same after each restart, and unique on this node,
+     *     because a client that connects fences every earlier one of its name
      * @param game runs all callbacks, one at a time and in order, normally on the game's thread
      */
     public SiloMeshClient(URI url, Path tokenFile, String name, Executor game) {
@@ -73,7 +89,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         this.transport = new Transport(url, Objects.requireNonNull(tokenFile));
         this.name = name;
-        this.game = Objects.requireNonNull(game);
+        this.game = new GameThread(Objects.requireNonNull(game));
+        this.workers = new Workers(transport, this.game);
     }
 
     /** Connects to the node, whatever its identity. It waits up to 30 seconds for a node that is still starting. */
@@ -83,40 +100,49 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     @Override
     public CompletableFuture<Void> connect(ServerIdentity identity) {
-        return Threads.offThread("connect", game, () -> {
-            ServerIdentity node = greet();
-            if (identity != null
-                    && !node.equals(new ServerIdentity(identity.serverId(), identity.clusterId(), "", 0))) {
-                String message = "the node is " + node.serverId() + " of " + node.clusterId() + ", not " + identity;
-                throw SiloMeshException.refused("CONFIG_INVALID", message);
-            }
-            synchronized (this) {
+        int closingsBefore = closings;
+        game.setClosed(false);
+        return workers.submit("connect", () -> {
+            connecting.acquire();
+            try {
+                long endNanos = System.nanoTime() + CONNECT_TIMEOUT.toNanos();
+                ServerIdentity node = greet(identity, endNanos);
                 if (connection == null) {
-                    Lane main = new Lane(name, transport, game);
-                    connection = new Connection(node, main, new Lane(name + ".strong", transport, game));
+                    openLanes(node, closingsBefore, endNanos);
                 }
+                return null;
+            } finally {
+                connecting.release();
             }
-            return null;
         });
     }
 
+    /** Like {@link #close()}, but without blocking. */
     @Override
     public CompletableFuture<Void> disconnect() {
-        List<Lane> lanes = end();
-        return Threads.offThread("disconnect", game, () -> {
-            awaitEnd(lanes);
+        Closing closing = new Closing();
+        return Workers.detached("disconnect", game, () -> {
+            closing.finish(CLOSE_TIMEOUT, () -> {});
             return null;
         });
     }
 
-    /** Disconnects, and blocks for a few seconds at most until the waiting calls have been sent. */
+    /** Calls {@link #close(Duration)} with five seconds. */
     @Override
     public void close() {
-        try {
-            awaitEnd(end());
-        } catch (InterruptedException interrupted) {
-            Thread.currentThread().interrupt();
-        }
+        close(CLOSE_TIMEOUT);
+    }
+
+    /**
+     * Sends the waiting calls, and then ends every call, session, lock and thread. It blocks for the timeout and about
+     * two more seconds at most. Call it on the game's thread, where it also runs the outstanding callbacks, even if the
+     * executor no longer accepts any. Elsewhere it runs them only in that case.
+     *
+     * @param timeout how long to wait for the node's answers
+     * @return the calls that got no answer, which are logged too
+     */
+    public CloseReport close(Duration timeout) {
+        return new Closing().finish(timeout, game::runForClose);
     }
 
     @Override
@@ -155,8 +181,21 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         Map<String, Object> json = Json.fields("op", operation);
         json.putAll(fields);
+        if (fields.containsKey("scope") && !operation.startsWith("checkpoints.") && !operation.startsWith("saves.")) {
+            manualSaves.writingAnywhere();
+        }
         Lane lane = STRONG.matcher(operation).matches() ? current.strong() : current.main();
-        return lane.enqueue(Json.write(json), Function.identity());
+        return enqueue(lane, Json.write(json), Function.identity());
+    }
+
+    /** Completes when the writes of all earlier calls have reached a level. If it fails, they remain. */
+    public CompletableFuture<Void> reached(ConsistencyLevel level, Duration timeout) {
+        Connection current = connection;
+        if (current == null) {
+            return CompletableFuture.failedFuture(notConnected());
+        }
+        Map<String, Object> fields = Map.of("level", level.name(), "timeoutMs", timeout.toMillis());
+        return current.main().drained().thenCompose(sent -> call("flush", fields)).thenApply(result -> null);
     }
 
     @Override
@@ -204,7 +243,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         Subscription subscription = new Subscription(transport, game, types, cursor, listener);
         subscriptions.removeIf(Subscription::isClosed);
         subscriptions.add(subscription);
-        CompletableFuture<Void> started = subscription.start();
+        CompletableFuture<Void> started = subscription.start(workers);
         current.main().sendAfter(started);
         current.strong().sendAfter(started);
         return subscription;
@@ -226,7 +265,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             return CompletableFuture.failedFuture(notConnected());
         }
         long endNanos = System.nanoTime() + timeout.toNanos();
-        return Threads.offThread("lock " + key, game, () -> {
+        return workers.submit("lock " + key, () -> {
             if (!lockSlots.tryAcquire(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
                 throw new SiloMeshException("LOCK_TIMEOUT", MOST_LOCKS + " other locks are in use", true, false);
             }
@@ -264,11 +303,46 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         Connection current = connection;
         return current == null
                 ? CompletableFuture.failedFuture(notConnected())
-                : current.main().enqueue(operation, decode);
+                : enqueue(current.main(), operation, decode);
     }
 
-    Executor game() {
+    /** The receiver hears of a refusal at once. */
+    void enqueue(String operation, Lane.Receiver receiver) {
+        Connection current = connection;
+        SiloMeshException refusal = current == null ? notConnected() : current.main().enqueue(operation, receiver);
+        if (refusal != null) {
+            receiver.book(Map.of(), refusal);
+            receiver.complete(Map.of(), refusal);
+        }
+    }
+
+    GameThread game() {
         return game;
+    }
+
+    Map<Scope, InventorySession> sessions() {
+        return sessions;
+    }
+
+    ManualSaves manualSaves() {
+        return manualSaves;
+    }
+
+    private static <T> CompletableFuture<T> enqueue(
+            Lane lane, String operation, Function<Map<String, Object>, T> decode) {
+        CompletableFuture<T> future = new CompletableFuture<>();
+        SiloMeshException refusal = lane.enqueue(operation, (result, failure) -> {
+            try {
+                if (failure == null) {
+                    future.complete(decode.apply(result));
+                } else {
+                    future.completeExceptionally(failure);
+                }
+            } catch (RuntimeException unreadable) {
+                future.completeExceptionally(unreadable);
+            }
+        });
+        return refusal == null ? future : CompletableFuture.failedFuture(refusal);
     }
 
     static SiloMeshException notConnected() {
@@ -277,29 +351,68 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     private <T> T runLocked(MeshLock lock, Connection current, Function<MeshLock, CompletableFuture<T>> operation)
             throws InterruptedException {
-        CompletableFuture<T> result;
+        CompletableFuture<MeshLock> turn = new CompletableFuture<>();
+        CompletableFuture<T> result = turn.thenCompose(operation);
         boolean wasHeld;
         try {
-            result = CompletableFuture.completedFuture(lock).thenComposeAsync(operation, game);
+            game.execute(() -> turn.complete(lock));
             lock.holdUntil(result);
             lock.holdUntil(CompletableFuture.allOf(current.main().drained(), current.strong().drained()));
+        } catch (InterruptedException closed) {
+            // An operation that has not begun must not run without the lock.
+            throw turn.completeExceptionally(notConnected()) ? notConnected() : lockLost();
         } finally {
             wasHeld = lock.release();
         }
         T value = result.join();
         if (!wasHeld) {
-            throw new SiloMeshException(
-                    "LOCK_LOST", "the lock may have been lost while the operation ran", false, true);
+            throw lockLost();
         }
         return value;
     }
 
-    private ServerIdentity greet() throws InterruptedException {
-        long endNanos = System.nanoTime() + CONNECT_TIMEOUT.toNanos();
+    private static SiloMeshException lockLost() {
+        return new SiloMeshException("LOCK_LOST", "the lock may have been lost while the operation ran", false, true);
+    }
+
+    /** The identity is checked before any claim, so that a wrong address fences nobody. */
+    private ServerIdentity greet(ServerIdentity expected, long endNanos) throws Exception {
+        Map<String, Object> answer = persist(endNanos, () -> transport.get("/v1/client", Map.of("name", name)));
+        ServerIdentity node =
+                new ServerIdentity((String) answer.get("serverId"), (String) answer.get("clusterId"), "", 0);
+        if (expected != null && !node.equals(new ServerIdentity(expected.serverId(), expected.clusterId(), "", 0))) {
+            String message = "the node is " + node.serverId() + " of " + node.clusterId() + ", not " + expected;
+            throw SiloMeshException.refused("CONFIG_INVALID", message);
+        }
+        return node;
+    }
+
+    private void openLanes(ServerIdentity node, int closingsBefore, long endNanos) throws Exception {
+        // The claim would fence the calls that an earlier connection is still sending.
+        Workers.join(endingLanes, CLOSE_TIMEOUT.toMillis());
+        String instance = UUID.randomUUID().toString();
+        long main = claim(name, instance, endNanos);
+        long strong = claim(name + ".strong", instance, endNanos);
+        synchronized (this) {
+            if (closings != closingsBefore) {
+                throw notConnected();
+            }
+            connection = new Connection(
+                    node,
+                    new Lane(name, instance, main, transport, game, workers),
+                    new Lane(name + ".strong", instance, strong, transport, game, workers));
+        }
+    }
+
+    private long claim(String lane, String instance, long endNanos) throws Exception {
+        byte[] body = Json.write(Map.of("name", lane, "instance", instance)).getBytes(StandardCharsets.UTF_8);
+        return (Long) persist(endNanos, () -> transport.post("/v1/client", body)).get("sequence");
+    }
+
+    private static <T> T persist(long endNanos, Callable<T> call) throws Exception {
         for (int failures = 0; ; Transport.pause(failures++)) {
             try {
-                Map<String, Object> node = transport.get("/v1/client", Map.of("name", name));
-                return new ServerIdentity((String) node.get("serverId"), (String) node.get("clusterId"), "", 0);
+                return call.call();
             } catch (IOException away) {
                 if (System.nanoTime() - endNanos >= 0) {
                     String message = "no node answers; start it with `silo-mesh up --game-api`: " + away;
@@ -317,19 +430,47 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return current;
     }
 
-    private synchronized List<Lane> end() {
-        List<Lane> lanes = connection == null ? List.of() : List.of(connection.main(), connection.strong());
-        connection = null;
-        subscriptions.forEach(Subscription::close);
-        subscriptions.clear();
-        subscribers.clear();
-        lanes.forEach(Lane::end);
-        return lanes;
-    }
+    /** One disconnection. Creating it refuses further calls, and it leaves a later connection alone. */
+    private final class Closing {
+        private final List<Lane> lanes;
+        private final List<Thread> threads;
+        private final List<InventorySession> open = List.copyOf(sessions.values());
 
-    private static void awaitEnd(List<Lane> lanes) throws InterruptedException {
-        for (Lane lane : lanes) {
-            lane.awaitEnd(CLOSE_TIMEOUT_MS);
+        Closing() {
+            synchronized (SiloMeshClient.this) {
+                lanes = connection == null ? List.of() : List.of(connection.main(), connection.strong());
+                threads = workers.running();
+                if (connection != null) {
+                    endingLanes = lanes.stream().map(Lane::thread).toList();
+                }
+                connection = null;
+                closings++;
+                subscriptions.forEach(Subscription::close);
+                subscriptions.clear();
+                subscribers.clear();
+                lanes.forEach(Lane::end);
+            }
+        }
+
+        CloseReport finish(Duration timeout, Runnable runCallbacks) {
+            Workers.join(endingLanes, timeout.toMillis());
+            runCallbacks.run();
+            workers.stop(threads);
+            game.execute(() -> open.forEach(InventorySession::close));
+            game.setClosed(connection == null);
+            runCallbacks.run();
+            List<String> unknown = new ArrayList<>();
+            List<String> unsent = new ArrayList<>();
+            for (Lane lane : lanes) {
+                unknown.addAll(lane.givenUp().unknown());
+                unsent.addAll(lane.givenUp().unsent());
+            }
+            if (!unknown.isEmpty() || !unsent.isEmpty()) {
+                String message = "{0} has closed with {1} calls unsent, and {2} whose outcome is unknown: {3}";
+                List<String> shown = unknown.subList(0, Math.min(unknown.size(), MOST_LOGGED));
+                Workers.LOG.log(Level.WARNING, message, name, unsent.size(), unknown.size(), shown);
+            }
+            return new CloseReport(List.copyOf(unknown), List.copyOf(unsent));
         }
     }
 }

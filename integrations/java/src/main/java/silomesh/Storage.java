@@ -6,13 +6,15 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * A named collection of items that the servers share. An instance is immutable and may be kept. Calls take effect in
- * the order in which they were made, and a write is durable when its future completes.
+ * the order in which they were made, and a write is durable when its future completes. A write changes only the
+ * storage; {@link InventorySession#storage} moves the game's side too.
  */
 public final class Storage {
     /**
      * A take that waits for rights delays the calls behind it, so it gives up sooner than the node would by default.
      */
-    private static final String BORROWING = "\"timeoutMs\":1000,";
+    static final long BORROWING_MS = 1_000;
+    private static final String BORROWING = "\"timeoutMs\":" + BORROWING_MS + ",";
 
     /**
      * One kind on a page.
@@ -107,6 +109,7 @@ public final class Storage {
                         change.amount() < 0 ? "withdraw" : "deposit", Long.toString(Math.abs(change.amount()))))
                 .toList();
         String fields = BORROWING + "\"writes\":" + Json.write(writes);
+        client.manualSaves().writingIn(scope);
         return client.enqueue("{\"op\":\"batch\"," + fields + "," + attribution, result -> null);
     }
 
@@ -118,6 +121,13 @@ public final class Storage {
     /** Returns how many of an item this server sees. */
     public CompletableFuture<Long> quantity(Item item) {
         return client.enqueue(read("quantity", "item", item), result -> Json.quantity(result, "quantity"));
+    }
+
+    /** Returns how many of an item there are, after asking as many servers as the level says. */
+    public CompletableFuture<Long> quantity(Item item, ConsistencyLevel level) {
+        String name = level == ConsistencyLevel.EVENTUAL ? "LOCAL" : level.name();
+        String operation = read("quantity", "item", item, "level", name, "timeoutMs", BORROWING_MS);
+        return client.enqueue(operation, result -> Json.quantity(result, "quantity"));
     }
 
     /** Returns what the storage holds, and its free space. */
@@ -153,6 +163,7 @@ public final class Storage {
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {
         String operation = "{\"op\":\"" + name + "\",\"item\":" + item.json() + ",\"amount\":" + Json.quantity(amount)
                 + "," + options + attribution;
+        client.manualSaves().writingIn(scope);
         return client.enqueue(operation, result -> Json.quantity(result, "amount"));
     }
 

@@ -50,15 +50,17 @@ public final class Subscription implements AutoCloseable {
     }
 
     /** Returns a future that completes once the subscription has its place in the feed. */
-    CompletableFuture<Void> start() {
+    CompletableFuture<Void> start(Workers workers) {
         if (cursor != null) {
             started.complete(null);
         }
-        Threads.start("events", () -> {
+        workers.start("events", () -> {
             try {
                 poll();
-            } catch (InterruptedException | RuntimeException failure) {
-                Threads.LOG.log(Level.ERROR, "the subscription to " + types + " has ended", failure);
+            } catch (InterruptedException closed) {
+                // The client is closing.
+            } catch (RuntimeException failure) {
+                Workers.LOG.log(Level.ERROR, "the subscription to " + types + " has ended", failure);
             } finally {
                 close();
             }
@@ -113,8 +115,8 @@ public final class Subscription implements AutoCloseable {
             if (!isClosed) {
                 listener.accept(event);
             }
-        } catch (RuntimeException failure) {
-            Threads.LOG.log(Level.ERROR, "a listener failed on event " + event.eventId(), failure);
+        } catch (RuntimeException | Error failure) {
+            Workers.LOG.log(Level.ERROR, "a listener failed on event " + event.eventId(), failure);
         }
     }
 

@@ -3,6 +3,7 @@ package silomesh;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
@@ -11,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /**
@@ -25,6 +27,7 @@ final class Transport {
 
     private final URI url;
     private final Path tokenFile;
+    private final Map<Thread, HttpURLConnection> inUse = new ConcurrentHashMap<>();
     private volatile String authorization;
 
     Transport(URI url, Path tokenFile) {
@@ -37,19 +40,28 @@ final class Transport {
                 .map(field -> field.getKey() + "="
                         + URLEncoder.encode(field.getValue().toString(), StandardCharsets.UTF_8))
                 .collect(Collectors.joining("&"));
-        return answerOf(open(path + "?" + encoded));
+        return exchange(path + "?" + encoded, null);
     }
 
-    Map<String, Object> post(byte[] body) throws IOException {
-        HttpURLConnection connection = open("/v1/operations");
-        connection.setRequestProperty("Content-Type", "application/json");
-        connection.setDoOutput(true);
-        // This also keeps the JDK from repeating the request by itself, which the caller has to know about.
-        connection.setFixedLengthStreamingMode(body.length);
-        try (OutputStream out = connection.getOutputStream()) {
-            out.write(body);
+    Map<String, Object> post(String path, byte[] body) throws IOException {
+        return exchange(path, body);
+    }
+
+    /** Closes the connection that a thread is using, so that its call fails. */
+    void abort(Thread thread) {
+        HttpURLConnection connection = inUse.remove(thread);
+        if (connection == null) {
+            return;
         }
-        return answerOf(connection);
+        // Disconnecting blocks while the body of an answer is being read, so it gets a thread of its own.
+        Workers.daemon("abort", () -> {
+                    try {
+                        connection.disconnect();
+                    } catch (RuntimeException raced) {
+                        // The call has ended at the same moment.
+                    }
+                })
+                .start();
     }
 
     /** Waits before another attempt, longer with each failure. */
@@ -57,10 +69,55 @@ final class Transport {
         Thread.sleep(Math.min(LONGEST_PAUSE_MS, 10L << Math.min(failures, 10)));
     }
 
+    /** A refused token has applied nothing, so the request is sent again at once if the file has a new one. */
+    private Map<String, Object> exchange(String target, byte[] body) throws IOException {
+        boolean isTokenFresh = authorization == null;
+        try {
+            return attempt(target, body);
+        } catch (SiloMeshException refusal) {
+            if (isTokenFresh || !refusal.code().equals("UNAUTHENTICATED")) {
+                throw refusal;
+            }
+            return attempt(target, body);
+        }
+    }
+
+    private Map<String, Object> attempt(String target, byte[] body) throws IOException {
+        HttpURLConnection connection = open(target);
+        try {
+            if (body != null) {
+                connection.setRequestProperty("Content-Type", "application/json");
+                connection.setDoOutput(true);
+                // This also keeps the JDK from repeating the request by itself, which the caller has to know about.
+                connection.setFixedLengthStreamingMode(body.length);
+            }
+            connection.connect();
+            inUse.put(Thread.currentThread(), connection);
+            if (body != null) {
+                try (OutputStream out = connection.getOutputStream()) {
+                    out.write(body);
+                }
+            }
+            return answerOf(connection);
+        } catch (RuntimeException failure) {
+            if (failure instanceof SiloMeshException) {
+                throw failure;
+            }
+            throw new IOException("the connection to " + url + " was closed during a call", failure);
+        } finally {
+            inUse.remove(Thread.currentThread());
+        }
+    }
+
     private HttpURLConnection open(String target) throws IOException {
         String known = authorization;
         if (known == null) {
-            known = "Bearer " + Files.readString(tokenFile).replace("\uFEFF", "").strip();
+            try {
+                known = "Bearer " + Files.readString(tokenFile).replace("\uFEFF", "").strip();
+            } catch (IOException missing) {
+                // Like a refused connection, this has sent nothing. A node that is starting has yet to write the file.
+                throw new ConnectException("the token cannot be read: " + missing);
+            }
             authorization = known;
         }
         HttpURLConnection connection = (HttpURLConnection) url.resolve(target).toURL().openConnection(Proxy.NO_PROXY);

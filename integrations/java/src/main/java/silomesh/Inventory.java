@@ -1,0 +1,35 @@
+package silomesh;
+
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The items of a player or a chest, and the save that holds them. An {@link InventorySession} calls these methods on
+ * the game's thread. They get the items that the game has passed to the session, and also items from the node.
+ */
+public interface Inventory {
+    /** How many of an item it holds. A method that throws or returns an impossible amount is checked against this. */
+    long count(Item item);
+
+    /** Removes up to {@code most} of an item, which is never more than its count, and returns how many it removed. */
+    long extract(Item item, long most);
+
+    /** Adds up to {@code most} of an item, and returns how many fitted. It must not drop the rest into the world. */
+    long insert(Item item, long most);
+
+    /** How many of an item would fit. What is taken and then does not fit stays owed to the inventory. */
+    default long spaceFor(Item item) {
+        return Long.MAX_VALUE;
+    }
+
+    /**
+     * Puts the stamp where the engine saves it atomically with the items, such as in the data of the player or the
+     * block entity. It is called with every change, so it must only set a value in memory.
+     */
+    void keep(String stamp);
+
+    /**
+     * Returns a future that completes, on any thread, once the items and the stamp as they are now are on disk. Have
+     * the engine save now if it can, and otherwise wait for its next save.
+     */
+    CompletableFuture<?> save();
+}

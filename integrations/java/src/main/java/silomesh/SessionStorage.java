@@ -1,0 +1,112 @@
+package silomesh;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import silomesh.InventorySession.Moved;
+
+/**
+ * A storage as one {@link InventorySession} sees it. Each call moves both sides, and its future completes once the
+ * inventory has changed. An instance is immutable and may be kept.
+ */
+public final class SessionStorage {
+    private final InventorySession session;
+    private final String id;
+    private final String world;
+    private final String by;
+
+    SessionStorage(InventorySession session, String id, String world, String by) {
+        this.session = session;
+        this.id = id;
+        this.world = world;
+        this.by = by;
+    }
+
+    /** This handle with moves that the ledger attributes to an actor, rather than to the session's scope. */
+    public SessionStorage by(String actor) {
+        return new SessionStorage(session, id, world, actor);
+    }
+
+    /**
+     * Moves what the inventory has and the storage admits, up to a limit, and returns how many. The items leave the
+     * inventory at once, so that the player cannot use them twice, and what does not fit returns.
+     */
+    public CompletableFuture<Long> insert(Item item, long most) {
+        return session.attempt(() -> {
+            Map<Item, Long> offered = session.offer(Map.of(item, requireLimit(most)));
+            return move("insert", item, offered.getOrDefault(item, 0L), offered, -1);
+        });
+    }
+
+    /**
+     * Moves what the storage has and the inventory admits, up to a limit, and returns how many. It waits up to a second
+     * for rights from other servers.
+     */
+    public CompletableFuture<Long> take(Item item, long most) {
+        return session.attempt(
+                () -> move("take", item, Math.min(requireLimit(most), session.spaceFor(item)), Map.of(), 1));
+    }
+
+    /**
+     * Inserts some items and takes others, all in full or none. It fails with {@code TRADE_REFUSED} if either side
+     * lacks the items or the space.
+     */
+    public CompletableFuture<Void> trade(Map<Item, Long> inserts, Map<Item, Long> takes) {
+        return session.attempt(() -> {
+            Map<Item, Long> gains = new LinkedHashMap<>();
+            List<Map<String, Object>> steps = new ArrayList<>();
+            inserts.forEach((item, amount) -> {
+                steps.add(Json.fields("item", item, "insert", Long.toString(requireLimit(amount))));
+                Stamp.book(gains, item, -amount);
+            });
+            takes.forEach((item, amount) -> {
+                steps.add(Json.fields("item", item, "take", Long.toString(requireLimit(amount))));
+                Stamp.book(gains, item, amount);
+            });
+            Map<Item, Long> offered = session.offer(inserts);
+            try {
+                inserts.forEach((item, amount) -> require(offered.getOrDefault(item, 0L) >= amount, "lacks", item));
+                takes.forEach((item, amount) -> require(session.spaceFor(item) >= amount, "has no space for", item));
+            } catch (RuntimeException | Error refusal) {
+                session.giveBack(offered);
+                throw refusal;
+            }
+            Map<String, Object> operation = operation("trade");
+            operation.put("steps", steps);
+            return session.send(operation, offered, result -> new Moved<Void>(gains, null));
+        });
+    }
+
+    static long requireLimit(long most) {
+        if (most < 0) {
+            throw SiloMeshException.refused("INVALID_ARGUMENT", "an amount of 0 or more expected, not " + most);
+        }
+        return most;
+    }
+
+    private CompletableFuture<Long> move(String name, Item item, long amount, Map<Item, Long> offered, int sign) {
+        if (amount == 0) {
+            return CompletableFuture.completedFuture(0L);
+        }
+        Map<String, Object> operation = operation(name);
+        operation.putAll(Map.of("item", item, "amount", Long.toString(amount)));
+        return session.send(operation, offered, result -> {
+            long moved = Json.quantity(result, "amount");
+            return new Moved<>(Map.of(item, sign * moved), moved);
+        });
+    }
+
+    private Map<String, Object> operation(String name) {
+        Long timeoutMs = name.equals("insert") ? null : Storage.BORROWING_MS;
+        return Json.fields("op", name, "storage", id, "world", world, "by", by, "timeoutMs", timeoutMs);
+    }
+
+    private static void require(boolean holds, String problem, Item item) {
+        if (!holds) {
+            String message = "nothing was traded: the inventory " + problem + " " + item;
+            throw new SiloMeshException("TRADE_REFUSED", message, true, false);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package silomesh;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What a session stores beside an inventory. Together they match the storages as of the position.
+ *
+ * @param mark the node's name for the session, or null in a save that never had one
+ * @param position how far the inventory and the account include the session's moves
+ * @param isClosed whether the session ended there with no move in flight
+ * @param account the items that the inventory is owed, or owes if negative; it includes those offered in flight
+ */
+record Stamp(String mark, Long position, boolean isClosed, Map<Item, Long> account) {
+    private static final long VERSION = 1;
+
+    /** Reads a stamp, the mark of a {@link SaveSession}, or null. */
+    static Stamp parse(String text) {
+        if (text == null || text.isEmpty() || text.startsWith("mark1:")) {
+            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, Map.of());
+        }
+        long version;
+        try {
+            Map<String, Object> fields = Json.object(Json.parse(text));
+            version = (Long) fields.get("siloMesh");
+            if (version == VERSION) {
+                return of(fields);
+            }
+        } catch (RuntimeException malformed) {
+            throw SiloMeshException.refused("SAVE_DAMAGED", "the stamp is truncated or altered; restore the save");
+        }
+        throw SiloMeshException.refused("INVALID_ARGUMENT", "the stamp has format " + version + "; upgrade the client");
+    }
+
+    String text() {
+        List<List<Object>> entries = account.entrySet().stream()
+                .map(entry -> List.<Object>of(entry.getKey(), entry.getValue()))
+                .toList();
+        return Json.write(Json.fields(
+                "siloMesh", VERSION,
+                "mark", mark,
+                "position", position,
+                "closed", isClosed ? true : null,
+                "account", entries.isEmpty() ? null : entries));
+    }
+
+    /** Adds to an entry, and removes it at 0. */
+    static void book(Map<Item, Long> account, Item item, long amount) {
+        account.compute(item, (same, before) -> {
+            long sum = Math.addExact(before == null ? 0 : before, amount);
+            return sum == 0 ? null : sum;
+        });
+    }
+
+    private static Stamp of(Map<String, Object> fields) {
+        Map<Item, Long> account = new LinkedHashMap<>();
+        for (Object each : (List<?>) fields.getOrDefault("account", List.of())) {
+            List<?> entry = (List<?>) each;
+            book(account, Item.fromJson(entry.get(0)), (Long) entry.get(1));
+        }
+        String mark = fields.get("mark").toString();
+        return new Stamp(mark, (long) fields.get("position"), Boolean.TRUE.equals(fields.get("closed")), account);
+    }
+}

@@ -1,0 +1,158 @@
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+import silomesh.CloseReport;
+import silomesh.InventorySession;
+import silomesh.Item;
+import silomesh.Scope;
+import silomesh.SiloMeshClient;
+
+/** What a client has to survive: its game's executor and listeners, a twin, a new token, and a node that hangs. */
+final class HostTest {
+    private static final Item COAL = Item.of("minecraft:coal");
+    private static final String GREETING = "{\"sequence\":1,\"serverId\":\"a\",\"clusterId\":\"c\"}";
+
+    private static URI url;
+    private static Path tokenFile;
+
+    private HostTest() {}
+
+    static void run(URI node, Path token) throws Exception {
+        url = node;
+        tokenFile = token;
+        refusingExecutor();
+        failingListener();
+        twins();
+        hangingNode();
+    }
+
+    private static void refusingExecutor() throws Exception {
+        AtomicBoolean isEnabled = new AtomicBoolean(true);
+        CountDownLatch refused = new CountDownLatch(1);
+        SiloMeshClient mesh = connect(url, tokenFile, "refusing", task -> {
+            if (!isEnabled.get()) {
+                refused.countDown();
+                throw new IllegalStateException("the plugin is disabled");
+            }
+            ClientTest.GAME.execute(task);
+        });
+        Pocket pocket = new Pocket(Map.of(COAL.text(), 65L));
+        InventorySession session = InventorySession.open(mesh, Scope.player("refusing"), null, pocket);
+        ClientTest.await(session.ready());
+        isEnabled.set(false);
+        CompletableFuture<Long> first = session.storage("refusing").insert(COAL, 1);
+        refused.await();
+        isEnabled.set(true);
+        ClientTest.check("a refused result is offered again", ClientTest.await(first), 1L);
+        isEnabled.set(false);
+        CompletableFuture<Long> last = session.storage("refusing").insert(COAL, 64);
+        CloseReport report = mesh.close(ClientTest.PATIENCE);
+        ClientTest.check("close sends, completes and closes what is left",
+                List.of(last.getNow(0L), pocket.stamp.contains("closed"), report),
+                List.of(64L, true, new CloseReport(List.of(), List.of())));
+    }
+
+    private static void failingListener() throws Exception {
+        try (SiloMeshClient mesh = connect(url, tokenFile, "listening", ClientTest.GAME)) {
+            AtomicInteger failures = new AtomicInteger();
+            CompletableFuture<Void> second = new CompletableFuture<>();
+            mesh.listen(List.of("custom:fails", "custom:follows"), null, event -> {
+                if (event.type().equals("custom:fails")) {
+                    throw new AssertionError("a listener fails on purpose, for time " + failures.incrementAndGet());
+                }
+                second.complete(null);
+            });
+            for (String type : List.of("custom:fails", "custom:follows")) {
+                Map<String, String> event = Map.of("type", type, "entityType", "a", "entityId", "b");
+                ClientTest.await(mesh.call("events.publish", Map.of("events", List.of(event))));
+            }
+            ClientTest.await(second);
+            ClientTest.check("an event whose listener throws an Error comes once", failures.get(), 1);
+        }
+    }
+
+    private static void twins() throws Exception {
+        try (SiloMeshClient older = connect(url, tokenFile, "twin", ClientTest.GAME);
+                SiloMeshClient newer = connect(url, tokenFile, "twin", ClientTest.GAME)) {
+            ClientTest.await(newer.storage("twin").deposit(COAL, 1));
+            // The proxy loses the first refusal, after which the client cannot know the outcome.
+            ClientTest.check("the older of two clients is fenced",
+                    List.of(ClientTest.codeOf(older.storage("twin").deposit(COAL, 1)),
+                            ClientTest.await(newer.storage("twin").quantity(COAL))),
+                    List.of("OUTCOME_UNKNOWN", 1L));
+        }
+    }
+
+    /** The stand-in checks the token, answers greetings and claims, and leaves everything else unanswered. */
+    private static void hangingNode() throws Exception {
+        Path token = Files.writeString(tokenFile.resolveSibling("changing.token"), "old");
+        AtomicReference<String> accepted = new AtomicReference<>("Bearer old");
+        CountDownLatch refused = new CountDownLatch(1);
+        CountDownLatch arrived = new CountDownLatch(1);
+        HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
+            if (!accepted.get().equals(exchange.getRequestHeaders().getFirst("Authorization"))) {
+                exchange.sendResponseHeaders(401, -1);
+                refused.countDown();
+            } else if (exchange.getRequestURI().getPath().equals("/v1/client")) {
+                byte[] answer = GREETING.getBytes(StandardCharsets.UTF_8);
+                exchange.sendResponseHeaders(200, answer.length);
+                exchange.getResponseBody().write(answer);
+                exchange.close();
+            } else if (body.contains("deposit")) {
+                arrived.countDown();
+            }
+        });
+        server.start();
+        Set<Thread> before = clientThreads();
+        URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+        SiloMeshClient mesh = connect(address, token, "hanging", ClientTest.GAME);
+        accepted.set("Bearer new");
+        CompletableFuture<Long> sent = mesh.storage("vault").deposit(COAL, 1);
+        refused.await();
+        Files.writeString(token, "new");
+        arrived.await();
+        ClientTest.check("a call waits for a changed token", sent.isDone(), false);
+
+        CompletableFuture<Long> unsent = mesh.storage("vault").deposit(COAL, 2);
+        CompletableFuture<String> locked = mesh.executeAtomic("k", () -> "", ClientTest.PATIENCE);
+        mesh.subscribe(event -> {});
+        CloseReport report = mesh.close(Duration.ofMillis(100));
+        ClientTest.check("close ends every call and says which are unknown",
+                List.of(ClientTest.codeOf(sent), ClientTest.codeOf(unsent), ClientTest.codeOf(locked),
+                        report.unknown().size(), report.unsent().size()),
+                List.of("OUTCOME_UNKNOWN", "NOT_CONNECTED", "NOT_CONNECTED", 1, 1));
+        Set<Thread> left = clientThreads();
+        left.removeIf(thread -> before.contains(thread) || thread.getName().endsWith("abort"));
+        ClientTest.check("and every thread", left, Set.of());
+        server.stop(0);
+    }
+
+    private static Set<Thread> clientThreads() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> thread.getName().startsWith("silo-mesh"))
+                .collect(Collectors.toSet());
+    }
+
+    private static SiloMeshClient connect(URI node, Path token, String name, Executor game) throws Exception {
+        SiloMeshClient mesh = new SiloMeshClient(node, token, name, game);
+        ClientTest.await(mesh.connect());
+        return mesh;
+    }
+}
