@@ -1,6 +1,6 @@
 import { createContext, type JSX } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
-import { type Given, queryText, request } from './api.js'
+import { type Given, request } from './api.js'
 import { count, Name } from './parts.js'
 
 interface OfItem {
@@ -11,7 +11,7 @@ interface OfItem {
 const HASH = /#([0-9a-f]{40})$/
 /** Several pages of the longest table. */
 const NAMES_KEPT = 1_000
-const names = new Map<string, Promise<Given<'item_name'> | undefined>>()
+const names = new Map<string, Promise<string | null>>()
 
 /** The decimals of money, by item id. */
 export const Scales = createContext<Given<'overview'>['item_scales']>([])
@@ -42,30 +42,29 @@ export function ItemName({ of: { item } }: OfItem): JSX.Element {
 }
 
 function LargeItem({ hash, item }: { readonly item: string; readonly hash: string }): JSX.Element {
-  const [known, setKnown] = useState<Given<'item_name'>>()
-  useEffect(() => void nameOf(item).then(setKnown), [])
+  const [name, setName] = useState<string | null>(null)
+  useEffect(() => void nameOf(item).then(setName), [])
   return (
     <>
       <Name text={item.replace(HASH, '')} />{' '}
-      {known?.name ? (
+      {name !== null && (
         <q>
-          <Name text={known.name} />
+          <Name text={name} />
         </q>
-      ) : (
-        <Name text={known?.data} />
       )}{' '}
       <span class="dim">#{hash.slice(0, 8)}</span>
     </>
   )
 }
 
-function nameOf(item: string): Promise<Given<'item_name'> | undefined> {
+function nameOf(item: string): Promise<string | null> {
   if (names.size >= NAMES_KEPT) names.clear()
   const ask = async () => {
-    const { answer } = await request<Given<'item_name'>>(`v1/item-name?${queryText({ item })}`)
+    const { answer } = await request<Given<'item_label'>>(`v1/items/${encodeURIComponent(item)}/label`)
+    const name = answer?.label ?? null
     // The item's data may still arrive.
-    if (!answer?.data) names.delete(item)
-    return answer
+    if (name === null) names.delete(item)
+    return name
   }
   if (!names.has(item)) names.set(item, ask())
   return names.get(item)!

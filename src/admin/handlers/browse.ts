@@ -1,6 +1,5 @@
-import { endOfItemId } from '../../base/model/items/item-id.js'
+import { labelOf } from '../../base/model/items/item-label.js'
 import { inSlices } from '../../base/util/slices.js'
-import { namesIn } from '../../items/storage/search-index.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { scanStorages } from '../../node/status/storage-scan.js'
@@ -13,7 +12,6 @@ import { definitionOf, openStorage } from './items.js'
 import { describeRun } from './structure.js'
 
 const SUGGESTIONS = 3
-const DATA_SHOWN = 60
 
 export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
   const core = coreOf(node)
@@ -42,10 +40,9 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
       }))
       return toWire({ items, total, next })
     },
-    item_name: async ({ item }) => {
-      const data = definitionOf(node, item)?.slice(endOfItemId(item))
-      if (data === undefined) return { name: null, data: null }
-      return { name: namesIn(data)[0] ?? null, data: `${data.slice(0, DATA_SHOWN)}…` }
+    item_label: async ({ item }) => {
+      const text = definitionOf(node, item)
+      return { label: text && labelOf(text) }
     },
     attention: async () =>
       toWire({

@@ -24,7 +24,7 @@ export const DASHBOARD_ROUTES = [
   'storages_page',
   'storage_rights',
   'supply',
-  'item_name',
+  'item_label',
   'ledger_mesh',
   'ledger_sums',
   'attention',

@@ -50,11 +50,11 @@ export const browseRoutes = {
       next: nullableText,
     }),
   ),
-  item_name: call(
-    'GET /v1/item-name',
-    'Get the name of a large item and the start of its data, which are null if this server no longer has it',
+  item_label: call(
+    'GET /v1/items/{item}/label',
+    'Get the short name of a large item, and null for any other',
     { item: v.string() },
-    v.object({ name: nullableText, data: nullableText }),
+    v.object({ label: nullableText }),
   ),
   attention: call(
     'GET /v1/attention',

@@ -5,6 +5,7 @@ import type { Given } from '../../admin/routes.js'
 import { formatDecimal } from '../../base/model/decimal.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
+import { placeName } from '../item-display.js'
 import { addClientOptions, addTimeout, ask, type TimedOptions, wholeNumber } from './common.js'
 
 type Item = Given<'supply'>['items'][number]
@@ -89,7 +90,7 @@ function summaryOf(item: Item): string[] {
 
 function holdersOf(item: Item): string[][] {
   return item.holders.map(({ quantity, storage, world }) => [
-    world === null ? storage : `${storage} (${world})`,
+    placeName({ storage, world }),
     amountOf(item, quantity),
   ])
 }

@@ -97,8 +97,7 @@ function fold(text: string): string {
     .replace(/[_\s]+/g, ' ')
 }
 
-/** The names that a player sees for an item with this data. */
-export function namesIn(data: string): string[] {
+function namesIn(data: string): string[] {
   if (!MAY_HAVE_NAME.test(data)) return []
   try {
     const { components } = parseItemKey(`any:item${data}`)
