@@ -41,6 +41,8 @@ export const SLOW = [
   'game-api/jar',
   'platform/odd-file-systems',
   'process/',
+  // Many virtual meshes, with a kill at each step.
+  'node/rollback',
   // A browser.
   'chaos/page',
   // Benchmarks.

@@ -73,7 +73,7 @@ t.test('rollback: shows, asks, acts, lists and undoes; an import goes by its id'
   t.same([vault.quantity('diamond'), (await json(['rollback', '--list'])).rollbacks], [70n, []])
 
   const done = await run(words, { stdin: 'y\n' })
-  t.match(done, { exitCode: 1, stdout: /Made 1 of 2 changes[\s\S]*Not reversed/ })
+  t.match(done, { exitCode: 1, stdout: /Made 1 of 2 changes in full, and 1 in part[\s\S]*Not reversed/ })
   const id = /--undo (\w+)/.exec(done.stdout)![1]!
   t.match((await run(['rollback', '--list'])).stdout, new RegExp(`${id}.*items were gone`))
   t.match(await json(['rollback', '--undo', id, '--yes']), { applied: true, plans: [{ id, action: 'undo' }] })

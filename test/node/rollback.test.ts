@@ -5,12 +5,16 @@ import {
   ConflictError,
   InvalidArgumentError,
   type LedgerLine,
+  MemoryBackend,
   type MeshNode,
   NoQuorumError,
   NotFoundError,
+  OverloadedError,
   ReadLevelNotReachedError,
 } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
 import { MAX_ROLLBACK_ROWS, Planner } from '../../src/node/rollback/core/planner.js'
+import { MAX_ROLLBACKS, PlanIndex, ROLLBACK_REACH_MS } from '../../src/node/rollback/plan-index.js'
 import { type Draft, type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
@@ -376,6 +380,58 @@ t.test('a run whose command is interrupted can be undone elsewhere without its s
   await mesh.pass(30_000)
   await rollBack(b, { undo: id })
   t.same(inChests(b), [15])
+})
+
+t.test('a large item whose data the mesh has forgotten is listed, and the rest is done', async (t) => {
+  const { mesh, a, b, rollBack } = await threeServers(t)
+  const book = `book[pages="${'x'.repeat(2_000)}"]`
+  for (const item of [book, DIAMOND]) {
+    a.storage('shelf').deposit(item, 1, ALEX)
+    a.storage('shelf').tryWithdraw(item, 1, STEVE)
+  }
+  await mesh.pass(1_000)
+  const { key } = a.item(book)
+  const { definitions } = coreOf(b).partition('')!
+  t.capture(definitions, 'has', () => false)
+  t.match((await rollBack(b))[0]!.rows, [
+    { item: key, obstacle: 'data' },
+    { item: DIAMOND, short: 0n },
+  ])
+})
+
+t.test('servers that share only a backend roll back too', async (t) => {
+  const backend = new MemoryBackend()
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const [a, b] = [
+    await mesh.start('a', { backend, ledger: {} }),
+    await mesh.start('b', { backend, ledger: {} }),
+  ]
+  b.storage('vault').deposit(DIAMOND, 9, STEVE)
+  await mesh.pass(10_000)
+  const draft = await mesh.passUntil(new Rollbacks(a).draft(BY_STEVE, LIMIT))
+  await mesh.passUntil(draft.run(LIMIT))
+  await mesh.pass(2_000)
+  t.same([draft.doubts, diamonds(b, 'vault')], [[], [0]])
+})
+
+t.test('the list of rollbacks is bounded, and forgets those that are a year old', async (t) => {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const { store } = coreOf(await mesh.start('a')).registry.parts
+  await mesh.passUntil(store.barrier())
+  const state = { madeAtMs: 0, isUndone: false, ended: [], actors: [] }
+  const [first, stale] = [new PlanIndex(store, 0), new PlanIndex(store, 0)]
+  await mesh.passUntil(first.put('old', state, {}))
+  await t.rejects(mesh.passUntil(stale.put('other', state, {})), ConflictError)
+  const later = new PlanIndex(store, ROLLBACK_REACH_MS + 1)
+  await mesh.passUntil(later.put('new', state, {}))
+  t.same(
+    store.list('rollback/').map(({ key }) => key),
+    ['rollback/new'],
+  )
+  for (let id = 1; id < MAX_ROLLBACKS; id++) later.states.set(`${id}`, state)
+  await t.rejects(later.put('one more', state, {}), OverloadedError)
 })
 
 t.test('a plan is bounded', async (t) => {

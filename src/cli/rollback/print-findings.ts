@@ -85,11 +85,11 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
 export function printResult(sink: TextSink, plan: Plan, display: ItemDisplay): void {
   const { action, id, rows } = plan
   const whole = rows.filter(({ obstacle }) => obstacle === null).length
-  sink.write(
-    action === 'undo'
-      ? `Made ${whole} of ${rows.length} changes to undo rollback ${id}.\n`
-      : `Made ${whole} of ${rows.length} changes of rollback ${id}. To reverse it: silo-mesh rollback --undo ${id}\n`,
-  )
+  const partial = rows.filter(
+    ({ change, obstacle, short }) => obstacle && change.replace('-', '') !== short,
+  ).length
+  const made = `Made ${whole} of ${rows.length} changes${partial > 0 ? ` in full, and ${partial} in part` : ''}.`
+  sink.write(action === 'undo' ? `${made}\n` : `${made} To reverse them: silo-mesh rollback --undo ${id}\n`)
   printShortfalls(sink, plan, display, 'Not reversed:')
   if (whole < rows.length) sink.write(`To try the rest again: silo-mesh rollback --resume ${id}\n`)
 }

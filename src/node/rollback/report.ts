@@ -1,5 +1,7 @@
 import type { Limit } from '../../base/util/deadline.js'
+import { nextTurn } from '../../base/util/next-turn.js'
 import { passes } from '../../durable/ledger/entry.js'
+import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import { createdBy, type Outcome, type PlanState } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
@@ -8,6 +10,7 @@ import type { PlanWork } from './plan-work.js'
 /** The most rows with missing items for which a report searches the ledgers for whoever took them. */
 export const MAX_ROWS_TRACED = 20
 const TAKERS_SHOWN = 10
+const ROWS_A_TURN = 1_000
 
 export interface ReportedRow extends Outcome {
   /** Who else has withdrawn the item there since, largest amount first. Undefined if that was not searched. */
@@ -36,7 +39,8 @@ export async function reportOn(
   const { isUndone, newBatches, plan, worlds } = work
   const rows: ReportedRow[] = []
   let traced = 0
-  for (const outcome of outcomes) {
+  for (const [index, outcome] of outcomes.entries()) {
+    if (index % ROWS_A_TURN === 0) await nextTurn(coreOf(node).environment.scheduler)
     if (outcome.change === 0n) continue
     const isTraced = outcome.obstacle === 'gone' && traced++ < MAX_ROWS_TRACED
     const sinceMs = isUndone ? plan.madeAtMs : outcome.sinceMs

@@ -2,6 +2,7 @@ import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
+import { sortInSlices } from '../../base/util/slices.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { coreOf } from '../internals.js'
@@ -16,7 +17,7 @@ import {
   progressOf,
   SHARED,
 } from './core/plan.js'
-import { Planner, ROLLBACK_BY, type Selection, type SkippedRow } from './core/planner.js'
+import { compareRows, Planner, ROLLBACK_BY, type Selection, type SkippedRow } from './core/planner.js'
 import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
 import { PlanRecords } from './plan-records.js'
 import { PlanWork } from './plan-work.js'
@@ -122,7 +123,7 @@ export class Rollbacks {
     const works = standing
       .filter(({ plan, state }) => isResumedBy(asked, plan, state))
       .map(({ plan }) => new PlanWork(node, plan, false))
-    const batches = batchesOf(planner.changes())
+    const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
     if (batches.length > 0) {
       const selection = { ...asked, untilMs: Math.max(...covers.map(({ untilMs }) => untilMs)) }
       const madeAtMs = Math.floor(core.environment.clock.wallMs())

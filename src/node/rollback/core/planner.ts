@@ -106,10 +106,8 @@ export class Planner {
     return { add, cover: () => ({ ...offered, skipped: [...skipped] }) }
   }
 
-  /** Takes come first, so that a move is never in both of its storages at once. */
   changes(): Row[] {
-    const rows = [...this.rows].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, row]) => row)
-    return [...rows.filter(({ change }) => change < 0n), ...rows.filter(({ change }) => change > 0n)]
+    return [...this.rows.values()].filter(({ change }) => change !== 0n)
   }
 
   skippedChanges(): SkippedRow[] {
@@ -160,6 +158,18 @@ function addRow<Kind extends Row>(rows: Map<string, Kind>, key: string, row: Kin
     throw new InvalidArgumentError(
       `a rollback changes at most ${MAX_ROLLBACK_ROWS} items of storages: roll back one item or a shorter time at once`,
     )
+}
+
+/** Takes come first, so that a move is never in both of its storages at once. */
+export function compareRows(left: Row, right: Row): number {
+  const order = (one = '', other = '') => (one < other ? -1 : one > other ? 1 : 0)
+  const byKind = Number(left.change > 0n) - Number(right.change > 0n)
+  return (
+    byKind ||
+    order(left.world, right.world) ||
+    order(left.storage, right.storage) ||
+    order(left.item, right.item)
+  )
 }
 
 export function placeKey({ storage, world = '', item }: Pick<Row, 'storage' | 'world' | 'item'>): string {
