@@ -37,6 +37,7 @@ export interface InquiriesOptions {
 export class Inquiries {
   /** The open questions of this server by id. Each ends with its answer or its timeout. */
   private readonly open = new Map<number, { server: string; end: (reply?: Reply) => void }>()
+  /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
   private readonly searchingFor = new Set<string>()
   /** The health check under way, which answers every question that arrives meanwhile. */
   private checking: Promise<string> | undefined

@@ -68,11 +68,15 @@ interface Selection {
  */
 export class EventFeed {
   private window: string
+  /**
+   * The newest `MAX_FEED_EVENTS` events, within `MAX_FEED_BYTES`. A client that is behind them catches up from the state.
+   */
   private readonly recent = new Map<number, FeedEvent>()
   private recentBytes = 0
   /** The position of the next event. */
   private end = 0
   private readonly published: HandledUpTo
+  /** The polls that wait for an event, each until it ends. */
   private readonly waiters = new Set<() => void>()
   private readonly subscribers: SyncSubscriber[] = []
   private readonly unlistenContainers: () => void

@@ -32,7 +32,10 @@ interface Running {
 
 /** Runs the container transfers of games on the library's `ContainerRun`, with a stand-in for the container. */
 export class RemoteContainers {
-  /** Ordered from the least to the most recently visited. */
+  /**
+   * Ordered from the least to the most recently visited. A transfer is removed once it has rested for a minute, or as the
+   * oldest beyond `MAX_REMOTE_TRANSFERS`.
+   */
   private readonly running = new Map<string, Running>()
   private current!: Visit & Pick<ContainerRun['parts'], 'transaction'>
 

@@ -24,6 +24,7 @@ interface RemoteLock {
  * when either process dies. The node limits the number of its locks, and with it the size of this table.
  */
 export class RemoteLocks {
+  /** A lock is removed by its release, its timeout or the end of its lease. `MAX_LOCAL_LOCKS` bounds them. */
   private readonly locks = new Map<string, RemoteLock>()
 
   constructor(

@@ -53,7 +53,7 @@ type OfKind<Kind> = Extract<Operation, { kind: Kind }>
 
 /** Runs the requests of games: those of one client in turn, and each of them once however often it is sent. */
 export class RequestRunner {
-  /** The end of each client's queue, while it has requests in progress. */
+  /** The end of each client's queue, while it has requests in progress. Beyond `MAX_GAME_REQUESTS`, requests are refused. */
   private readonly queues = new Map<string, Promise<unknown>>()
 
   constructor(private readonly services: Services) {}
@@ -131,6 +131,7 @@ export class RequestRunner {
 
 /** One pass over the operations of a request. It skips those whose outcome an earlier attempt has recorded. */
 class Attempt {
+  /** The partitions that one request has written, until it is answered. */
   private readonly written = new Set<Partition>()
   private answerLength = 0
   private mayWrite = true

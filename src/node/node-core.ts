@@ -246,7 +246,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       logger: config.logger,
       scheduler: environment.scheduler,
       patienceMs: 2 * config.rejoinGraceMs,
-      rivals: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
+      duplicateCheck: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
       onMayVote: () => this.startStrong(),
       onIncarnation: (incarnation, before) => this.incarnationChanged(incarnation, before),
     })
@@ -340,7 +340,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       backends,
       state: this.state,
       consistency: this.consistency,
-      signChanged: () => this.gossip.sendHeartbeats(),
+      advertisementChanged: () => this.gossip.sendHeartbeats(),
       withdrawals: this.settlements,
       changed: (partition, entry) => this.changedHere(partition, entry),
       membersChanged: () => this.membersChanged(),

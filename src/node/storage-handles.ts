@@ -20,6 +20,7 @@ interface PartitionHandles {
 
 /** Gives the application one handle for each storage. */
 export class StorageHandles {
+  /** The handles of each hosted partition, removed when it is dropped. */
   private readonly byPartition = new Map<Partition, PartitionHandles>()
   private ofShared: WeakValues<Storage> | undefined
 

@@ -22,6 +22,7 @@ export class Lane {
   heldConnections = 0
   passedBytes = 0
   private cuts = 0
+  /** The connections that share this line, each removed when it closes. */
   private readonly users = new Set<Moving>()
 
   get isCut(): boolean {
@@ -53,7 +54,9 @@ export class Lane {
 
 /** Where one server dials another: it passes connections on, over a lane there and a lane back. */
 export class LinkProxy implements Moving {
+  /** The sockets that are held back, each until it may pass or has closed. */
   private readonly waiting = new Set<Socket>()
+  /** The proxied connections, each removed when it closes. */
   private readonly sockets = new Set<Socket>()
   private readonly leave: (() => void)[]
 

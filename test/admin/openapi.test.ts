@@ -6,7 +6,7 @@ import { routes } from '../../src/admin/routes.js'
 import { VERSION } from '../../src/version.js'
 import { ROOT } from '../project.js'
 
-/** `UPDATE_TABLES=1 npm test -- test/admin/openapi.test.ts` writes docs/reference/openapi.json. */
+/** `npm run tables` writes docs/reference/openapi.json. */
 const UPDATE = process.env.UPDATE_TABLES === '1'
 const FILE = join(ROOT, 'docs/reference/openapi.json')
 

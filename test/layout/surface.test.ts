@@ -20,7 +20,7 @@ import { ROOT } from '../project.js'
 import { parse, visit } from './source.js'
 
 /**
- * `UPDATE_TABLES=1 npm test -- test/layout/surface.test.ts` writes docs/reference/errors.md and exports.txt again: the commit
+ * `npm run tables` writes docs/reference/errors.md and exports.txt again: the commit
  * then shows each change of the surface.
  */
 const UPDATE = process.env.UPDATE_TABLES === '1'
@@ -102,7 +102,7 @@ function errorsTable(): string {
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
     'case it is only safe to retry with the same operation id. The tables are generated from the error classes by',
-    '`UPDATE_TABLES=1 npm test -- test/layout/surface.test.ts`.',
+    '`npm run tables`.',
     '',
     ...rowsOf(libraryErrors()),
     '',

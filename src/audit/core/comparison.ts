@@ -36,6 +36,7 @@ interface Explanation {
  * lost.
  */
 export class Comparison {
+  /** The replicas of one audit. Beyond 65,536, further ones stay undecided. */
   private readonly pairs = new Map<string, Pair>()
   private parts: PartitionSums[] = []
   private heard = false

@@ -24,6 +24,7 @@ interface Session {
  * finds every fault that exists by then. Surveys advance in turn and their number is bounded, which limits the cost.
  */
 export class AuditSessions {
+  /** A session is removed when it ends or falls silent. Beyond `MAX_AUDIT_SESSIONS`, the server reports itself as busy. */
   private readonly sessions = new Map<string, Session>()
   /** When the last audit of each asker began; forgotten when it no longer matters. */
   private readonly begunMs = new Map<string, number>()

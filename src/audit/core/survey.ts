@@ -45,7 +45,7 @@ export class Survey {
   private items = 0
   private wrongCount = 0
   private readonly wrong: ItemSums[] = []
-  /** The items that were overdrawn at every check so far. */
+  /** The items that were overdrawn at every check so far. Beyond 1,000, further ones are only counted. */
   private readonly overdrawn = new Map<Partition, Set<EntryRow>>()
   private overdrawnCount = 0
   private scan: CellScan | undefined

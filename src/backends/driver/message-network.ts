@@ -54,7 +54,7 @@ interface Dial {
  * what carries them. A channel is as safe as the backend: what it carries is neither encrypted nor signed.
  */
 export class MessageNetwork implements Network {
-  /** By server and id. A conversation removes itself at its end. */
+  /** By server and id. A conversation removes itself at its end. Beyond `MAX_CONVERSATIONS`, further ones are refused. */
   private readonly channels = new Map<string, MessageChannel>()
   /** Removed when the dial ends; at most 8 at once, see `Dialler`. */
   private readonly dials = new Map<string, Dial>()

@@ -12,7 +12,7 @@ const REFRESH_MS = 60_000
  * there that is not listed as a reader runs version 0.1, which cannot read a compressed piece.
  */
 export class PieceReaders {
-  /** Whether each writer was listed when the list was last read. */
+  /** Whether each writer was listed when the list was last read. The next reading replaces them. */
   private writers = new Map<string, boolean>()
   private readMs: number | undefined
   /** Listed servers that had no cells then. They are removed if they still have none, since they have left. */

@@ -40,6 +40,7 @@ export function placeOf({ from, partition, replica, to }: Omit<CellPiece, 'bytes
  * Each check resumes where the last one ended.
  */
 export class RowCheck {
+  /** Where the check of each partition goes on. A cursor is removed at the end of the rows, or with its partition. */
   private readonly cursors = new WeakMap<Partition, Cursor>()
 
   constructor(private readonly seal: Seal) {}

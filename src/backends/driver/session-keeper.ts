@@ -40,8 +40,9 @@ export class SessionKeeper {
   /** Connection attempts since the last stable session. */
   private attempts = 0
   /**
-   * Callbacks that fail the current session's calls. A hanging call would otherwise keep this server from restoring
-   * what the backend has lost until the others had continued without it.
+   * Callbacks that fail the current session's calls. A hanging call would otherwise keep this server from restoring what
+   * the backend has lost until the others had continued without it. Each is removed with its answer, or after
+   * `CALL_TIMEOUT_MS`.
    */
   private readonly calls = new Set<(error: Error) => void>()
   /** The backend's latest warnings, which every new session repeats. */

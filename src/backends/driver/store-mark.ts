@@ -5,8 +5,8 @@ import type { BackendSession } from '../../base/ports/backend.js'
 const MARKS = 'marks'
 
 /**
- * A store belongs to the mesh whose servers came first. They leave a mark, which only a server with the mesh secret can make. Two
- * meshes that come to an empty store at once both leave one: the lower one counts.
+ * A store belongs to the mesh whose servers came first. They leave a mark, which only a server with the mesh secret can make. If two
+ * meshes find the store empty at the same moment, each writes its mark, and the store belongs to the mark that sorts first.
  * @throws ForeignStoreError, BackendRefusedError, errors of the backend
  */
 export async function requireOwnStore({ cells }: BackendSession, mark: string): Promise<void> {

@@ -3,6 +3,10 @@ import { isWithin, replacedBy } from '../driver/core/piece-spans.js'
 
 /** The pieces of one cluster: per partition and replica in ascending order, and without a gap. */
 export class MemoryCells {
+  /**
+   * The pieces by partition and replica, about twice the size of the state. A piece is removed when its writer has
+   * replaced it, or its replica is folded.
+   */
   readonly #pieces = new Map<string, Map<string, readonly CellPiece[]>>()
 
   /** Returns an independent copy of the current contents. */

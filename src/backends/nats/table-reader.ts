@@ -17,7 +17,7 @@ export const READS_OF_A_COPY = 16
  * table every second.
  */
 export class TableReader {
-  /** By subject. */
+  /** The table of each replica, by subject. All are dropped together once each has been read 16 times on average. */
   private readonly copies = new Map<string, Stored>()
   private reads = 0
 

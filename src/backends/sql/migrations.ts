@@ -16,7 +16,7 @@ export interface ColumnTypes {
   /** After the columns of a table. */
   readonly table: RawBuilder<unknown>
   /** A modifier before the word `table`, for a table whose content may be lost in a crash. */
-  readonly passing: RawBuilder<unknown>
+  readonly transient: RawBuilder<unknown>
 }
 
 type Migration = (db: Kysely<SqlTables>, columns: ColumnTypes) => Promise<void>
@@ -97,7 +97,7 @@ async function versionOf(
 }
 
 async function createTables(db: Kysely<SqlTables>, types: ColumnTypes): Promise<void> {
-  const { bytes, id, name, passing, prefix, table } = types
+  const { bytes, id, name, transient, prefix, table } = types
   await db.schema
     .createTable('positions')
     .ifNotExists()
@@ -143,7 +143,7 @@ async function createTables(db: Kysely<SqlTables>, types: ColumnTypes): Promise<
   await db.schema
     .createTable('messages')
     .ifNotExists()
-    .modifyFront(passing)
+    .modifyFront(transient)
     .addColumn('id', id, (column) => column.notNull().primaryKey())
     .addColumn('cluster', name, (column) => column.notNull())
     .addColumn('receiver', name, (column) => column.notNull())

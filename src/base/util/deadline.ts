@@ -50,6 +50,7 @@ interface DeadlineOptions extends Limit {
 export class Deadline {
   private readonly endMs: number
   private readonly disarm: () => void
+  /** One for each wait in progress, removed when it ends. */
   private readonly waiting = new Set<(error: Error) => void>()
   private failure: Error | undefined
 

@@ -2,6 +2,7 @@ import type { Scheduler, Timer } from '../ports/environment.js'
 
 /** Timers that end with their owner. One that outlived a stopped node would keep its whole state in memory. */
 export class TimerScope implements Pick<Scheduler, 'after'> {
+  /** A timer is removed when it fires or is cancelled. */
   private readonly pending = new Set<Timer>()
   isStopped = false
 

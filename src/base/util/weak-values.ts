@@ -3,10 +3,13 @@
  * newest are held strongly because following a `WeakRef` costs several times as much as a lookup.
  */
 export class WeakValues<Value extends object> {
+  /** The newest values up to the limit, which are held strongly. A newer one pushes the oldest out. */
   private readonly newest = new Map<string, Value>()
   /** One iterator serves all evictions, since a new one would first skip every deleted slot of the map. */
   private oldest: Iterator<[string, Value]> | undefined
+  /** Every value that is still alive. Its row is removed after it has been collected. */
   private readonly references = new Map<string, WeakRef<Value>>()
+  /** The values that are held strongly until their owner unpins them. */
   private readonly pinned = new Map<string, Value>()
   private readonly collected = new FinalizationRegistry<string>((key) => {
     // Another value may have taken the place meanwhile.

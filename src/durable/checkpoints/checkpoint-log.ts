@@ -82,9 +82,12 @@ interface Kept {
  */
 export class CheckpointLog {
   readonly fence = new ScopeFence()
-  /** Ordered from the least to the most recently saved scope. */
+  /**
+   * Ordered from the least to the most recently saved scope. Beyond `MAX_SCOPES` a scope is evicted, and beyond
+   * `MAX_CHANGES_OF_SCOPE` or `MAX_SCOPED_CHANGES` the oldest marks go with their operations.
+   */
   private readonly scopes = new Map<string, Followed>()
-  /** Those of `scopes` that retain no mark, in the same order. */
+  /** Those of `scopes` that retain no mark, in the same order. Each is removed by its next mark or its eviction. */
   private readonly released = new Set<string>()
   private next = 1
   private changes = 0

@@ -10,7 +10,10 @@ const SHAPES_COMPARED = 32
  * thousands of times between two saves, and separate copies would dominate the memory of the undo log.
  */
 export class OperationInterner {
-  /** By item, and then by actor. Building one key of all fields would cost as much as the rest of an operation. */
+  /**
+   * By item, and then by actor. Building one key of all fields would cost as much as the rest of an operation. It is
+   * cleared at 4,096 operations.
+   */
   private readonly shapes = new Map<string, Map<string | undefined, ScopedOperation[]>>()
   private size = 0
 

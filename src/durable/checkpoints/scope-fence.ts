@@ -6,6 +6,7 @@ import type { CheckpointScope } from './scope.js'
  * every managed scope fenced.
  */
 export class ScopeFence {
+  /** The scopes with an open session, at most `MAX_SESSIONS`. Each is removed when its session ends. */
   private readonly open = new Set<string>()
   /** The `scope` objects of ended sessions, which stay refused when a later session opens the same scope. */
   private readonly revoked = new WeakSet<CheckpointScope>()

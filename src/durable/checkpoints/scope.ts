@@ -17,6 +17,7 @@ const MAX_REMEMBERED = 4_096
  * not hash it again, and all operations in the undo log share it.
  */
 class KeyLists {
+  /** The keys of recently named scopes. It is cleared at 4,096. */
   private readonly byId = new Map<string, readonly [key: string]>()
 
   constructor(private readonly keyOf: (id: string) => string) {}

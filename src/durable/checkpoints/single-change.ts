@@ -7,6 +7,7 @@ const MAX_SHARED_NAMES = 16_384
 /** What the operations of one node have in common. */
 export class OperationSeries {
   private made = 0
+  /** The strings of items and actors that operations share. It is cleared at 16,384. */
   private readonly names = new Map<string, string>()
 
   /** Ids share one random prefix, because drawing random bytes would cost more than the rest of an operation. */

@@ -70,13 +70,18 @@ const MAX_FLUSH_BACKLOG_BYTES = MAX_PENDING_BYTES / 2
  * can be used twice (invariant I2). `openNumbering` later numbers them, oldest first.
  */
 export class Committer {
+  /**
+   * One for each generation on its way to the journal, removed when it lands. Beyond `MAX_SEALED_GENERATIONS`, writes are
+   * refused.
+   */
   private readonly groups = new Map<Generation, WriteGroup>()
   /** Caches the last used entry of `groups`, to which nearly every write belongs. */
   private latest: { readonly generation: Generation; readonly group: WriteGroup } | undefined
-  /** Per partition the group of its newest write. */
+  /** For each partition, the group of its newest write. It goes with the partition. */
   private readonly newest = new WeakMap<Partition, WriteGroup>()
   /** The groups that stand for unnumbered writes of earlier starts, until those have been numbered. */
   private readonly adopted = new Map<Partition, WriteGroup>()
+  /** The partitions that have reached `MAX_SEALED_GENERATIONS`, until the journal has caught up with them. */
   private readonly overloaded = new Set<Partition>()
   private readonly maxSealed: number
   private flight: Flight | undefined

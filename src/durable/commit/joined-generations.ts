@@ -21,6 +21,10 @@ export interface PlainChange {
  * order.
  */
 export class JoinedGenerations {
+  /**
+   * The generations that wait for those of another partition, until the journal holds them. Each partition has at most
+   * `MAX_SEALED_GENERATIONS`.
+   */
   private readonly groups = new Map<Generation, Group>()
 
   get isEmpty(): boolean {

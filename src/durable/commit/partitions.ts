@@ -21,15 +21,17 @@ export function worldOfPartition(name: string): string | undefined {
 
 /** The partitions hosted here: the shared one, the configured worlds, and whatever the journal has. */
 export class Partitions {
+  /** The shared partition and at most `MAX_WORLDS` others. A world's partition is removed when the world is dropped. */
   readonly byName = new Map<string, Partition>()
   /**
    * This server's own cells of each dropped world. If it hosts the world again, they let it continue with the next
-   * sequence number instead of reusing numbers (invariant I2).
+   * sequence number instead of reusing numbers (invariant I2). They are removed then, or when the server writes as a new
+   * incarnation.
    */
   readonly dropped = new Map<string, Partition>()
   /**
-   * The dropped partitions that this server is hosting again only to hand over rights that were granted to it too
-   * late. Other servers do not count it as a host.
+   * The dropped partitions that this server is hosting again only to hand over rights that were granted to it too late.
+   * Other servers do not count it as a host. Each is removed when the visit ends, or the application hosts the world.
    */
   readonly visited = new Set<string>()
   readonly definitions = new Definitions()

@@ -61,6 +61,9 @@ const EXPIRING_KINDS: ReadonlySet<number> = new Set([CellKind.event, CellKind.op
 export class UnnumberedBuffer {
   /** Reached when all of the buffer's writes are numbered. */
   readonly numbered = new Milestone<WritePosition>()
+  /**
+   * One for each entry that was written without a number, until it gets one. `HELD_LIMITS` bounds those of earlier starts.
+   */
   private readonly changes = new Map<EntryRow, OwnChange>()
   /** The replica under which numbering has begun. */
   private begunAs: ReplicaId | undefined

@@ -43,7 +43,10 @@ interface Written {
 export class FileStore implements LedgerStore {
   private current: AppendFile | undefined
   private hasWritten = false
-  /** Digests by file number, for the files that this process has written or fully read. */
+  /**
+   * Digests by file number, for the files that this process has written or fully read. Each is removed with its file, of
+   * which there are at most `MAX_SEGMENTS`.
+   */
   private readonly digests = new Map<number, SegmentDigest>()
 
   private readonly segments: Written[]
@@ -244,6 +247,7 @@ async function* filesBackwards(
   segments: readonly Segment[],
   filter: LedgerFilter,
   before = Number.POSITIVE_INFINITY,
+  /** The caller's digests, to which this search adds those of the files that it reads in full. */
   digests = new Map<number, SegmentDigest>(),
 ): AsyncGenerator<PlacedEntry[]> {
   for (const segment of segments.map((each) => ({ ...each })).reverse()) {

@@ -44,6 +44,7 @@ export class Ledger {
   readonly counts = new LineCounts()
   private waiting: LedgerEntry[] = []
   private waitingBytes = 0
+  /** The lines that could not be kept, counted by reason until a gap is written for them. */
   private readonly missed = new Map<Reason, number>()
   private writing: Promise<void> | undefined
   private timer: Timer | undefined

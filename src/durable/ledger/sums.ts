@@ -19,6 +19,7 @@ export class LedgerSums {
   gaps = 0
   /** Whether `MAX_SUMS` was too few. */
   isTruncated = false
+  /** At most `MAX_SUMS` for one search, whose result is marked as truncated beyond that. */
   private readonly sums = new Map<string, LedgerSum>()
 
   constructor(private readonly groupBy: readonly LedgerGroup[]) {}

@@ -27,11 +27,13 @@ interface OpenPart extends RequestPart {
  * run again after a crash, see the effects of later operations, and succeed out of order.
  */
 export class JournalledRequest {
+  /** The results of one request, which `MAX_REQUEST_OPERATIONS` and `MAX_ANSWER_LENGTH` bound. */
   private readonly outcomes = new Map<number, string>()
-  /** For each generation that has yet to be flushed, the part that takes further outcomes. */
+  /** For each generation that has yet to be flushed, the part that takes further outcomes. They go with the request. */
   private readonly attached = new Map<Generation, OpenPart>()
   /** The outcomes that wait for a write to accompany. */
   private unattached: OpenPart[] = []
+  /** The group commits that carry this request's writes. They go with the request. */
   private readonly groups = new Set<WriteGroup>()
   private lastWritten: Partition | undefined
   private appended: JournalPosition | undefined

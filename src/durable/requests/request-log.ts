@@ -11,9 +11,12 @@ export const MAX_REQUEST_CLIENTS = 64
  * after it has the answer to the previous one, so nothing older is needed to make a repeat take effect once.
  */
 export class RequestLog {
-  /** What the journal holds, which is all that a snapshot may contain. */
+  /**
+   * What the journal holds, which is all that a snapshot may contain. A client's next request replaces its row, and beyond
+   * `MAX_REQUEST_CLIENTS` the client that has been silent longest goes.
+   */
   private readonly journalled = new Map<string, RequestPart[]>()
-  /** The requests of this run, which may be ahead of the journal. */
+  /** The requests of this run, which may be ahead of the journal. They are bounded like `journalled`. */
   private readonly live = new Map<string, JournalledRequest>()
 
   constructor(private readonly journal: RequestJournal) {}

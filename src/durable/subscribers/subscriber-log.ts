@@ -34,6 +34,7 @@ export interface SubscriberRecord {
 
 /** The subscribers with a name, as the journal has them. */
 export class SubscriberLog {
+  /** At most `MAX_SUBSCRIBER_NAMES`, each removed when its name is forgotten. */
   private readonly byName = new Map<string, SubscriberRecord>()
 
   /** Returns false for records of other kinds. */

@@ -48,7 +48,7 @@ export interface ReconcileOptions {
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts
-  /** Scopes that are being reconciled. */
+  /** The scopes that are being reconciled, until that has ended. */
   readonly #reconciled = new Set<string>()
 
   /** @internal */

@@ -73,6 +73,7 @@ export class AttachedContainer implements Disposable {
   readonly #container: GuardedContainer
   readonly #place: ContainerPlace
   readonly #options: OperationOptions
+  /** The transfers at this container's position, each removed when it is deleted. */
   readonly #running = new Map<string, Running>()
   readonly #onDetached: (() => void)[]
 

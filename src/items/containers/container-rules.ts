@@ -35,6 +35,7 @@ export function surplusInStorage(
 
 /** Counts a container's items by kind, under whichever name it holds them, and applies `keepInContainer` to them. */
 export class ContainerStock {
+  /** One row for each kind in the container, for one visit. */
   private readonly amounts = new Map<string, number>()
 
   constructor(

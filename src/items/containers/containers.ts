@@ -43,6 +43,7 @@ export interface AttachOptions extends ContainerPlace {
 /** `node.containers`: the containers whose chunks are loaded on this server. Their container transfers run here. */
 export class Containers {
   readonly #host: AttachmentHost
+  /** At most `MAX_ATTACHED_CONTAINERS`, each removed when it is detached. */
   readonly #attached = new Map<string, AttachedContainer>()
   readonly #rounds: ContainerRounds
   #isStopped = false

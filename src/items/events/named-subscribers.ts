@@ -54,7 +54,12 @@ export interface NamedSubscriber {
  * be redelivered is signalled by STORAGE_SYNC_FULL.
  */
 export class NamedSubscribers {
+  /**
+   * A name is removed when nobody has used it for a week. Beyond `MAX_SUBSCRIBER_NAMES`, the one that was away longest
+   * goes.
+   */
   private readonly byName = new Map<string, NamedSubscriber>()
+  /** The subscribers whose position has yet to be journalled, until it is. */
   private readonly moved = new Set<NamedSubscriber>()
   private timer: Timer | undefined
 

@@ -14,9 +14,15 @@ type Partitions = ReadonlyMap<string, Partition>
  * replica's events are delivered in order.
  */
 export class HandledUpTo {
-  /** The version vectors, by partition. */
+  /**
+   * The version vectors, by partition. A row is removed with its replica, and beyond `MAX_SUBSCRIBER_POSITIONS` rows the
+   * events of further replicas come again.
+   */
   private readonly numbers = new Map<string, Map<ReplicaId, number>>()
-  /** For each partition, the last local event that was handled before it had a sequence number. */
+  /**
+   * For each partition, the last local event that was handled before it had a sequence number. It is removed once the
+   * event has a number.
+   */
   private readonly unnumbered = new Map<string, string>()
 
   constructor(

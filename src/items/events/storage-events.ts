@@ -22,6 +22,7 @@ export interface StorageEventsOptions {
 
 /** STORAGE_DEPOSIT and STORAGE_WITHDRAW, computed from the cells of all servers while somebody listens. */
 export class StorageEvents {
+  /** The partitions whose changes somebody reads, until nobody does. */
   private readonly followed = new Map<Partition, StorageChanges>()
   private waiting: { readonly change: StorageChange; readonly world: string | undefined }[] = []
   private isWanted = false

@@ -26,9 +26,12 @@ interface Reader {
 
 /** Dispatches a node's events to its streams and subscribers, each through its own filter. */
 export class Subscriptions {
-  /** The readers, keyed by their stream or subscriber object. */
+  /** The readers, keyed by their stream or subscriber object. Each is removed when its loop ends, or by `unlisten`. */
   private readonly readers = new Map<object, Reader>()
-  /** The named subscribers that currently have a listener attached. */
+  /**
+   * The named subscribers that currently have a listener attached. There are at most `MAX_SUBSCRIBER_NAMES`, and
+   * `unlisten` removes them.
+   */
   private readonly listening = new Map<SyncSubscriber, NamedSubscriber>()
   private hasEnded = false
 

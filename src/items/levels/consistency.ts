@@ -24,6 +24,10 @@ export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
   private readonly pollPorts: HolderPollPorts
+  /**
+   * The locks that wait for the writes of an earlier holder, at most `MAX_LOCAL_LOCKS`. Each is removed when its wait
+   * ends.
+   */
   private readonly mergeWatchers = new Set<() => void>()
   private stopping = false
 

@@ -50,6 +50,7 @@ interface Waiting {
 
 /** Drives reads at a consistency level, adding promises, timeouts and cancellation to the pure core. */
 export class FreshReads {
+  /** A read is removed when it ends. Beyond `MAX_WAITING_READS`, calls are refused. */
   private readonly waiting = new Set<Waiting>()
 
   constructor(

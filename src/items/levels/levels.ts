@@ -49,7 +49,9 @@ interface Line extends Pick<WritePosition, 'partition' | 'replica'> {
  * releases, not on how many are waiting.
  */
 export class LevelWaiters {
+  /** A waiter is removed when its level is reached or its time is up. Beyond `MAX_LEVEL_WAITERS`, calls are refused. */
   private readonly waiters = new Set<Waiter>()
+  /** The queues of those waiters, each removed with its last waiter. */
   private readonly lines = new Map<string, Line>()
 
   constructor(

@@ -37,6 +37,7 @@ export interface HolderPollPorts {
 export class HolderPoll implements Disposable {
   /** Reached once this server's own journal holds the write, so that it may count itself. */
   readonly heldHere = new Milestone<WritePosition>()
+  /** The servers that are being asked whether they hold the write, until they answer or the wait ends. */
   private readonly asked = new Map<string, LevelRead>()
   private timer: Timer | undefined
 

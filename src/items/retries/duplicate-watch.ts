@@ -52,6 +52,7 @@ interface Watched extends OperationPlace {
  * left off.
  */
 export class DuplicateWatch {
+  /** The ids that have several cells or a report. The next review removes each, unless its duplicate is open. */
   private readonly watched = new Map<string, Watched>()
   private readonly takeBack: TakeBack
   /** The scan of the cells that were replayed from the journal, which `changed` has not seen. */

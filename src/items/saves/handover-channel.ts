@@ -19,7 +19,7 @@ const MAX_CONTROL_ANSWER_BYTES = 4_096
 
 /** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
 export class HandoverChannel {
-  /** At most one request waits for each scope that is being opened. */
+  /** At most one request waits for each scope that is being opened. It is removed by its answer, or after a second. */
   private readonly waiting = new Map<string, (answer: HandoverAnswer) => void>()
 
   constructor(

@@ -80,8 +80,15 @@ interface Neighbours {
  * a handover is the same as for an embedded session (invariant U2).
  */
 export class RemoteSessions {
+  /**
+   * An opening is removed when the game fetches its outcome, or a minute after that is known. Beyond
+   * `MAX_REMOTE_OPENINGS`, calls are refused.
+   */
   private readonly openings = new Map<string, Opening>()
-  /** The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. */
+  /**
+   * The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. It is
+   * removed with the session's first mark.
+   */
   private readonly replaced = new WeakMap<Mark, SaveMark>()
   /** Most operations name the same session as the one before. */
   private lastParsed: SaveMark | undefined

@@ -35,7 +35,7 @@ export interface HeldScope {
  * and nothing is undone after it, so everybody who loads that save gets the same corrections (invariant U2).
  */
 export class SaveOwner {
-  /** The scopes whose reconciliation is running. */
+  /** The scopes whose reconciliation is running. Each is removed when its seal is durable. */
   private readonly running = new Set<string>()
   /** The sealed marks that are known to be durable, and whose freed ids are being tracked. */
   private readonly settled = new WeakSet<Mark>()

@@ -36,6 +36,7 @@ export class Saves {
   /** @internal The sessions of the game API. */
   readonly remote: RemoteSessions
   readonly #parts: SaveParts
+  /** A session stays from `open` until its last write has settled. Beyond `MAX_SESSIONS`, `open` is refused. */
   readonly #sessions = new Map<string, SessionDriver>()
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel

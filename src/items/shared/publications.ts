@@ -47,7 +47,7 @@ export interface PublicationsOptions {
  */
 export class Publications {
   private isToldOfUnreadable = false
-  /** The sequence number that the last local event estimated for itself, by partition. */
+  /** The sequence number that the last local event estimated for itself, by partition. Each partition keeps its one row. */
   private readonly lastNumbers = new Map<
     Partition,
     { readonly replica: ReplicaId; readonly number: number }

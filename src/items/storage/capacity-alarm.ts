@@ -35,7 +35,9 @@ interface CapacityAlarmPorts {
  * turn after the change, because a merge passes through states that never existed on the writer.
  */
 export class CapacityAlarm {
+  /** The storages with a capacity that have changed in this turn. The next turn empties it. */
   private readonly changed = new Map<string, { place: StoragePlace; items: Set<string> }>()
+  /** At most `MAX_REPORTED_EXCESSES`, each removed when its storage is within the limit again. */
   private readonly reported = new Set<string>()
   private readonly look: Coalesced
 

@@ -5,6 +5,7 @@ import { onAbort } from '../../base/util/abort.js'
  * time of reading. A slow reader therefore costs at most one entry per key, and no queue can grow.
  */
 export class ChangeStream<Key, Value> implements AsyncIterableIterator<Value> {
+  /** At most one row for each item of the storage, removed when the reader has seen it. */
   private readonly changed = new Set<Key>()
   /** Wakes the blocked readers, in arrival order. */
   private readonly waiting: (() => void)[] = []

@@ -48,7 +48,10 @@ export interface OperationRecord {
  * running time of the server that accepted the operation.
  */
 export class IdempotencyStore {
-  /** The storages and ids of withdrawals that are waiting for rights, and therefore have no record yet. */
+  /**
+   * The storages and ids of withdrawals that are waiting for rights, and therefore have no record yet. Each is removed
+   * when its call ends.
+   */
   private readonly underWay = new Set<string>()
 
   constructor(

@@ -58,8 +58,12 @@ export interface TransactionPorts {
  */
 export class ItemTransaction implements Disposable {
   readonly #ports: TransactionPorts
-  /** The net changes by storage and item. Changes that cancel out are removed. */
+  /**
+   * The net changes by storage and item. Changes that cancel out are removed. A transaction has at most
+   * `MAX_BATCH_CHANGES`.
+   */
   #changes = new Map<string, Change>()
+  /** The changes at each savepoint, for as long as the caller keeps it. */
   readonly #savepoints = new WeakMap<Savepoint, ReadonlyMap<string, Change>>()
   #isOpen = true
 

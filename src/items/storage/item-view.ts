@@ -39,7 +39,10 @@ interface Watcher {
 export class ItemView {
   readonly #parts: PartitionParts
   readonly #id: string
-  /** Streams track item keys rather than rows, because a row may be reused before a slow reader gets to it. */
+  /**
+   * Streams track item keys rather than rows, because a row may be reused before a slow reader gets to it. A stream is
+   * removed when its loop ends.
+   */
   readonly #streams = new Set<Watcher>()
 
   constructor(parts: PartitionParts, id: string) {

@@ -52,7 +52,12 @@ const SUMS_EVERY_MS = 1_000
  * an operation that did not happen.
  */
 export class LedgerRecorder {
+  /**
+   * The lines that wait until the journal holds their operations. Beyond `MAX_LINES_UNDER_WAY`, a gap says how many are
+   * missing.
+   */
   private readonly underWay = new Map<WriteGroup, LedgerLine[]>()
+  /** The moves of transfers, by the group commit that carries them, until the journal holds it. */
   private readonly movesUnderWay = new Map<WriteGroup, Move[]>()
   private readonly sums: MoveSums
   private areSumsWatched = false

@@ -26,7 +26,10 @@ interface Sum {
  * either been returned or is part of a sum.
  */
 export class MoveSums {
-  /** The sums by transfer and item, in insertion order, which is also the order in which they fall due. */
+  /**
+   * The sums by transfer and item, in insertion order, which is also the order in which they fall due. Beyond
+   * `MAX_MOVE_SUMS`, the oldest is written early.
+   */
   private readonly sums = new Map<string, Sum>()
   private readonly budget: TokenBucket
 

@@ -32,6 +32,7 @@ export interface StorageTotals {
 export class Room {
   private items: bigint
   private kinds: number
+  /** The uncommitted steps of one transaction, at most `MAX_BATCH_CHANGES`. */
   private readonly pending = new Map<string, bigint>()
   private readonly stored: (item: string) => bigint
 

@@ -37,6 +37,7 @@ export interface Searchable {
  * slow to repeat on every keystroke, so the searchable text of each entry is cached.
  */
 export class SearchIndex {
+  /** It is cleared at `MAX_SEARCH_TEXTS`, or when most of its items are gone. */
   private readonly byRow = new Map<EntryRow, Searchable>()
   /** The default namespace and its colon, in the form that is searched. */
   private readonly defaultPrefix: string

@@ -4,8 +4,9 @@ import type { MoverPorts, Route } from './core/transfer-run.js'
 
 /** Holds this server's running transfers, with one `Mover` for each partition that contains a source. */
 export class Movers {
+  /** One for each partition that is the source of a running transfer, removed with the last of those. */
   private readonly movers = new Map<Partition, Mover>()
-  /** The source partition of each running transfer, by transfer id. */
+  /** The source partition of each running transfer, by transfer id. It is removed when the transfer stops running here. */
   private readonly running = new Map<string, Partition>()
 
   constructor(private readonly portsOf: (partition: Partition) => MoverPorts) {}

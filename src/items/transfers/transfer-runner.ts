@@ -97,10 +97,11 @@ export class TransferRunner {
   private readonly routes: Routes
   private readonly arrivals: Arrivals
   private readonly abandoned: AbandonedTransfers
+  /** The transfers that this server runs. Each is removed when it is deleted, or another server takes it over. */
   private readonly owned = new Map<string, Owned>()
-  /** Anchor → owned transfers at it. */
+  /** The owned transfers by anchor. They are removed with those of `owned`. */
   private readonly atAnchor = new Map<string, Set<string>>()
-  /** The owned transfers whose route depends on which servers host which worlds. */
+  /** The owned transfers whose route depends on which servers host which worlds. They are removed with those of `owned`. */
   private readonly acrossWorlds = new Set<string>()
   private reopenUs = 0
   private timer: Timer | undefined

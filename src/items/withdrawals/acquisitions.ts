@@ -38,6 +38,7 @@ export interface AcquisitionPorts {
 
 /** The asynchronous calls of one partition that wait until this server holds the rights they need. */
 export class Acquisitions {
+  /** A call is removed when its rights come or its time is up. `MAX_CLAIMS` bounds them. */
   private readonly waiting = new Map<number, Acquisition>()
   private lastOwner = 0
 

@@ -55,12 +55,14 @@ const ITEMS_PER_TURN = 64
 /** Drives the pure settlement core of one partition: time, messages, the journal, the application. */
 export class WithdrawalDriver {
   private settlement: Settlement
+  /** One for each provisional withdrawal of this server, until it is settled. */
   private readonly milestones = new Map<string, Milestone<Settled>>()
   readonly acquisitions: Acquisitions
   private timer: Timer | undefined
   private running = false
   private stopped = false
   private paused = false
+  /** The replicas that can be asked for rights. Each change of the links replaces it. */
   private reachable: Reachable = new Set()
 
   constructor(private readonly options: WithdrawalDriverOptions) {

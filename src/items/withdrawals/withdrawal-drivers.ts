@@ -45,8 +45,10 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
 
 /** Manages one `WithdrawalDriver` per hosted partition. */
 export class WithdrawalDrivers {
+  /** One driver for each partition, removed when its world is dropped. */
   private readonly byPartition = new Map<Partition, WithdrawalDriver>()
   private isRunning = false
+  /** The replicas that can be asked for rights. Each change of the links replaces it. */
   private reachable: Reachable = new Set()
   /**
    * Called when a peer asks this server for rights in a partition that is not hosted here. The peer has seen this

@@ -41,7 +41,7 @@ const MIN_PASS_MS = 100
 const MAX_PASS_MS = 60_000
 const PASSES_PER_RETENTION = 16
 /** While cells wait to expire, the running time is written at least this often, which bounds what a crash loses. */
-const MAX_UNTOLD_MS = 10 * 60_000
+const CLOCK_WRITE_INTERVAL_MS = 10 * 60_000
 /** Cells that are looked at in one turn of the event loop: a fraction of a millisecond. */
 const CELLS_PER_TURN = 2_000
 
@@ -51,8 +51,9 @@ const CELLS_PER_TURN = 2_000
  * responsible for advancing the clocks of servers that are gone.
  */
 export class ExpiryDriver {
+  /** The running times that this server counts on in each partition, which go with the partition. */
   private readonly witnessed = new WeakMap<Partition, WitnessedTimes>()
-  /** Running time at which this server began to write as a replica. */
+  /** Running time at which this server began to write as a replica. It goes with the replica. */
   private readonly began = new WeakMap<ReplicaState, number>()
   private readonly passMs: number
   private readonly timers: TimerScope
@@ -139,7 +140,7 @@ export class ExpiryDriver {
     const passedMs = Math.floor(timeMs) - reportedMs
     if (passedMs >= leftMs) return true
     const untoldMs = Math.max(this.passMs, this.options.runningTime.sinceStartMs() / 3)
-    return passedMs >= pace * Math.min(MAX_UNTOLD_MS, untoldMs)
+    return passedMs >= pace * Math.min(CLOCK_WRITE_INTERVAL_MS, untoldMs)
   }
 }
 

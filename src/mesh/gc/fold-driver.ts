@@ -84,6 +84,7 @@ interface Work {
  * unknown server is left. Waiting would lock the items of the retired servers, whose heir must fold its own first.
  */
 export class FoldDriver {
+  /** The progress in each partition, which goes with the partition. */
   private readonly work = new WeakMap<Partition, Work>()
   /** The replica that this server writes as, and since when. */
   private present: { readonly replica: ReplicaId; readonly sinceMs: number } | undefined

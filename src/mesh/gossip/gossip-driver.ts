@@ -117,8 +117,9 @@ export class GossipDriver {
   /** This server's place in the overlay. */
   place: Place = NO_TIERS
   private readonly heartbeats: Heartbeats
+  /** One timer for each purpose, until the stop. */
   private readonly timers = new Map<string | symbol, Timer>()
-  /** The servers whose links have opened since the core was last told. */
+  /** The servers whose links have opened since the core was last told. It is emptied within 100 ms. */
   private readonly newlyLinked = new Set<string>()
   private check: CellCheck | undefined
   private stopped = false

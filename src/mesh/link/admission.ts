@@ -25,12 +25,15 @@ type PendingClaim = Omit<LinkClaim, 'instanceId'> & { instanceId: string }
 
 /** Decides who, having proven the mesh secret, may have a link. */
 export class Admission {
-  /** Servers that an operator has cut off. */
+  /** Servers that an operator has cut off. The next cut replaces them. */
   cut: ReadonlySet<string> = new Set()
   stopping = false
   /** This server has yielded its links to another process with the same name. */
   hasGivenWay = false
-  /** Greetings that were admitted and are not links yet, by server id. */
+  /**
+   * Greetings that were admitted and are not links yet, by server id. Each is removed when its greeting is over, and
+   * `MAX_GREETINGS` bounds them.
+   */
   private readonly pending = new Map<PendingClaim, string>()
 
   constructor(private readonly options: AdmissionOptions) {}

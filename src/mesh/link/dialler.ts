@@ -57,8 +57,9 @@ export interface DiallerHost {
 
 /** Keeps dialling a set of addresses until each leads to a link, with growing, jittered pauses. */
 export class Dialler {
+  /** The first `MAX_TARGETS` addresses. An address is removed when it is no longer wanted. */
   private readonly targets = new Map<string, Target>()
-  /** The number of dials in progress, by transport. */
+  /** The number of dials in progress on each of the three transports. */
   private readonly dialling = new Map<number, number>()
   private stopped = false
   private upgrades: Timer | undefined

@@ -60,7 +60,9 @@ export class LinkManager {
   /** This process's random id, hex; sent in every hello. */
   readonly instanceId: string
   readonly refusals: RefusalLog
+  /** A link is removed when it closes. Beyond `MAX_LINKS`, further ones are refused with `too-many-links`. */
   private readonly open = new Map<string, OpenLink>()
+  /** At most `MAX_GREETINGS` incoming ones, each removed when it ends. */
   private readonly greetings = new Set<Greeting>()
   private readonly dialler: Dialler
   private readonly admission: Admission

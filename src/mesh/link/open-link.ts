@@ -71,6 +71,7 @@ export class OpenLink implements Link {
   private readonly outbound: Outbound
   /** Collects the parts of a large message until the last one arrives. */
   private readonly parts = new PartCollector()
+  /** The pings without an answer, which go with the answer or the link. With 16 of them, no further one is sent. */
   private readonly pings = new Map<number, () => void>()
   private nextPing = 1
   private quietTicks = 0

@@ -33,6 +33,7 @@ const MAX_REFUSALS = 32
 
 /** Remembers why links were recently refused, so that a diagnosis can name the cause of an absence. */
 export class RefusalLog {
+  /** The last refusal of each peer, oldest first. It is removed when that peer links, or beyond `MAX_REFUSALS`. */
   private readonly latest = new Map<string, { readonly refusal: LastingRefusal; readonly atMs: number }>()
 
   constructor(private readonly clock: Clock) {}

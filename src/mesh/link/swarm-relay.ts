@@ -43,7 +43,10 @@ export class SwarmRelay implements Relay {
   readonly scheme = SWARM_SCHEME
   readonly handshakeTimeoutMs = SWARM_HANDSHAKE_TIMEOUT_MS
   readonly network: Network
-  /** When each address was first found. Addresses that are no longer announced are dropped at the next lookup. */
+  /**
+   * When each address was first found. Addresses that are no longer announced are dropped at the next lookup. Beyond
+   * `MAX_SWARM_ADDRESSES`, further ones are ignored.
+   */
   private found = new Map<string, number>()
   private hasMet = false
   private pauseMs = MEET_MIN_MS

@@ -22,6 +22,7 @@ export interface SlicedTask {
  */
 export class Turns {
   private ready: SlicedTask[] = []
+  /** At most one task for each link, removed when it has had its turn. */
   private readonly waiting = new Set<SlicedTask>()
   private scheduled = false
 

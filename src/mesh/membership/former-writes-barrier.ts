@@ -16,17 +16,18 @@ import type { DigestMessage } from '../gossip/core/messages.js'
  */
 export class FormerWritesBarrier {
   /**
-   * By partition and reporting server: the sequence numbers last reported for this server's replicas. Only the
-   * latest report counts, because a server may have lost writes that it reported earlier.
+   * By partition and reporting server: the sequence numbers last reported for this server's replicas. Only the latest
+   * report counts, because a server may have lost writes that it reported earlier. A server's report is removed when it
+   * leaves the mesh.
    */
   private readonly heard = new Map<string, Map<string, Map<ReplicaId, number>>>()
   /**
-   * By partition and reporting server: the sequence numbers of all other replicas in its first report. A former
-   * replica may have withdrawn items that others had passed to it. Without their cells, it would appear to have more
-   * rights than it had.
+   * By partition and reporting server: the sequence numbers of all other replicas in its first report. A former replica
+   * may have withdrawn items that others had passed to it. Without their cells, it would appear to have more rights than
+   * it had. A row is removed when its writes are here, or its server leaves the mesh.
    */
   private readonly knownAtFirst = new Map<string, Map<string, Map<ReplicaId, number>>>()
-  /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. */
+  /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. That call empties it. */
   private readonly wanted = new Set<string>()
   private isGraceOver = false
   /** The latest incarnation of this server that was ever named here. */

@@ -86,6 +86,7 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
  * in effect.
  */
 export class MemberDirectory {
+  /** One record for each name that has joined, until its server is retired. */
   private readonly cards = new Map<string, MemberRecord>()
   /**
    * The `cards` that have not departed, kept apart so that frequent queries do not slow down as departed names

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 
 /** Evidence from links and peers that another process is using this server's name. */
-export interface Rivals {
+export interface DuplicateServerCheck {
   /** The later incarnation of this server that peers know; undefined: this server writes as the latest. */
   later(): ReplicaId | undefined
   /** A live process is heard from within this time. */
@@ -17,7 +17,7 @@ export interface Rivals {
 }
 
 export interface NameClaimOptions {
-  readonly rivals: Rivals
+  readonly duplicateCheck: DuplicateServerCheck
   readonly scheduler: Pick<Scheduler, 'after'>
   readonly logger: Logger
   /**
@@ -58,17 +58,17 @@ export class NameClaim {
    * heartbeat during the second proves that the process is alive.
    */
   private listen(): void {
-    const { rivals, scheduler } = this.options
-    const { listenMs } = rivals
+    const { duplicateCheck, scheduler } = this.options
+    const { listenMs } = duplicateCheck
     scheduler.after(listenMs, () => {
-      const before = rivals.lastSign()
-      scheduler.after(listenMs, () => this.decide(rivals.lastSign() !== before))
+      const before = duplicateCheck.lastSign()
+      scheduler.after(listenMs, () => this.decide(duplicateCheck.lastSign() !== before))
     })
   }
 
   private decide(hasRival: boolean): void {
-    const { logger, onFree, rivals, scheduler } = this.options
-    const later = rivals.later()
+    const { logger, onFree, duplicateCheck, scheduler } = this.options
+    const later = duplicateCheck.later()
     this.isContested = later !== undefined
     this.hasRival = this.isContested && hasRival
     if (later === undefined) return
@@ -77,9 +77,9 @@ export class NameClaim {
         {},
         'another process has the name of this server, so this one is disconnecting from the mesh. Stop one of them',
       )
-      rivals.giveWay(GIVE_WAY_MS)
+      duplicateCheck.giveWay(GIVE_WAY_MS)
       scheduler.after(GIVE_WAY_MS, () => this.listen())
-    } else if (rivals.canHear()) {
+    } else if (duplicateCheck.canHear()) {
       this.isContested = false
       onFree(later)
     } else this.listen()

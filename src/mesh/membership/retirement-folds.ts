@@ -36,7 +36,7 @@ const ROWS_PER_TURN = 1_000
  * replicas.
  */
 export class RetirementFolds {
-  /** The scans in progress for references to a retired server. */
+  /** The scans in progress for references to a retired server. Each is removed when it ends. */
   private readonly searches = new Map<string, IterableIterator<boolean>>()
 
   constructor(private readonly options: RetirementFoldsOptions) {}

@@ -67,7 +67,10 @@ const RETRY_MS = 2_000
  */
 export class Retirements implements Succession {
   private known = new Retiring(new Map(), new Map())
-  /** A cache of decoded entries, by key. */
+  /**
+   * A cache of decoded entries, by key. The entry of a retired server stays for ever, and the reports about it go when it
+   * has been taken over.
+   */
   private read = new Map<string, { readonly revision: number; readonly entry: unknown }>()
   private timer: Timer | undefined
   private isAtWork = false

@@ -40,7 +40,7 @@ export interface WorldHostsOptions {
  * drop it, each counting on the other.
  */
 export class WorldHosts {
-  /** Worlds that are being dropped here. */
+  /** The worlds that are being dropped here, until that has ended. */
   private readonly leaving = new Set<string>()
   private readonly waiters: (() => void)[] = []
   private timer: Timer | undefined

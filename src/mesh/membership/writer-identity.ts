@@ -7,7 +7,7 @@ import { TimerScope } from '../../base/util/timer-scope.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import type { FormerWritesBarrier } from './former-writes-barrier.js'
-import { type Rivals as DuplicateServerCheck, NameClaim } from './name-claim.js'
+import { type DuplicateServerCheck, NameClaim } from './name-claim.js'
 
 export interface WriterIdentityOptions {
   readonly durableState: DurableState
@@ -16,7 +16,7 @@ export interface WriterIdentityOptions {
   readonly scheduler: Scheduler
   /** How long to wait for the lost writes to come back before writing goes on without them. */
   readonly patienceMs: number
-  readonly rivals: DuplicateServerCheck
+  readonly duplicateCheck: DuplicateServerCheck
   /** Called once, when the Raft member and everything that depends on it may start. */
   readonly onMayVote: () => void
   /** This server writes as another replica from here on; `before` is the one that lost writes. */
@@ -125,11 +125,13 @@ export class WriterIdentity {
    * @throws ConflictError
    */
   takeOver(): Promise<void> {
-    const { durableState, rivals } = this.options
+    const { durableState, duplicateCheck } = this.options
     if (this.nameClaim.hasRival)
       throw new ConflictError('another process has the name of this server, and is alive: stop it first')
     this.leftToOthers = []
-    return durableState.takeOver(durableState.isCopy || this.isChanging || rivals.later() !== undefined)
+    return durableState.takeOver(
+      durableState.isCopy || this.isChanging || duplicateCheck.later() !== undefined,
+    )
   }
 
   /** Takes the new incarnation that a full disk refused before: peers may never report the need for it again. */
@@ -140,7 +142,7 @@ export class WriterIdentity {
   }
 
   private change(replica: string, writtenElsewhere: readonly ReplicaId[] = []): void {
-    const { durableState, logger, onIncarnation, rivals } = this.options
+    const { durableState, logger, onIncarnation, duplicateCheck } = this.options
     // If a copied directory detects lost writes before anything else, its original may still be writing as this
     // replica.
     const original = durableState.isCopy ? [replica] : []
@@ -149,7 +151,7 @@ export class WriterIdentity {
     this.isNew = false
     this.hasLostWrites = true
     durableState.committer.holdNumbering()
-    durableState.takeNewIncarnation(this.leftToOthers, rivals.later()).then(
+    durableState.takeNewIncarnation(this.leftToOthers, duplicateCheck.later()).then(
       (incarnation) => {
         this.leftToOthers = []
         this.isChanging = false
@@ -199,7 +201,7 @@ export class WriterIdentity {
       this.leaveToOriginal()
       return
     }
-    if (this.options.rivals.later() !== undefined) {
+    if (this.options.duplicateCheck.later() !== undefined) {
       this.outdated()
       return
     }
@@ -238,10 +240,10 @@ export class WriterIdentity {
    * may include the numbered form of writes that this server still holds unnumbered.
    */
   progressed(): void {
-    const { durableState, rivals } = this.options
+    const { durableState, duplicateCheck } = this.options
     if (this.lost && !this.isOwed()) this.lost = undefined
     if (this.isNew) this.meet()
-    if (durableState.committer.numberingHeld || rivals.later() !== undefined) this.begin()
+    if (durableState.committer.numberingHeld || duplicateCheck.later() !== undefined) this.begin()
   }
 
   private meet(): void {

@@ -53,13 +53,16 @@ export class Overlay {
   private haveMembersChanged = true
   private roundsSinceRanking = 0
   private plan: LinkPlan | undefined
-  /** By configured address, the servers that advertise it. */
+  /** By configured address, the servers that advertise it. Each ranking replaces them. */
   private advertisers = new Map<string, string[]>()
   /** The configured addresses that no member advertises. They may lead to servers that the mesh does not know yet. */
   private strangers: readonly string[] = []
-  /** The member that has answered at each of those. */
+  /** The member that has answered at each configured address. There is one row for each, and it stays. */
   private readonly aliases = new Map<string, string>()
-  /** By linked server, the rounds for which its link has not been wanted. */
+  /**
+   * By linked server, the rounds for which its link has not been wanted. A row is removed when its link closes or is
+   * wanted again.
+   */
   private unwanted = new Map<string, number>()
   private isLoading = false
   private tieredSinceMs = 0

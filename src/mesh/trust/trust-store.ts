@@ -17,8 +17,8 @@ import {
 /** Bindings, the rotation and invites, as this server's copy of the strong store has them. */
 export class TrustStore {
   /**
-   * A cache keyed by the stored value, so that an unchanged entry yields the same object and is not decoded for
-   * every message.
+   * A cache keyed by the stored value, so that an unchanged entry yields the same object and is not decoded for every
+   * message. An entry goes with its stored value.
    */
   private readonly decoded = new WeakMap<Uint8Array, unknown>()
 

@@ -7,7 +7,7 @@ import { ROUTING_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { LinkManager } from '../../mesh/link/link-manager.js'
 import type { Relay } from '../../mesh/link/link-manager-options.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
-import type { Rivals } from '../../mesh/membership/name-claim.js'
+import type { DuplicateServerCheck } from '../../mesh/membership/name-claim.js'
 import type { NodeConfig } from '../config/config.js'
 import type { NodeEmitter } from '../node-events.js'
 import type { NodeTrust } from './node-trust.js'
@@ -92,7 +92,7 @@ const LATE_HEARTBEATS = 3
 export function createDuplicateServerCheck(
   { config, durableState, view }: Pick<NodeLinksOptions, 'config' | 'durableState' | 'view'>,
   links: () => LinkManager,
-): Rivals {
+): DuplicateServerCheck {
   return {
     later: () => view.formerWrites.laterThan(durableState.incarnation.replica),
     listenMs: LATE_HEARTBEATS * config.heartbeatIntervalMs,

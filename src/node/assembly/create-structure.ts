@@ -46,7 +46,7 @@ export interface StructureOptions extends NodeParts {
   readonly state: SharedState
   readonly consistency: Consistency
   /** Called when this server's advertisement of its strong group has changed. */
-  readonly signChanged: () => void
+  readonly advertisementChanged: () => void
   readonly withdrawals: WithdrawalDrivers
   /** An own write has changed an entry. */
   readonly changed: (partition: Partition, entry: EntryRow) => void
@@ -108,7 +108,7 @@ export function createStructure(options: StructureOptions): Structure {
     itemNamespace: config.itemNamespace,
     names: options.names,
     // Advertise the rename before any items move to the new name, so that servers that lack it know to wait.
-    onRenamed: options.signChanged,
+    onRenamed: options.advertisementChanged,
     liveServers: () => view.liveServers(),
     hostsOf: (world) => view.hostsOf(world),
     writes: new WritesUnderLocks({
@@ -142,7 +142,7 @@ export function createStructure(options: StructureOptions): Structure {
     unlinkedPeers: () => links.unlinked([...overlay.unheardPeers(), ...options.awaitedPeers()]),
     servers: () => view.serverViews(strong.members, overlay.seats()),
     isMemoryOnly: (server) => options.directory.get(server)?.memoryOnly === true,
-    signChanged: options.signChanged,
+    advertisementChanged: options.advertisementChanged,
     exports,
     electionMs: config.raft.electionMs,
     onEnded: () => registry.groupEnded(),

@@ -16,7 +16,10 @@ const CROWDED_OUT_PATIENCE_MS = 30_000
 export class Readiness extends Milestone<undefined> {
   /** Why a peer refused this server's name. It is cleared when a link opens. */
   nameRefused: string | undefined
-  /** The peers that had no link left for this server, with the times of their first and last refusals. */
+  /**
+   * The peers that had no link left for this server, with the times of their first and last refusals. Each is removed
+   * after `REFUSAL_LASTS_MS`, or when this server is ready.
+   */
   private readonly fullPeers = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>()
 
   constructor(

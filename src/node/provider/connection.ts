@@ -15,7 +15,10 @@ export class Connection {
   readonly counters: SharedCounters
   readonly strongCounters: StrongCounters
   readonly #core: NodeCore
-  /** The active subscribers, each with the stream that it feeds, if any. */
+  /**
+   * The active subscribers, each with the stream that it feeds, if any. Each is removed by `unsubscribe`, the end of its
+   * loop, or `disconnect`.
+   */
   readonly #listening = new Map<SyncSubscriber, WatchStream<SyncEvent> | undefined>()
   #isOpen = true
 

@@ -18,6 +18,7 @@ const REMOVED_AT_ONCE = 100
  * never each hold a plan that the other does not know.
  */
 export class PlanIndex {
+  /** The recorded rollbacks, which expire after a year. Beyond `MAX_ROLLBACKS`, another one is refused. */
   readonly states = new Map<string, PlanState>()
   private readonly expired: string[] = []
   private revision: number

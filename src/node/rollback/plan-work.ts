@@ -27,6 +27,7 @@ export class PlanWork {
   readonly worlds: readonly string[]
   private readonly core
   private readonly shared: PlanRecords
+  /** One for each hosted partition that the rollback touches. They go with the draft. */
   private readonly records = new Map<string, PlanRecords>()
 
   constructor(

@@ -59,6 +59,7 @@ function departedServers({ directory, durableState, view }: NodeCore): string[] 
 }
 
 class LedgerReading {
+  /** One for each cause for which this ledger is incomplete. They go with the draft. */
   readonly doubts = new Map<Doubt['cause'], Doubt>()
 
   constructor(

@@ -24,6 +24,7 @@ export class Monitor {
   readonly supply: SupplyWatch
   private readonly stopped = new AbortController()
   private readonly delaysMs: number[] = [0]
+  /** One for each linked server. Each survey replaces them. */
   private clockOffsets: ReadonlyMap<string, number> = new Map()
   private census: Census | undefined
   private censusMs = 0

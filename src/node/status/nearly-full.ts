@@ -26,7 +26,7 @@ export interface Collections {
   readonly strong: StrongStatus | undefined
 }
 
-/** Returns the bounded collections that have reached 80% of their limit (docs/internals/bounds.md). */
+/** Returns the bounded collections that have reached 80% of their limit. */
 export function nearlyFull({ links, members, partitions, strong }: Collections): Fullness[] {
   const all: Fullness[] = [
     { what: 'servers', used: members, most: MAX_SERVERS },

@@ -88,7 +88,7 @@ export interface NodeStatus {
   readonly swarm: RelayStatus | undefined
   /** Servers of the mesh that it knows of, itself included. */
   readonly members: number
-  /** Collections of fixed size that are at least 80 % full; docs/internals/bounds.md says what happens then. */
+  /** Collections of fixed size that are at least 80 % full; docs/reference/limits.md says what happens then. */
   readonly nearlyFull: readonly Fullness[]
   /** The partitions that it hosts. */
   readonly partitions: readonly PartitionStatus[]

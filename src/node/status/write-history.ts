@@ -19,9 +19,14 @@ interface Samples {
 
 /** Samples the version vectors, which gives lag in seconds and write rates at no cost to the write path. */
 export class WriteHistory {
-  /** By server, the replicated writes that this one has made or received since the first sample. */
+  /**
+   * By server, the replicated writes that this one has made or received since the first sample. A server is removed when
+   * it is no member any more.
+   */
   readonly writesBy = new Map<string, number>()
+  /** How far the writes of each replica have been counted. A row goes with its replica. */
   private readonly counted = new WeakMap<ReplicaState, number>()
+  /** The samples of each partition, which are thinned beyond `MAX_WRITE_SAMPLES`. */
   private readonly own = new WeakMap<Partition, Samples>()
   private hasSampled = false
 

@@ -36,6 +36,7 @@ export interface WorldVisitsOptions {
  * world again, hands the rights over and drops it. Visits are invisible to the application.
  */
 export class WorldVisits {
+  /** The dropped worlds that are being visited. Each is removed when its visit ends. */
   private readonly underWay = new Map<string, Promise<void>>()
   private stopped = false
 

@@ -31,9 +31,12 @@ export interface RegistryMirrorOptions<Entity> {
  * two, then each change in order. Missed changes are covered by the next diff.
  */
 export class RegistryMirror<Entity extends { readonly id: string; readonly version: number }> {
-  /** The delegate's entities with their versions. The version is 0 for those that it had at start-up. */
+  /**
+   * The delegate's entities with their versions. The version is 0 for those that it had at start-up. Each is removed when
+   * its entity is deleted.
+   */
   private readonly held = new Map<string, number>()
-  /** Key → id, for deletions. */
+  /** The id of each key, which a deletion needs and then removes. */
   private readonly idOf = new Map<string, string>()
   private pending: KeyEvent[] = []
   private isBehind = true
@@ -46,6 +49,7 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
   private unwatch: (() => void) | undefined
   private readonly ended = new AbortController()
   private running: Promise<void> | undefined
+  /** The callers that wait for the delegate, each until it has answered. */
   private readonly waiting = new Set<{ isDone(): boolean; settle(error?: Error): void }>()
 
   constructor(private readonly options: RegistryMirrorOptions<Entity>) {}

@@ -35,6 +35,7 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   implements AsyncDisposable
 {
   readonly #mirror: RegistryMirror<Entity>
+  /** Each is removed when its loop ends. */
   readonly #streams = new Set<WatchStream<RegistryChange<Entity>>>()
 
   /** @internal */

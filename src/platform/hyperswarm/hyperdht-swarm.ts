@@ -61,10 +61,11 @@ function isLoopback(host: string): boolean {
 
 class HyperdhtSwarm implements Swarm {
   readonly network: Network
-  /** By public key. */
+  /** The listeners by public key, of which a node has one. They go with the swarm. */
   private readonly servers = new Map<string, DhtServer>()
+  /** The announced topics, of which a node has one. They go with the swarm. */
   private readonly topics = new Map<string, TopicFinder>()
-  /** Accepted, not established yet; oldest first. */
+  /** The accepted connections, until they are established or time out. Beyond 64, the oldest is closed. */
   private readonly pending = new Set<SwarmChannel>()
   private readonly rateLimit = new ConnectionRateLimit(() => performance.now())
   private closing: Promise<void> | undefined

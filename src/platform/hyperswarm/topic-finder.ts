@@ -10,6 +10,7 @@ const MAX_FOUND = 1024
  */
 export class TopicFinder extends Hyperswarm {
   private discovery: Discovery | undefined
+  /** At most `MAX_FOUND` keys, which the next lookup replaces. */
   private found = new Map<string, Uint8Array>()
 
   /** Announces this server, and returns the keys found since the last look. Undefined if no DHT node answers. */

@@ -10,6 +10,7 @@ const MAX_TRACKED_ADDRESSES = 4096
 
 /** Token buckets per remote address: how often each may connect. */
 export class ConnectionRateLimit {
+  /** One for each address that has connected recently. It is removed after a rest, or as the oldest of 4,096. */
   private readonly buckets = new Map<string, TokenBucket>()
 
   constructor(private readonly nowMs: () => number) {}

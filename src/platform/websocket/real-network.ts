@@ -46,7 +46,10 @@ class Acceptor {
     ...SOCKET_OPTIONS,
   })
   private readonly rateLimit = new ConnectionRateLimit(() => performance.now())
-  /** Sockets whose handshake has not ended, oldest first, each with what ends its wait. */
+  /**
+   * Sockets whose handshake has not ended, oldest first, each with what ends its wait. Beyond `MAX_PENDING_HANDSHAKES`,
+   * the oldest is closed.
+   */
   private readonly pending = new Map<Duplex, NodeJS.Timeout>()
 
   constructor(

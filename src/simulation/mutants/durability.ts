@@ -154,7 +154,7 @@ const namesOutdone: Mutant = {
     run.override(NameClaim.prototype, 'contest', () => {
       return function (this: NameClaim) {
         const { options } = this as unknown as { options: NameClaimOptions }
-        options.onFree(options.rivals.later()!)
+        options.onFree(options.duplicateCheck.later()!)
       }
     })
   },

@@ -49,7 +49,7 @@ export class CellGc {
 
   /** Looks at about `limit` cells. */
   step(limit: number): void {
-    const { own, ownReplica, passing, table } = this.partition
+    const { own, ownReplica, zeroing, table } = this.partition
     this.sweep.step(limit)
     for (let left = limit; this.pass && left > 0; left--) {
       const next = this.pass.next()
@@ -61,7 +61,7 @@ export class CellGc {
       if (entry < 0) continue
       const row = table.findCell(entry, ownReplica.index)
       const isQuiet = row < 0 || table.numberOf(row) <= this.quietTo
-      if (isQuiet && passing.isDue(entry) && addsUp(this.partition, entry)) own.touch(entry)
+      if (isQuiet && zeroing.isDue(entry) && addsUp(this.partition, entry)) own.touch(entry)
     }
   }
 

@@ -18,7 +18,7 @@ export function isExpired(value: ObjectValue, wallMs: number): boolean {
  * entry has expired. Otherwise an older value could become visible again after a younger one expired.
  */
 export class ExpirySweep {
-  /** For each replica with unexpired cells, the earliest expiry in that replica's running time. */
+  /** For each replica with unexpired cells, the earliest expiry in that replica's running time. It ends with this sweep. */
   readonly waiting = new Map<ReplicaState, number>()
   removed = 0
   private readonly rows: IterableIterator<CellRow>

@@ -66,7 +66,7 @@ export class GcWatermark {
       seen += 1
       this.position = number
       if (!this.isCounter(row)) return true
-      if (!this.partition.passing.isDone(row)) {
+      if (!this.partition.zeroing.isDone(row)) {
         this.left += 1
         return true
       }
@@ -81,7 +81,7 @@ export class GcWatermark {
 
   /** Advances the watermark over the next cells, once the live ones among them have been rewritten. */
   private sweep(): void {
-    const { own, passing, table } = this.partition
+    const { own, zeroing, table } = this.partition
     const { log, sweptTo } = this.replica!
     const swept = this.sweptEntry
     if (own.pendingObject(swept)) return
@@ -95,7 +95,7 @@ export class GcWatermark {
       if (!this.isCounter(row)) return true
       const entry = table.entryOf(row)
       const isSound = addsUp(this.partition, entry)
-      if (isSound && passing.isDone(row)) return true
+      if (isSound && zeroing.isDone(row)) return true
       isReady = false
       if (isSound) own.touch(entry)
       return true

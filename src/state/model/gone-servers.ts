@@ -5,9 +5,12 @@ import { isUpTo } from './fold.js'
  * The servers that are gone for good, according to the strong store. All partitions of a server share one instance.
  */
 export class GoneServers {
-  /** Maps each server that is being taken over to its last replica, which may no longer write. */
+  /**
+   * Maps each server that is being taken over to its last replica, which may no longer write. It is removed when the
+   * takeover is over.
+   */
   readonly fenced = new Map<string, ReplicaId>()
-  /** Maps each server whose takeover is complete to its last replica. */
+  /** Maps each server whose takeover is complete to its last replica. These rows stay for ever. */
   readonly retired = new Map<string, ReplicaId>()
   /** Whether a replica's writes up to sequence number `to` may be merged. */
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true

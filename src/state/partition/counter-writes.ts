@@ -11,8 +11,8 @@ import type { ReplicaState } from './replica-state.js'
 /** Stores counter cells in their rows and keeps the entry's total and rights up to date. */
 export class CounterWrites {
   /**
-   * The entries that may need work for a fold, either this server's own or that of a replica to which it granted
-   * rights.
+   * The entries that may need work for a fold, either this server's own or that of a replica to which it granted rights.
+   * `FoldWriter` removes each as it visits it.
    */
   readonly foldWork = new Set<EntryRow>()
 

@@ -17,17 +17,24 @@ export const MAX_FRESH_BYTES = 8 * 1024 * 1024
  * held here is in the journal, or will be written ahead of the first local cell that refers to it (invariant D6).
  */
 export class Definitions implements KeyFollower {
+  /** The texts by hash. Each is removed with the last entry that names its item. */
   private readonly texts = new Map<string, Uint8Array>()
-  /** Hash → how many entries name it. */
+  /** By hash, how many entries name it. A hash is removed when its count reaches 0. */
   private readonly uses = new Map<string, number>()
-  /** The texts that arrived before the first entry that refers to them. */
+  /**
+   * The texts that arrived before the first entry that refers to them. `MAX_WAITING_BYTES` of deltas bound them, and the
+   * next exchange of digests drops those that no entry has named.
+   */
   private readonly unnamed = new Set<string>()
   /**
-   * The hashes whose texts are missing, with the keys that refer to them. Their sender had already removed the item
-   * when it was asked.
+   * The hashes whose texts are missing, with the keys that refer to them. Their sender had already removed the item when
+   * it was asked. A hash is removed when its text arrives, or with its last entry.
    */
   private readonly lacking = new Map<string, Set<string>>()
-  /** Own texts that no record of the journal holds yet. */
+  /**
+   * Own texts that no record of the journal holds yet. The next flush takes them, and writes are refused beyond
+   * `MAX_FRESH_BYTES`.
+   */
   private readonly fresh = new Set<string>()
   private freshBytes = 0
 

@@ -33,14 +33,20 @@ const MAX_SUCCESSION = 1_000
 export class FoldIndex implements FoldView {
   /** The replica that this server writes as. */
   self: ReplicaState | undefined
-  /** Maps a server to the replicas that fold some of its replicas. */
+  /**
+   * Maps a server to the replicas that fold some of its replicas. A server is removed when the cells of those replicas are
+   * gone.
+   */
   private readonly byServer = new Map<string, ReplicaState[]>()
   gone = new GoneServers()
   /** How often `forgetRetired` was called. */
   retirementsEnded = 0
-  /** The replicas that are released but not yet dropped. */
+  /** The replicas that are released but not yet dropped. Each is removed when its drop begins. */
   private readonly awaiting = new Set<ReplicaState>()
-  /** Server → the latest of its replicas whose cells may be dropped, and the replica that said so. */
+  /**
+   * Server → the latest of its replicas whose cells may be dropped, and the replica that said so. A server keeps its one
+   * row until it is retired.
+   */
   private readonly released = new Map<string, { readonly last: ReplicaId; readonly by: ReplicaState }>()
 
   constructor(

@@ -13,7 +13,7 @@ import { grantsToPresent, withoutRetired } from './retired-grants.js'
 export function numberedCell(
   table: CellTable,
   folds: FoldIndex,
-  passing: CellZeroing,
+  zeroing: CellZeroing,
   change: OwnChange,
   number: number,
 ): Cell | readonly Cell[] {
@@ -34,7 +34,7 @@ export function numberedCell(
   const whole = folds.isEmpty ? value : folds.valueToWrite(entry, number, value)
   const present = withoutRetired(folds, whole)
   if (present !== whole) change.changesLists = true
-  const passed = passing.valueToWrite(entry, number, present, change.isTouched)
+  const passed = zeroing.valueToWrite(entry, number, present, change.isTouched)
   const cell: CounterCell = { kind: CellKind.counter, number, namespace, key, value: passed }
   if (passed.granted.length <= mostGrants(passed) && !change.isTouched) return cell
   return withPages(table, folds, change, cell)

@@ -61,9 +61,12 @@ export class OwnWrites {
   private openObjectBytes = 0
   /** Full generations waiting for their flush, oldest first. */
   private readonly sealed: Generation[] = []
-  /** Object values not yet in the table, newest last wins; reads look here first. */
+  /**
+   * The newest value of each object that is not in the table yet, where reads look first. Its flush removes it, and
+   * `MAX_GENERATION_CHANGES` for each of `MAX_SEALED_GENERATIONS` bounds them.
+   */
   private readonly pendingObjects = new Map<EntryRow, ObjectValue>()
-  /** Grants not yet in the table: entry → receiver → amount. */
+  /** The grants that are not in the table yet, by entry and receiver. They are bounded and removed like `pendingObjects`. */
   private readonly pendingGrants = new Map<EntryRow, Map<ReplicaId, Quantity>>()
   readonly notes = new JournalNotes()
   readonly withheld = new WithheldRights()

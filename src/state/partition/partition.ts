@@ -81,7 +81,7 @@ export class Partition {
   readonly folds = this.states.folds
   readonly clocks = new WriterClocks(this.table, (index) => this.replicaAt(index))
   private readonly recount = new Recount(this.table, this.folds)
-  readonly passing = new CellZeroing(this.table, this.folds, this.states)
+  readonly zeroing = new CellZeroing(this.table, this.folds, this.states)
   readonly watchers = new CellWatchers()
   readonly swept = new WatermarkPruner(this.table, this.states, this.watchers, this.sweep.bind(this))
   private readonly counterWrites = new CounterWrites(
@@ -93,7 +93,8 @@ export class Partition {
   )
   readonly foldWork = this.counterWrites.foldWork
   private self: ReplicaState | undefined
-  writtenElsewhere: ReadonlySet<ReplicaId> = new Set() // This server's replicas that another process may still write.
+  /** This server's replicas that another process may still write, until an operator declares that process gone. */
+  writtenElsewhere: ReadonlySet<ReplicaId> = new Set()
   /** Returns the replica of another process that may still number the unnumbered local write of this entry. */
   leftTo: ((entry: EntryRow) => ReplicaId | undefined) | undefined
   /** Whether the entry has a local write that is journalled and still waits for its sequence number. */
@@ -116,11 +117,11 @@ export class Partition {
   /** Names the replica that this server writes as, after replay or when it takes a new incarnation. */
   writeAs(replica: ReplicaId): void {
     assertInvariant(this.flying === undefined, 'J1', 'incarnation changed during a flush')
-    this.passing.countOwn(1)
+    this.zeroing.countOwn(1)
     this.self = this.states.of(replica)
     this.folds.self = this.self
     this.table.setSelf(this.self.index, replica)
-    this.passing.countOwn(-1)
+    this.zeroing.countOwn(-1)
   }
 
   get ownReplica(): ReplicaState {
@@ -242,7 +243,7 @@ export class Partition {
       replica,
       after: known,
       maxBytes,
-      cellOf: (change, number) => numberedCell(this.table, this.folds, this.passing, change, number),
+      cellOf: (change, number) => numberedCell(this.table, this.folds, this.zeroing, change, number),
     })
     this.flying = generation
     return { generation, deltas, changes }

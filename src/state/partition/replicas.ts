@@ -13,6 +13,10 @@ export class Replicas {
   /** By index, as the table names them. */
   private readonly places: (ReplicaState | undefined)[] = []
   private readonly freePlaces: ReplicaIndex[] = []
+  /**
+   * A replica is removed once its successor has folded it and all members hold that fold. There is no hard bound, but
+   * `status` warns from 80% of `MAX_DIGEST_ROWS`.
+   */
   private readonly byReplica = new Map<ReplicaId, ReplicaState>()
   /** Dropped replicas whose cells are being removed. */
   private readonly leaving: ReplicaState[] = []

@@ -36,8 +36,9 @@ export class WatermarkPruner {
   isInUse: (entry: EntryRow) => boolean = () => false
   /** False if the last `remove` found nothing to do. A merge that raises a watermark calls `remove` itself. */
   mayHaveMore = true
-  /** Entries that have lost their last cell since the last pass, and before it. */
+  /** The entries that have lost their last cell in this round. The next `pass` moves them to `leaving`. */
   private emptied = new Set<EntryRow>()
+  /** The entries that were empty throughout the previous round. `removeEntries` takes them out. */
   private leaving = new Set<EntryRow>()
 
   constructor(

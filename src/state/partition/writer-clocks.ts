@@ -46,9 +46,9 @@ const LEAST_WALL_MS = 1e12
 export class WriterClocks {
   /** The running time of this server. Its clock cell may be days behind: it is written only while a cell waits for it. */
   own: { nowMs(): number } | undefined
-  /** By server and replica. */
+  /** The running times, by server and replica. Each is removed with its replica. */
   private readonly clocks = new Map<string, Map<ReplicaId, WriterClock>>()
-  /** By server, from its last replica back. */
+  /** The lives of each server, from its last replica back. Each is removed with its replica. */
   private readonly lives = new Map<string, readonly Life[]>()
 
   constructor(

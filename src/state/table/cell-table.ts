@@ -37,8 +37,8 @@ const NONE = -1
 /** Cells whose rights are counted in about two milliseconds. */
 const CELLS_A_SLICE = 32_768
 /**
- * What released rows read as. The offsets select the fields below that hold -1: an entry's head and slot, and a
- * cell's entry.
+ * A stale reference to a row whose chunk was released must find a free row, so these stand in for such chunks. The
+ * offsets select the fields that are -1 in a free row: an entry's head and slot, and a cell's entry.
  */
 const GONE_ENTRIES = new GoneRows(32, [20, 28])
 const GONE_CELLS = new GoneRows(24, [16])
@@ -60,7 +60,8 @@ export class CellTable implements EntryRows {
   private lastNamespace: Namespace | undefined
   /** The entries of all namespaces, by the hash of kind, namespace and key. */
   readonly slots = new HashSlots()
-  readonly followers = new Map<number, KeyFollower>() // By kind. Set before the first entry.
+  /** The one follower of each kind of cell. It is set before the first entry, and stays. */
+  readonly followers = new Map<number, KeyFollower>()
   /** The entry fields that a write touches, packed two entries to a cache line. */
   private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)
   private readonly entryKey = new KeyColumn(this.entries.float64(0))
@@ -84,9 +85,9 @@ export class CellTable implements EntryRows {
   private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
   /** Operation cells have no rows. An id has an entry only while a local write of it is on its way to the journal. */
   readonly operations = new OperationLog(this)
-  /** The values of the rows that are no counters. */
+  /** The values of the rows that are no counters. Each is removed with its cell. */
   private readonly objects = new Map<CellRow, ObjectValue>()
-  /** Retention times, for the cells that must be kept beyond their value's expiry. */
+  /** Retention times, for the cells that must be kept beyond their value's expiry. Each is removed with its cell. */
   private readonly keepUntil = new Map<CellRow, number>()
   /** How many numbers after the cell's own still belong to its batch. */
   private readonly batchRest = new SparseColumn<CellRow>(Int32Array)

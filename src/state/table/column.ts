@@ -111,6 +111,7 @@ export class Int32Column<Row extends number = number, Value extends number = num
  * in a map, and their row holds NaN.
  */
 export class Quantities<Row extends number = number> {
+  /** The amounts beyond 2^53. Each is removed with its row, or when the amount is small again. */
   private readonly large = new Map<Row, bigint>()
 
   constructor(private readonly small: Float64Rows<Row>) {}

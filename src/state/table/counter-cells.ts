@@ -17,7 +17,10 @@ export class CounterCells implements Shrinkable {
   private readonly deposited: Quantities<CellRow>
   private readonly withdrawnColumn = new Float64Column<CellRow>()
   private readonly withdrawn = new Quantities(this.withdrawnColumn)
-  /** Only counters that have been compensated, or have granted rights or passed items, have a row here. */
+  /**
+   * Only counters that have been compensated, or have granted rights or passed items, have a row here. It is removed with
+   * its cell.
+   */
   private readonly extras = new Map<CellRow, Omit<CounterValue, 'deposited' | 'withdrawn'>>()
 
   constructor(deposited: Float64Rows<CellRow>) {

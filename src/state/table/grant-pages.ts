@@ -64,6 +64,7 @@ export function withoutMark(replica: ReplicaIndex): ReplicaIndex {
 
 /** Which rows are pages. */
 export class PageRows {
+  /** The page number of each such row, removed with its cell. */
   private readonly pages = new Map<CellRow, number>()
 
   of(row: CellRow): number {

@@ -65,9 +65,12 @@ export class OperationLog {
   readonly slots = new HashSlots()
   private readonly chunks: (Chunk | undefined)[] = []
   private readonly freeChunks: number[] = []
-  /** Each replica's chunks in ascending order. */
+  /**
+   * Each replica's chunks in ascending order. A chunk is removed when all of its ids have expired, and `MAX_OPERATION_IDS`
+   * bounds the ids.
+   */
   private readonly byReplica = new Map<ReplicaIndex, Chunk[]>()
-  /** The cells that no record can express, by position. */
+  /** The cells that no record can express, by position. Each is removed with its record. */
   private readonly unusual = new Map<number, Pick<ObjectCell, 'value' | 'keepUntilMs'>>()
   private readonly codec = new RecordCodec(new SharedTexts())
   size = 0

@@ -13,6 +13,7 @@ interface SharedText {
 
 /** Interns texts that many rows repeat, under numbers from 1 to `MAX_SHARED_TEXTS`. A text goes with its last user. */
 export class SharedTexts {
+  /** At most `MAX_SHARED_TEXTS`, each removed with its last user. */
   private readonly byText = new Map<string, SharedText>()
   private readonly byNumber: (SharedText | undefined)[] = [undefined]
   private readonly freeNumbers: number[] = []

@@ -14,6 +14,7 @@ interface WideEntry {
  * often. Without an index, each new replica would cost a walk over all earlier ones.
  */
 export class WideEntries {
+  /** One index for each entry with more than `MAX_CELLS_WALKED` cells, removed when the entry has few cells again. */
   private readonly entries = new Map<EntryRow, WideEntry>()
 
   get isEmpty(): boolean {

@@ -42,7 +42,7 @@ export interface GroupGuardOptions {
   readonly servers: () => readonly ServerView[]
   readonly isMemoryOnly: (server: string) => boolean
   /** Sends a heartbeat at once, because the advertisement has changed. */
-  readonly signChanged: () => void
+  readonly advertisementChanged: () => void
   /** Saves the entries of a group that has ended. */
   readonly exports: EndedGroups
   readonly electionMs: number
@@ -63,6 +63,7 @@ const SAME_HOME = 'give all servers the same backend and the same strongKeys'
  * only where none exists. Where two groups meet, it ends the lesser one.
  */
 export class GroupGuard {
+  /** What each linked server says of its group, removed with its link. */
   private readonly signs = new Map<string, GroupAdvertisement>()
   private founding: Founding | undefined
   private askingSinceMs = 0
@@ -77,9 +78,9 @@ export class GroupGuard {
   private isWriting = false
 
   constructor(private readonly options: GroupGuardOptions) {
-    const { electionMs, servers, signChanged, strong } = options
+    const { electionMs, servers, advertisementChanged, strong } = options
     this.members = new MemberCount(strong, servers)
-    this.end = new GroupEnd({ ...options, lingerMs: electionMs, onLeft: signChanged })
+    this.end = new GroupEnd({ ...options, lingerMs: electionMs, onLeft: advertisementChanged })
   }
 
   /** Begins to take part in the strong group as `node`; see `StrongGroup.start`. */
@@ -330,7 +331,7 @@ export class GroupGuard {
   }
 
   private considerFounding(founding: Founding): void {
-    const { disk, environment, logger, signChanged, strong } = this.options
+    const { disk, environment, logger, advertisementChanged, strong } = this.options
     if (disk.belongsTo !== '') {
       this.founding = undefined
       return
@@ -340,10 +341,10 @@ export class GroupGuard {
     if (founding.isDue({ nowMs, signs: this.signs, unheard: this.unheard() })) {
       this.founding = undefined
       strong.start(strong.replica, 'found')
-      signChanged()
+      advertisementChanged()
       return
     }
-    if (founding.isReady !== wasReady) signChanged()
+    if (founding.isReady !== wasReady) advertisementChanged()
     if (this.hasWarned || founding.isReady || nowMs - this.askingSinceMs < WARN_AFTER_MS) return
     this.hasWarned = true
     logger.warn({ reason: this.whyNotFounded() }, 'the strong group is not founded yet')

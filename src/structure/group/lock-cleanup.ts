@@ -25,6 +25,7 @@ export interface Waiter {
  * other locks would keep them alive. Retries stop when the lease is lost, since the group then deletes its keys.
  */
 export class LockCleanup {
+  /** The places in lock queues that have yet to be given up. They count towards `MAX_LOCAL_LOCKS`. */
   private readonly pending = new Map<Waiter, Timer | undefined>()
   private stopped = false
 

@@ -11,6 +11,7 @@ import type { StrongStore } from './strong-store.js'
  * head of the queue for as long as this server renews its lease.
  */
 export class LockGates {
+  /** At most one for each lease of this server, removed with the lease. */
   private readonly revisions = new Map<number, Promise<number>>()
 
   constructor(private readonly store: StrongStore) {}

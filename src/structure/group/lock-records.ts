@@ -71,7 +71,10 @@ const MAX_REMOVALS = (STATE_MACHINE_LIMITS.maxOperations - 8) / 4
 /** Reads and writes the positions, intents and doubts in the strong store. */
 export class LockRecords {
   private recorded = 0
-  /** The keys of positions whose writes are lost. They stay in the store, since other locks share them. */
+  /**
+   * The keys of positions whose writes are lost. They stay in the store, since other locks share them. Each addition
+   * removes those whose key is gone.
+   */
   private readonly lost = new Set<string>()
 
   constructor(

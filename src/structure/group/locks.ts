@@ -72,6 +72,7 @@ const holdings = new AsyncLocalStorage<Holding>()
  * queues. A holder sees what earlier holders wrote to the replicated state (lock-records.ts).
  */
 export class Locks {
+  /** One for each call that waits, until it ends. `MAX_LOCAL_LOCKS` bounds them. */
   private readonly deadlines = new Set<Deadline>()
   private readonly gates: LockGates
   private readonly cleanup: LockCleanup

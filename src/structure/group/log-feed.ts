@@ -45,7 +45,10 @@ export interface LogFeedPorts {
 
 /** Both sides of following: it serves the followers of a member, and asks a member while this server is none. */
 export class LogFeed {
-  /** By server, the followers that have everything. */
+  /**
+   * By server, the followers that have everything. The next commit removes them. Beyond `MAX_WAITING_FOLLOWERS`, a
+   * follower gets that commit when it next asks.
+   */
   private readonly waiting = new Map<string, FollowerPosition>()
   private leaderHeardMs = Number.NEGATIVE_INFINITY
   private askedMs = Number.NEGATIVE_INFINITY

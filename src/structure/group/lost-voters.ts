@@ -11,7 +11,10 @@ const PATIENCE_MS = 1_000
  * other replicas now. Where voters have disks, only an operator can know that they are lost. Pure.
  */
 export class LostVoters {
-  /** Current voters that were seen to be memory-only. Their servers may have restarted with disks since. */
+  /**
+   * Current voters that were seen to be memory-only. Their servers may have restarted with disks since. Each is removed
+   * when it votes no more.
+   */
   private readonly forgetful = new Set<NodeId>()
   private sinceMs: number | undefined
 

@@ -34,6 +34,7 @@ export interface MembershipPolicy {
  * still a quorum, and replicas that no longer exist are removed. Pure.
  */
 export class MembershipManager {
+  /** The members that are away, each until it is back or has been removed from the group. */
   private readonly goneSinceMs = new Map<ReplicaId, number>()
 
   constructor(private readonly policy: MembershipPolicy) {}

@@ -15,6 +15,7 @@ const LOG_INTERVAL_MS = 10_000
  * disk was restored.
  */
 export class RejectedMessages {
+  /** When each reason was last logged, with one row for each. */
   readonly #loggedMs = new Map<RejectionReason, number>()
 
   constructor(

@@ -61,8 +61,11 @@ export class StrongClient {
   private session: number | undefined
   private openingName: string | undefined
   private nextSequence = 1
+  /** A command is removed by its outcome or its timeout. Beyond `MAX_PENDING_COMMANDS`, calls are refused. */
   private readonly commands = new Map<number, PendingCommand>()
+  /** Those of `commands` that Raft has forwarded, by the id of that request. */
   private readonly byRequest = new Map<string, number>()
+  /** A barrier is removed by its outcome or its timeout. Beyond `MAX_PENDING_BARRIERS`, calls are refused. */
   private readonly barriers = new Set<PendingBarrier>()
   private retryTimer: Timer | undefined
   private driver: LogDriver | undefined

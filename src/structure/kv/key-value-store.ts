@@ -39,6 +39,7 @@ export function keyValueBytes({ key, value }: { readonly key: string; readonly v
 
 /** Keys, their values and where they stand in the order of revisions. Knows nothing of transactions. */
 export class KeyValueStore {
+  /** A key is removed by its deletion, or with its lease. Beyond `STATE_MACHINE_LIMITS`, only deletions are accepted. */
   readonly #values = new Map<string, KeyValue>()
   readonly #keys = new SortedKeys()
   #bytes = 0

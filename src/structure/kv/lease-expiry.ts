@@ -7,6 +7,7 @@ import type { Lease } from './leases.js'
  * TTL, so a lease may live longer than promised but never shorter.
  */
 export class LeaseExpiry {
+  /** One for each lease, removed with it. */
   readonly #watched = new Map<number, { renewals: number; remainingMs: number }>()
 
   /** Restarts every TTL after a change of leadership. */

@@ -12,6 +12,7 @@ interface HeldLease extends Lease {
 }
 
 export class Leases {
+  /** A lease is removed when it ends. Beyond `STATE_MACHINE_LIMITS`, none is granted. */
   readonly #leases = new Map<number, HeldLease>()
 
   get size(): number {

@@ -23,7 +23,10 @@ interface OpenSession extends Session {
 export class Sessions {
   readonly #maxSessions: number
   readonly #maxResults: number
-  /** In order of last use, oldest first. */
+  /**
+   * In order of last use, oldest first. A session is removed when it is closed, or as the oldest beyond
+   * `STATE_MACHINE_LIMITS`.
+   */
   readonly #sessions = new Map<number, OpenSession>()
 
   constructor(maxSessions: number, maxResults: number) {

@@ -112,18 +112,18 @@ export class RaftCore {
 
   /** The random id of the current candidacy; see `messages.ts`. */
   ballot = 0
-  /** Answers to this candidacy. */
+  /** The voters' answers to this candidacy. A change of role clears them. */
   readonly votes = new Map<NodeId, boolean>()
-  /** The voters in `votes` that were unconfirmed when they answered. */
+  /** The voters in `votes` that were unconfirmed when they answered. They are cleared with `votes`. */
   readonly unconfirmedVotes = new Set<NodeId>()
-  /** Leader only: one per member, itself included. */
+  /** The leader keeps one for each member, itself included, so `MAX_MEMBERS` bounds them. A change of role clears them. */
   readonly progress = new Map<NodeId, Progress>()
   /** Leader only. */
   readonly reads = new ReadQueue()
   /** Leader only: who is to take over, and since when. */
   transfer: { readonly target: NodeId; readonly sinceTick: number } | undefined
 
-  /** Messages that were not taken, by reason. */
+  /** The number of messages that were not taken, with one row for each reason. */
   readonly rejections = new Map<RejectionReason, number>()
 
   /** Set while this member is unconfirmed. It is the command whose commit confirms the member. */

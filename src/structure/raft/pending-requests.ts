@@ -18,6 +18,10 @@ export class PendingRequests {
   readonly #prefix: string
   #counter = 0
   #bytes = 0
+  /**
+   * The requests that were forwarded to the leader, at most `maxPendingRequests`. Each is removed by its outcome or its
+   * timeout.
+   */
   readonly #requests = new Map<string, PendingRequest>()
 
   constructor(random: () => number) {

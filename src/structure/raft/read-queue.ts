@@ -18,8 +18,9 @@ export interface PendingRead {
 export class ReadQueue {
   #sequence = 0
   #pending: PendingRead[] = []
+  /** The last round that each member has echoed. A change of role clears them. */
   readonly #echoed = new Map<NodeId, number>()
-  /** The rounds echoed by members that were confirmed at the time. */
+  /** The rounds echoed by members that were confirmed at the time. They are cleared with `echoed`. */
   readonly #confirmed = new Map<NodeId, number>()
 
   get length(): number {

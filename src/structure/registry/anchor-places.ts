@@ -12,6 +12,7 @@ import { text } from './values.js'
  * follows the store. Worlds without anchors have no tree.
  */
 export class AnchorPlaces {
+  /** One index for each world that was searched, removed with its last anchor. */
   private readonly worlds = new Map<string, PositionTree<PlacedAnchor>>()
 
   constructor(private readonly store: StrongStore) {

@@ -89,7 +89,9 @@ const CHANGES: OptionNames<ContainerTransferChanges> = {
  */
 export class ContainerTransfers {
   readonly #parts: RegistryParts
-  /** Every attached container asks for its transfers several times a second. */
+  /**
+   * Every attached container asks for its transfers several times a second. A decoded transfer goes with its stored entry.
+   */
   readonly #decoded = new WeakMap<KeyValue, ContainerTransfer>()
 
   /** @internal */

@@ -58,9 +58,11 @@ export const CONTAINERS: FeedSource = {
  * current one, so every listener converges on the current state.
  */
 export class RegistryFeed {
-  /** By `identityOf` their keys. */
+  /** The anchors and transfers, by `identityOf` their keys. Each is removed when it is deleted. */
   private readonly known = new Map<string, KeyValue>()
+  /** Each is removed when its owner unsubscribes. */
   private readonly listeners = new Set<(change: StoredChange) => void>()
+  /** Each is removed when its loop ends. */
   private readonly streams = new Set<{ end(): void }>()
   private stopWatching: (() => void) | undefined
   private deletion: { origin: string; atMs: number; revision: number } | undefined

@@ -27,8 +27,9 @@ interface Way {
 
 /** Answers reachability queries on the graph of storages and transfers, in order to detect cycles. */
 export class ItemCycles {
+  /** It is cleared at `MAX_CYCLE_ANSWERS`, and by any change of an anchor or a transfer. */
   private readonly answers = new Map<string, boolean>()
-  /** The cached edges, by source storage. */
+  /** The cached edges, by source storage. They are cleared with `answers`. */
   private readonly ways = new Map<string, readonly Way[]>()
 
   constructor(

@@ -75,7 +75,10 @@ const OPTIONS = { timeoutMs: true, signal: true } as const
  */
 export class StorageDefinitions {
   readonly #parts: RegistryParts
-  /** Decoded definitions by their stored entry. Every change of a capacity also rewrites that entry. */
+  /**
+   * Decoded definitions by their stored entry. Every change of a capacity also rewrites that entry. The decoded form goes
+   * with the entry.
+   */
   readonly #decoded = new WeakMap<KeyValue, StorageDefinition>()
   #capacitiesAt = { revision: -1, exist: false }
 

@@ -35,6 +35,10 @@ export interface StrongCountersParts {
  * combined into the next write.
  */
 export class StrongCounters {
+  /**
+   * The calls for each counter that is being written, until their outcome. Beyond `MAX_WAITING_INCREMENTS`, calls are
+   * refused.
+   */
   private readonly waiting = new Map<string, Call[]>()
   private count = 0
 

@@ -79,13 +79,20 @@ type Listener<Name extends keyof OwnershipEvents> = (event: OwnershipEvents[Name
  * a key with this server's name and lease appears, the transfer belongs to this server.
  */
 export class TransferOwnership {
+  /** All transfers, each removed when it is deleted. */
   private readonly ids = new Set<string>()
+  /** Those of `ids` that no server owns, until one does. */
   private readonly unowned = new Set<string>()
+  /** Those of `ids` that this server owns, until it loses or releases them. */
   private readonly mine = new Map<string, Owned>()
-  /** The lease slots of the transfers that this server owns or may turn out to own. */
+  /** The lease slots of the transfers that this server owns or may turn out to own. Each is removed with that ownership. */
   private readonly uses = new Map<string, HeldUse>()
+  /** The transfers whose claim or release is in flight, at most `MAX_OWNERSHIP_CHANGES`. */
   private readonly changing = new Set<string>()
-  /** The transfers released locally, with the create revision of the owner key that has yet to be deleted. */
+  /**
+   * The transfers released locally, with the create revision of the owner key that has yet to be deleted. Each is removed
+   * when that key is gone.
+   */
   private readonly releasing = new Map<string, number>()
   private readonly listeners = {
     acquired: new Set<Listener<'acquired'>>(),

@@ -15,7 +15,7 @@ function claim() {
   const name = new NameClaim({
     scheduler,
     logger: { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined },
-    rivals: {
+    duplicateCheck: {
       listenMs: 1,
       later: () => (mesh.isOutdated ? 'b@2' : undefined),
       lastSign: () => mesh.sign,

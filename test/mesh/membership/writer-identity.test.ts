@@ -84,7 +84,7 @@ function restored(adopted: boolean, starts = 2) {
     logger: silent,
     scheduler,
     patienceMs: 4_000,
-    rivals: {
+    duplicateCheck: {
       listenMs: 1,
       later: () => formerWrites.laterThan(durableState.incarnation.replica),
       lastSign: () => undefined,

@@ -43,7 +43,7 @@ function guarding() {
     store: strong,
     isFounder: false,
     servers: () => [],
-    signChanged: () => undefined,
+    advertisementChanged: () => undefined,
     electionMs: 500,
   } as unknown as GroupGuardOptions)
   guard.start('a@1', 'rejoin')

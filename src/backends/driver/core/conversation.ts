@@ -49,7 +49,7 @@ export class Conversation {
   private roundTripMs = 0
   private heardMs: number
   private readonly queue: Numbered[] = []
-  /** At most `MAX_PACKETS_UNDER_WAY`. */
+  /** The packets that the other side has yet to acknowledge. Beyond `MAX_PACKETS_UNDER_WAY`, the others wait. */
   private readonly underWay = new Map<number, UnderWay>()
   /** Packets that came early, or that wait for their turn; none is more than `MAX_PACKETS_UNDER_WAY` ahead. */
   private readonly arrived = new Map<number, Numbered>()

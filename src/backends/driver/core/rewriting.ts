@@ -19,7 +19,7 @@ interface Written {
  * backend's size to about twice the state.
  */
 export class Rewriting {
-  /** By partition, for the replica that this server writes as. */
+  /** What was offered to the backend for the replica that this server writes as. It has one row for each partition. */
   private readonly written = new Map<string, Written>()
 
   offered(partition: string, bytes: number): void {

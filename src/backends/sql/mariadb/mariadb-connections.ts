@@ -30,7 +30,10 @@ const FACTS = `select unix_timestamp() - variable_value as started, @@max_user_c
 export class MariaConnections implements MysqlPool {
   readonly #pool: Pool
   readonly #isSizeGiven: boolean
-  /** Tracked so that they can be destroyed, since a frozen server never closes a connection. */
+  /**
+   * Tracked so that they can be destroyed, since a frozen server never closes a connection. There are at most
+   * `MAX_CONNECTIONS`, each removed when it has ended.
+   */
   readonly #open = new Set<PoolConnection>()
   readonly #prepared = new WeakSet<PoolConnection>()
   /** When the database server started, as the first connection found it. */

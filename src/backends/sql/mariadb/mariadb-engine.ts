@@ -48,7 +48,7 @@ export class MariaEngine implements SqlEngine {
       id: sql`bigint auto_increment`,
       // Compares byte by byte, and spaces at the end count.
       table: sql`engine = InnoDB default charset = utf8mb4 collate = utf8mb4_nopad_bin`,
-      passing: sql``,
+      transient: sql``,
     }
   }
 

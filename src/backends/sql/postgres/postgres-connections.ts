@@ -37,7 +37,10 @@ export class PostgresConnections implements PostgresPool {
   readonly listener: Client
   /** The database server's start time. New connections to a server with a different one are refused. */
   startedAt = ''
-  /** Tracked so that they can be destroyed, since a frozen server never closes a connection. */
+  /**
+   * Tracked so that they can be destroyed, since a frozen server never closes a connection. There are at most
+   * `MAX_CONNECTIONS` and the listener, each removed when it has ended.
+   */
   readonly #sockets = new Set<Socket>()
   readonly #pool: Pool
   readonly #isSizeGiven: boolean

@@ -47,7 +47,7 @@ export class PostgresEngine implements SqlEngine {
       bytes: 'bytea',
       id: sql`bigint generated always as identity`,
       table: sql``,
-      passing: sql`unlogged`,
+      transient: sql`unlogged`,
     }
   }
 

@@ -11,6 +11,7 @@ interface Waiting {
 export class SqliteClient {
   /** Calls without an answer. A node has a few at a time. */
   private readonly calls = new Map<number, Waiting>()
+  /** One for each session, removed with it. */
   private readonly listeners = new Map<number, () => void>()
   private readonly worker = new Worker(new URL('./sqlite-thread.js', import.meta.url))
   private lastId = 0

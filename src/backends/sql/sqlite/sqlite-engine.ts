@@ -44,7 +44,7 @@ export class SqliteEngine implements SqlEngine {
       bytes: 'blob',
       id: sql`integer`,
       table: sql``,
-      passing: sql``,
+      transient: sql``,
     }
     this.identity = identityOf(path)
   }

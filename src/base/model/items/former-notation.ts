@@ -36,9 +36,14 @@ const NONE: readonly string[] = []
  * cannot all be derived from it, so a scan of the stored keys fills the index.
  */
 export class FormerSpellings {
+  /** The reverse of `formerKeys`, which changes with it. */
   private readonly presentKeys = new Map<string, string>()
+  /**
+   * The stored keys in an earlier notation, by their present key. One is removed when a scan of the entries no longer
+   * meets it.
+   */
   private readonly formerKeys = new Map<string, readonly string[]>()
-  /** The indexed keys that the current scan has not met yet. */
+  /** The indexed keys that the current scan has not met yet. The end of the scan removes them. */
   private unseen = new Set<string>()
 
   get isEmpty(): boolean {

@@ -24,7 +24,9 @@ const LOWER_CASE = /^[0-9_]*[a-z][a-z0-9_]*$/
  * lower-case form. An upper-case id that takes part in an explicit rename is exempt, so that the two cannot form a cycle.
  */
 export class RenamedIds implements ItemNames {
+  /** The reverse of `sources`, which changes with it. */
   private readonly targets = new Map<string, string>()
+  /** The former ids of each renamed item. There are at most `MAX_RENAMES`, each until an operator ends it. */
   private readonly sources = new Map<string, string[]>()
   /** The namespace, with its colon, in which upper-case ids are merged. */
   private mergedPrefix: string | undefined

@@ -38,7 +38,7 @@ const NOTHING: Amounts = { deposited: 0, compensated: 0, withdrawn: 0 }
  * their sum.
  */
 export class StorageChanges implements CellWatcher {
-  /** Entries that the present delta has touched, with their sums before it. */
+  /** Entries that the present delta has touched, with their sums before it. It is emptied when the delta has been merged. */
   private readonly before = new Map<EntryRow, Amounts>()
   private writer: ReplicaState | undefined
 

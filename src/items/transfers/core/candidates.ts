@@ -7,8 +7,12 @@ export const MAX_REMEMBERED = 1_024
  * only the items that change. A large storage is therefore scanned once, in slices, and an idle one costs nothing.
  */
 export class Candidates<Item = EntryRow> {
+  /** The kinds to visit, each removed by its visit. Beyond `MAX_REMEMBERED`, all kinds are scanned instead. */
   private readonly marked = new Set<Item>()
-  /** The items that were present at the last visit but whose rights were held elsewhere. */
+  /**
+   * The items that were present at the last visit but whose rights were held elsewhere. They are bounded like `marked`, to
+   * which each retry moves them.
+   */
   private readonly waiting = new Set<Item>()
   private cursor: IterableIterator<Item> | undefined
   /** Set when `marked` overflowed, so that the cursor starts over once it reaches the end. */

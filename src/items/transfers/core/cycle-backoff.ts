@@ -15,7 +15,12 @@ const FORGET_US = 2 * MAX_REST_US
  * at the transfer's rate.
  */
 export class CycleBackoff {
+  /**
+   * The kinds that other transfers bring back, until they stop circling. Beyond `MAX_CIRCLING`, further ones are moved on
+   * at once.
+   */
   private readonly circling = new Set<EntryRow>()
+  /** Those of them that rest now, for up to two minutes. */
   private readonly resting = new Set<EntryRow>()
   private lengthUs = MIN_REST_US
   private overUs = 0

@@ -10,6 +10,7 @@ interface Due<Task> {
 /** A priority queue of tasks by due time. Each task appears at most once; adding it again reschedules it. */
 export class DueQueue<Task> {
   private readonly heap = new Heap<Due<Task>>(isBefore)
+  /** At most one time for each transfer, removed when it has come. */
   private readonly current = new Map<Task, Due<Task>>()
   private turns = 0
 

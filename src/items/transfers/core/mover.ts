@@ -36,8 +36,11 @@ interface Source {
  * The work per slice is bounded, and a transfer with nothing to move costs nothing until its source changes.
  */
 export class Mover {
+  /** The transfers that run here, each removed when it stops. */
   private readonly runs = new Map<string, TransferRun>()
+  /** The runs by their source storage, removed with the last run of each. */
   private readonly sources = new Map<Namespace, Source>()
+  /** Those of `sources` that have changed, until their runs have been told. */
   private readonly changedSources = new Set<Source>()
   private readonly due = new DueQueue<TransferRun>()
 

@@ -14,6 +14,10 @@ const MAX_FOLLOWED = 65_536
 
 /** Tracks the items of a partition that have requests in progress or were recently withdrawn on this server. */
 export class ActiveItems {
+  /**
+   * An item is removed when nothing was taken for half a minute. Beyond 65,536 items, rights come only when they are
+   * short.
+   */
   private readonly states = new Map<EntryRow, ItemState>()
   /**
    * The amount withdrawn per entry since its demand was last updated. This is a backed withdrawal's only overhead.

@@ -27,7 +27,9 @@ interface OpenAsk {
 
 /** Tracks the outstanding requests for rights to one item for one purpose. */
 export class Borrowing {
+  /** At most one request for each replica, removed by its answer or its timeout. */
   private readonly asked = new Map<ReplicaId, OpenAsk>()
+  /** The replicas that are not asked again for a while, each removed when that time is over. */
   private readonly pausedUntilMs = new Map<ReplicaId, number>()
 
   constructor(

@@ -46,10 +46,13 @@ export interface PollClaim extends Poll {
  * Methods that take several entries take those of one item, which has more than one while it is being renamed.
  */
 export class Claims {
-  /** The claims of waiting calls by item and owner, oldest first. Their owners release them. */
+  /**
+   * The claims of waiting calls by item and owner, oldest first. Their owners release them. Beyond `MAX_CLAIMS`, a call
+   * that would wait is refused.
+   */
   private readonly calls = new Map<EntryRow, Map<number, Claim>>()
   private callCount = 0
-  /** The pollers' claims, which are spent or expire. */
+  /** The pollers' claims, at most `MAX_POLL_CLAIMS`. Each is spent, or expires a second after the last poll. */
   private readonly polls = new Map<EntryRow, PollClaim>()
 
   /** Whether `more` further claims of waiting calls stay within `MAX_CLAIMS`. */

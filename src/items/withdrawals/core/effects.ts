@@ -66,7 +66,9 @@ export class EffectQueue {
   constructor(private readonly reports: SettlementReports = {}) {}
 
   private readonly effects: Effect[] = []
+  /** The requests of this turn, by replica. The end of the turn takes them. */
   private readonly asks = new Map<ReplicaId, BorrowAsk[]>()
+  /** The answers of this turn, by replica. The end of the turn takes them. */
   private readonly answers = new Map<ReplicaId, BorrowAnswer[]>()
 
   add(effect: Exclude<Effect, { type: 'borrow' | 'answer' }>): void {

@@ -36,7 +36,9 @@ interface Undecided {
  * acknowledged.
  */
 export class ProvisionalIndex {
+  /** A withdrawal is removed when it is settled. There is no bound, because each is a promise to a player. */
   private readonly byItem = new Map<EntryRow, Undecided>()
+  /** This server's withdrawals, each removed when it is settled and the application has acknowledged that. */
   private readonly own = new Map<string, Known>()
 
   constructor(private readonly partition: Partition) {

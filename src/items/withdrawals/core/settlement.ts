@@ -84,10 +84,12 @@ export class Settlement {
   readonly index: ProvisionalIndex
   private readonly debts: Debts
   private readonly items: ActiveItems
+  /** The items to evaluate, each removed by its evaluation. */
   private readonly dirty = new Set<EntryRow>()
   /** The provisional withdrawals of other servers that have arrived since the last tick, with their items. */
   private readonly shortages: [EntryRow, ProvisionalWithdrawal][] = []
   private readonly effects: EffectQueue
+  /** The replicas that can be asked for rights. `setReachable` replaces it. */
   reachable: Reachable = new Set()
   readonly claims = new Claims()
 

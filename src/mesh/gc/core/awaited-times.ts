@@ -9,12 +9,17 @@ import { firstTimeMs } from '../../../state/partition/writer-clocks.js'
  * restarted.
  */
 export class AwaitedTimes {
-  /** For each such replica, the running time left until its server's first cell expires. */
+  /**
+   * For each such replica, the running time left until its server's first cell expires. It lasts for one pass over the
+   * cells.
+   */
   readonly leftMs = new Map<ReplicaState, number>()
   /**
-   * The replicas whose cells were stamped in wall time by an older version, with the running time to start them at.
+   * The replicas whose cells were stamped in wall time by an older version, with the running time to start them at. It
+   * lasts for one pass over the cells.
    */
   readonly unknown = new Map<ReplicaState, number>()
+  /** At most one row for each server, for one pass over the cells. */
   private readonly last = new Map<string, ReplicaState>()
 
   /** `waiting`: replicas with cells that expire, and when the first of them does. */

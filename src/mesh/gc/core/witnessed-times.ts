@@ -13,6 +13,7 @@ export interface WitnessedTime {
  * published reading. That time has really passed, so no cell expires too soon.
  */
 export class WitnessedTimes {
+  /** One for each replica that writes no more, until nothing of it is left to expire. */
   private times = new Map<ReplicaState, WitnessedTime>()
   private atMs: number | undefined
 

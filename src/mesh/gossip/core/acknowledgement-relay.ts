@@ -39,6 +39,7 @@ export interface AcknowledgementRelayPorts {
  * mesh's size for each write. A writer asks again for those that get lost.
  */
 export class AcknowledgementRelay {
+  /** One batch for each next hop. It is sent within 100 ms, or at once when it has `MAX_HOLDINGS`. */
   private readonly batches = new Map<Peer, Holding[]>()
   /** A new server's first delta outruns its first heartbeat, so for a moment there is no route back to it. */
   private unrouted: Holding[] = []

@@ -7,6 +7,10 @@ import { MAX_SERVERS, type PartitionRows } from './messages.js'
  * writes are counted against this table.
  */
 export class Acknowledgements {
+  /**
+   * At most `MAX_SERVERS`, beyond which members do not count for QUORUM. A row is removed with its replica, or when its
+   * server leaves the mesh.
+   */
   private readonly byServer = new Map<string, Map<string, number>>()
   /** Most calls in a row concern one topic, whose rows then share one key that is hashed once. */
   private last = { partition: '', replica: '', topic: topicKey('', '') }

@@ -57,7 +57,10 @@ export interface CatchUpActions {
  * forwarded. Pure: no time and no IO.
  */
 export class CatchUps {
-  /** By peer and topic. An entry is removed with its last piece. */
+  /**
+   * The pieces that wait for their last one, by peer and topic, until they are merged or the link ends. At
+   * `MAX_CATCH_UP_BYTES` they are merged anyway, and at twice as much further ones are requested again.
+   */
   private readonly byPeer = new Map<Peer, Map<string, CatchUp>>()
   /** By topic. An entry is removed when a delta reaches its horizon, or after `FORGET_ROUNDS`. */
   private readonly waits = new Map<string, Wait>()

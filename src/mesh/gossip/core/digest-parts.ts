@@ -23,6 +23,7 @@ export function knownRows(partitions: ReadonlyMap<string, Partition>): KnownRows
 export class RowParts {
   isCut = false
   private unknown = 0
+  /** The rows of one digest. Beyond `MAX_DIGEST_ROWS` unknown replicas, the rest come with later digests. */
   private readonly rows = new Map<string, Map<ReplicaId, ReplicaRow>>()
 
   constructor(private readonly known: KnownRows) {}

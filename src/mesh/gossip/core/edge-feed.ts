@@ -8,6 +8,7 @@ export const FEED_PAUSE_MS = 10
  * that an edge gets one frame, writes its journal once and sends one batch of acknowledgements.
  */
 export class EdgeFeed {
+  /** The linked edges for which deltas are being collected. Each is removed when they are sent. */
   private readonly due = new Set<Peer>()
   private isPausing = false
 

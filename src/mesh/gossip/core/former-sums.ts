@@ -68,7 +68,10 @@ interface Comparison {
  * Pure: no time and no IO.
  */
 export class FormerSums {
-  /** One for each former replica that is incomplete here. */
+  /**
+   * One for each former replica that is incomplete here. It is removed when all known servers hold the same of that
+   * replica, or the replica is folded.
+   */
   private readonly comparisons = new Map<string, Comparison>()
 
   constructor(private readonly ports: FormerSumsPorts) {}

@@ -31,11 +31,14 @@ export interface InquiryPorts
 export class Inquiries {
   /** Tells the answers to this process from late ones to an earlier process. */
   private readonly nonce: number
-  /** The own sequence number of each partition at the last round. Later writes may simply be under way. */
+  /**
+   * The own sequence number of each partition at the last round. Later writes may simply be under way. Each round replaces
+   * them.
+   */
   private written = new Map<string, number>()
-  /** By partition, the own sequence number that every holder has acknowledged. */
+  /** By partition, the own sequence number that every holder has acknowledged. A change of the members clears it. */
   private readonly settled = new Map<string, number>()
-  /** By partition and server, the rounds for which that server has acknowledged nothing. */
+  /** By partition and server, the rounds for which that server has acknowledged nothing. Each round replaces them. */
   private silent = new Map<string, Map<string, number>>()
 
   constructor(private readonly ports: InquiryPorts) {

@@ -92,11 +92,15 @@ interface Asking {
  * Each server has one request under way, however many reads wait: those that begin meanwhile go with the next.
  */
 export class LevelReads {
+  /** At most one for each server that reads are asking, removed when they end or its link does. */
   private readonly asking = new Map<string, Asking>()
+  /** The rounds in flight, each removed when it ends. Beyond `MAX_ROUNDS`, further reads share the next round. */
   private readonly rounds = new Set<Round>()
-  /** The rounds whose requests have not been sent yet. New reads join these. */
+  /** The rounds whose requests have not been sent yet. New reads join these. A round is removed when it is sent. */
   private readonly open = new Map<string, Round>()
+  /** Counts the rounds in flight against `MAX_ROUNDS`, until they end. */
   private readonly flying = new Map<string, number>()
+  /** The round of each waiting read, until the read ends. */
   private readonly roundOf = new Map<LevelRead, Round>()
   private lastNumber: number
   private sendingSoon = false

@@ -85,10 +85,17 @@ const BROKEN_LINK_HEAD_START = 0.5
  * Pure: the caller supplies monotonic time.
  */
 export class Membership {
+  /**
+   * At most `MAX_SERVERS`, beyond which live servers count as unknown. A record is removed a day after its server was last
+   * heard, or when a new server needs the place.
+   */
   private readonly records = new Map<string, ServerRecord>()
-  /** The records whose verdict has changed since `takeChangedVerdicts`. */
+  /** The records whose verdict has changed since `takeChangedVerdicts`. That call empties it. */
   private readonly changed = new Set<ServerRecord>()
-  /** The records that time alone may change. An edge knows nearly all others by verdicts, which need no watching. */
+  /**
+   * The records that time alone may change. An edge knows nearly all others by verdicts, which need no watching. A record
+   * is removed at the first heartbeat after its server is gone, or once only verdicts concern it.
+   */
   private readonly watched = new Set<ServerRecord>()
   private forgottenMs = Number.NEGATIVE_INFINITY
   private own: Heartbeat

@@ -25,6 +25,7 @@ export class MeshTime {
   private hasMetOthers = false
   /** The wall clock minus the monotonic clock, when the time was last correct. */
   private gapMs: number
+  /** The time of each linked server, removed with its link. */
   private readonly others = new Map<string, number[]>()
   private readonly listeners: ClockShift[] = []
 

@@ -74,7 +74,8 @@ export class Peer implements Contact {
   needsReset = false
   /**
    * Topics in which a delta was missing. The peer has been sent a digest that shows the gap, or gets one at the reset.
-   * Further deltas that do not fit were sent before that digest arrived.
+   * Further deltas that do not fit were sent before that digest arrived. Beyond `MAX_GAPS`, the next digest finds the
+   * others.
    */
   readonly gaps = new Set<string>()
   /** Parts of a digest whose last part has not come yet. */
@@ -89,19 +90,28 @@ export class Peer implements Contact {
   deltasReceived = 0
   /** Size at which the next delta built for it is cut. */
   deltaBytes = FIRST_DELTA_BYTES
-  /** Servers that it says it is linked with. */
+  /** The servers that it says it is linked with. Each of its heartbeats replaces them. */
   linked: ReadonlySet<string> = new Set()
-  /** By partition and replica, the sequence number up to which the peer holds or has been sent every write. */
+  /**
+   * By partition and replica, the sequence number up to which the peer holds or has been sent every write. They go with
+   * the link.
+   */
   private readonly vectors = new Map<string, Map<ReplicaId, number>>()
-  /** The topics in which the peer may be behind, as a queue in insertion order. */
+  /**
+   * The topics in which the peer may be behind, as a queue in insertion order. A topic is removed when the peer has been
+   * sent all of it.
+   */
   readonly behind = new Map<string, Topic>()
   readonly repairs: Repair[] = []
   /** Its deltas that wait for definitions, in the order in which they came; at most MAX_WAITING_BYTES, or one. */
   readonly waiting: WaitingDelta[] = []
   waitingBytes = 0
-  /** Hashes of the definitions that the peer has requested; at most MAX_DEFINITIONS_WANTED. */
+  /**
+   * The hashes of the definitions that the peer has requested, until they are sent. Beyond `MAX_DEFINITIONS_WANTED` the
+   * link is closed.
+   */
   readonly wanted = new Set<string>()
-  /** Hashes of definitions that it was asked for and does not have. */
+  /** Hashes of definitions that it was asked for and does not have. The next comparison of checksums clears them. */
   readonly lacks = new Set<string>()
 
   constructor(

@@ -20,7 +20,7 @@ export interface EncodedDelta {
  * others unchanged.
  */
 export class RecentDeltas {
-  /** Oldest first, by topic and first number. */
+  /** Oldest first, by topic and first number. Newer ones push the oldest out beyond `MAX_RECENT_BYTES`. */
   private readonly deltas = new Map<string, EncodedDelta>()
   private kept = 0
 

@@ -31,9 +31,12 @@ export type { ReplicatorPorts } from './ports.js'
  * the journal holds, compares checksums. Message and tick in, messages out; no time, no IO.
  */
 export class Replicator {
-  /** Linked servers. */
+  /** The linked servers, each removed with its link. */
   readonly peers = new Map<string, Peer>()
-  /** The connected backends. They act as passive peers, which receive new deltas and get no other requests. */
+  /**
+   * The connected backends. They act as passive peers, which receive new deltas and get no other requests. Each is removed
+   * with its session.
+   */
   private readonly backends = new Map<string, Peer>()
   private readonly recent = new RecentDeltas()
   private readonly acknowledger: Acknowledger

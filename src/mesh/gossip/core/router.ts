@@ -58,6 +58,10 @@ interface Envelope {
  * every user retries. The messages of one turn share an envelope, and thus arrive together or not at all.
  */
 export class Router {
+  /**
+   * The messages of this turn, by destination. Beyond `MAX_ROUTED_MESSAGES` or `MAX_ROUTED_BYTES` for one, further
+   * messages are dropped.
+   */
   private readonly outbox = new Map<string, Envelope>()
 
   constructor(private readonly ports: RouterPorts) {}

@@ -39,7 +39,7 @@ export function vectorSum(partition: Partition): number {
  * a round sends only a hash of each vector. Digests follow where the hashes show that something is missing.
  */
 export class VectorSums {
-  /** The sums at this server's last round. */
+  /** The sum of each hosted partition at this server's last round. The next round replaces them. */
   private last = new Map<string, number>()
 
   constructor(private readonly partitions: ReadonlyMap<string, Partition>) {}

@@ -61,7 +61,7 @@ export class LinkPlanner {
   private choice: Choice = { hubs: [], order: [], kept: [], sinceRound: 0 }
   /** The servers that the last search dialled. */
   private searched: readonly string[] = []
-  /** By server, the round at which its trial ends. */
+  /** By server, the round at which its trial ends. A step of the search adds at most four. */
   private readonly trials = new Map<string, number>()
 
   constructor(private readonly self: string) {}

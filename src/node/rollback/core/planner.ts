@@ -56,9 +56,11 @@ type PresentKey = (item: string) => string
  * overlap never reverse an operation twice.
  */
 export class Planner {
-  /** The actors whose lines count, which a loose name may make several. */
+  /** The actors whose lines count, which a loose name may make several. They go with the draft. */
   readonly actors = new Set<string>()
+  /** Beyond `MAX_ROLLBACK_ROWS`, the rollback is refused. They go with the draft. */
   private readonly rows = new Map<string, Row>()
+  /** What the plan leaves out. It goes with the draft. */
   private readonly skipped = new Map<string, SkippedRow>()
 
   constructor(
@@ -118,6 +120,7 @@ export class Planner {
 /** Decides which lines of one server a plan accounts for. */
 class CoveredLines {
   private readonly filter: Selection
+  /** The earliest unsettled operation of each actor or id that one plan has skipped. */
   private readonly skipped = new Map<string, Unsettled>()
 
   constructor(selection: Selection, { skipped, untilMs }: Cover, presentKey: PresentKey) {
