@@ -56,6 +56,7 @@ class Server {
   taken = 0
   fed = 0
   switches = 0
+  pushes = 0
 
   constructor(
     readonly node: Sidecar,
@@ -66,6 +67,7 @@ class Server {
       this.state = { ...this.state, ...message }
       this.taken += message.moved ?? 0
       this.fed += message.fed ?? 0
+      this.pushes += message.pushed ?? 0
       this.switches += message.switched ?? 0
     })
   }
@@ -121,7 +123,12 @@ class Stage {
     lobby.node.start()
     await this.until('the node to start again', () => lobby.node.isUp)
     await this.moves(0.25)
-    await this.until('players to change servers', () => lobby.switches + mine.switches >= game.leastSwitches)
+    await this.until(
+      'players to change servers, and chests to move',
+      () =>
+        lobby.switches + mine.switches >= game.least.switches &&
+        lobby.pushes + mine.pushes >= game.least.pushes,
+    )
     return this.judge(game, lobby, mine)
   }
 
@@ -217,6 +224,7 @@ class Stage {
       fed,
       debts,
       switches: lobby.switches + mine.switches,
+      pushes: lobby.pushes + mine.pushes,
     }
     if (this.options.json)
       console.log(JSON.stringify({ ...verdict, ...extra?.facts, items, seconds: this.seconds() }))

@@ -9,6 +9,8 @@ export interface GameMessage {
   readonly fed?: number
   /** A player has left for the other game. */
   readonly switched?: number
+  /** A chest has been moved. */
+  readonly pushed?: number
   /** After the file `finish` has appeared in its directory: whether nothing is on its way. */
   readonly idle?: boolean
   /** After the file `report` has appeared: what it owns, less its debts. */
@@ -35,8 +37,8 @@ export interface Game {
   readonly title: string
   /** Whether the games take everything out of the storage before the count. */
   readonly emptiesStorage: boolean
-  /** How often players have to change servers. */
-  readonly leastSwitches: number
+  /** How often players have to change servers, and chests have to be moved. */
+  readonly least: { readonly switches: number; readonly pushes: number }
   /** Prepares the directory of the game beside a node, and returns its command line. */
   install(node: Pick<Sidecar, 'directory' | 'url'>, checkpoints: boolean): Promise<readonly string[]>
   extra?(founder: Sidecar, address: string): Promise<Extra>

@@ -14,7 +14,7 @@ export function java(directory: string): Game {
   return {
     title: 'Java games',
     emptiesStorage: false,
-    leastSwitches: 10,
+    least: { switches: 10, pushes: 0 },
     install: async ({ directory: home, url }, checkpoints) => [
       'java',
       '-cp',

@@ -1,8 +1,10 @@
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
+import { rm, writeFile } from 'node:fs/promises'
 import { createServer, request as forward } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
@@ -21,7 +23,8 @@ async function startNode(t: Test) {
     found: true,
     ephemeral: true,
   })
-  const api = await serveGameApi(node, { port: 0, tokenFile: join(directory, 'game-api.token') })
+  const tokenFile = join(directory, 'game-api.token')
+  let api = await serveGameApi(node, { port: 0, tokenFile })
   const seen = new Set<string>()
   const proxy = createServer(async (request, response) => {
     const body = await buffer(request)
@@ -43,7 +46,12 @@ async function startNode(t: Test) {
   return {
     node,
     directory,
-    tokenFile: api.tokenFile,
+    tokenFile,
+    async changeToken() {
+      await api.close()
+      await rm(tokenFile)
+      api = await serveGameApi(node, { port: 0, tokenFile })
+    },
     url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
   }
 }
@@ -60,9 +68,14 @@ function ifInstalled<Value>(t: Test, make: () => Value): Value | undefined {
   }
 }
 
-async function linesOf([command, ...args]: readonly string[]): Promise<string[]> {
+async function linesOf(
+  [command, ...args]: readonly string[],
+  onLine = (_line: string) => {},
+): Promise<string[]> {
   const options = { timeout: 240_000, env: { ...process.env, no_proxy: '127.0.0.1' } }
-  return (await promisify(execFile)(command!, args, options)).stdout.trim().split('\n')
+  const running = promisify(execFile)(command!, args, options)
+  createInterface(running.child.stdout!).on('line', onLine)
+  return (await running).stdout.trim().split('\n')
 }
 
 t.test('the Java client', async (t) => {
@@ -75,7 +88,7 @@ t.test('the Java client', async (t) => {
 })
 
 t.test('the Luanti mod', async (t) => {
-  const { directory, node, url } = await startNode(t)
+  const { changeToken, directory, node, url } = await startNode(t)
   const game = ifInstalled(t, () => luanti('test'))
   if (!game) return
   await node.storages.create({ id: 'vault', capacity: { items: 51 } }, { timeoutMs: 60_000 })
@@ -85,8 +98,20 @@ t.test('the Luanti mod', async (t) => {
     const description = `No. ${number}];`
     vault.deposit({ id: 'silo_mesh_test:ticket', components: { description, meta: { description } } }, 1)
   }
-  const lines = await linesOf(await game.install({ directory, url }, true))
-  t.match(lines.at(-1), /an empty chest can be dug/, lines.join(' '))
+  const own = node.storage('vault:sam')
+  own.deposit('former:ticket', 5)
+  const scope = { world: 'luanti(3,1,1)' }
+  const account = 'return {x = {item = {id = "silo_mesh_test:ticket"}, count = 3}}'
+  await writeFile(
+    join(directory, 'former.lua'),
+    `return { mark = "${node.checkpoints.begin(scope).mark}", account = '${account}' }`,
+  )
+  vault.deposit('silo_mesh_test:ticket', 3, { scope })
+  const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
+    if (line.includes('"new token"')) void changeToken().then(() => own.deposit('former:ticket', 5))
+  })
+  t.match(lines.at(-1), /a chest refills/, lines.join(' '))
+  t.same([own.quantity('silo_mesh_test:ticket'), own.quantity('former:ticket')], [99n, 0n])
   t.equal(vault.quantity('silo_mesh_test:ticket'), 11n)
   t.equal(vault.quantity('minecraft:diamond'), 1n)
 })

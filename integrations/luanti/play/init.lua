@@ -1,5 +1,6 @@
 -- Plays on a headless server. A player without a client moves stacks between a hoard, the shared chest and
--- the feeder, and clicks what the chest's formspec shows. The nodes share a map block, and so are saved together.
+-- the feeder, and clicks what the chest's formspec shows. A piston pushes the chest and the feeder to
+-- and fro. The nodes share a map block, and so are saved together.
 local HOARD, CHEST, FEEDER = vector.new(1, 1, 1), vector.new(2, 1, 1), vector.new(3, 1, 1)
 local world = minetest.get_worldpath()
 
@@ -113,6 +114,21 @@ local function browse()
 	end
 end
 
+-- Moves a node as Mesecons does, and returns its new position.
+local function push(pos)
+	local node, saved = minetest.get_node(pos), minetest.get_meta(pos):to_table()
+	local target = vector.new(pos.x, 3 - pos.y, pos.z)
+	minetest.remove_node(pos)
+	minetest.set_node(target, node)
+	minetest.get_meta(target):from_table(saved)
+	tell({ pushed = 1 })
+	return target
+end
+
+local function open_chest()
+	minetest.registered_nodes["silo_mesh:chest"].on_rightclick(CHEST, nil, player)
+end
+
 local function exists(name)
 	local file = io.open(world .. "/" .. name)
 	return file and file:close()
@@ -160,9 +176,17 @@ local function act()
 	elseif carry(HOARD, "main", choice <= 7 and CHEST or FEEDER) then
 		tell({ fed = choice > 7 and 1 or 0 })
 	end
+	-- A click has just begun an exchange, which is therefore in flight.
+	if choice == 1 and math.random(2) == 1 then
+		CHEST, FEEDER = push(CHEST), push(FEEDER)
+		open_chest()
+	end
 end
 
 local function begin()
+	if minetest.get_node(CHEST:offset(0, 1, 0)).name == "silo_mesh:chest" then
+		CHEST, FEEDER = CHEST:offset(0, 1, 0), FEEDER:offset(0, 1, 0)
+	end
 	if minetest.get_node(HOARD).name ~= "silo_mesh_play:hoard" then
 		minetest.set_node(HOARD, { name = "silo_mesh_play:hoard" })
 		minetest.set_node(CHEST, { name = "silo_mesh:chest" })
@@ -174,7 +198,7 @@ local function begin()
 		minetest.get_meta(FEEDER):set_string("mark", "")
 	end
 	minetest.forceload_block(HOARD, true)
-	minetest.registered_nodes["silo_mesh:chest"].on_rightclick(CHEST, nil, player)
+	open_chest()
 	tell({ kit = count({}, starter_kit()) })
 	act()
 end

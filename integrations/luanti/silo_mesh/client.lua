@@ -1,6 +1,6 @@
 -- The connection to the node. The operations of a server step go out as one request, which is repeated with
 -- the same number and bytes until it is answered, so that each of them takes effect once.
-local mod, http, token = ...
+local mod, http, read_token = ...
 local client = {}
 
 local MOST_OPERATIONS = 1024
@@ -8,17 +8,14 @@ local MOST_BYTES = 2 * 1024 * 1024
 local TIMEOUT_S = 60
 local RETRY_S = 0.5
 
--- A request holds the writes, then the marks, then the rest. Marks at one place share a sync, and the node
--- takes no write after a reconciliation.
-local writes, marks, reads = {}, {}, {}
-local QUEUES = {
-	insert = writes,
-	take = writes,
-	["checkpoints.begin"] = marks,
-	["checkpoints.commit"] = marks,
-}
-
+local queue = {}
+local token = read_token()
+-- The node lets only the newest instance of a name write.
+local instance = mod.random_id()
+-- Known once this instance has claimed its name.
+local server_id
 local sequence
+local is_fenced = false
 local is_sending = false
 local trouble
 
@@ -43,8 +40,12 @@ local function fetch(target, body, callback)
 		local answer = response.succeeded and response.data:sub(1, 1) == "{" and minetest.parse_json(response.data)
 		local failure = answer and answer.error
 		if answer and response.code == 200 then
-			report(nil)
+			report(is_fenced and trouble or nil)
 			return callback(answer)
+		end
+		if response.code == 401 then
+			-- The operator may have replaced the token.
+			token = read_token() or token
 		end
 		report(failure and failure.message or "no node answers at " .. mod.url)
 		callback(nil, response.code < 500 and failure or nil)
@@ -64,22 +65,35 @@ local function finish(calls, results, failure)
 	end
 end
 
+local function greet(callback)
+	local function greeted(answer)
+		if answer then
+			sequence, server_id = answer.sequence, answer.serverId
+			return callback()
+		end
+		minetest.after(RETRY_S, greet, callback)
+	end
+	if server_id then
+		fetch("/v1/client?name=" .. escape(mod.name), nil, greeted)
+	else
+		fetch("/v1/client", minetest.write_json({ name = mod.name, instance = instance }), greeted)
+	end
+end
+
 local function send(calls, operations, may_have_arrived)
 	if not sequence then
-		return fetch("/v1/client?name=" .. escape(mod.name), nil, function(answer)
-			sequence = answer and answer.sequence
-			minetest.after(answer and 0 or RETRY_S, send, calls, operations, false)
-		end)
+		return greet(function() send(calls, operations, false) end)
 	end
-	local body = ('{"client":"%s","sequence":%.0f,"operations":[%s]}'):format(mod.name, sequence + 1, operations)
+	local body = ('{"client":"%s","instance":"%s","sequence":%.0f,"operations":[%s]}')
+		:format(mod.name, instance, sequence + 1, operations)
 	fetch("/v1/operations", body, function(answer, refusal)
 		if answer then
 			sequence = sequence + 1
 			return finish(calls, answer.results)
-		elseif not refusal then
-			return minetest.after(RETRY_S, send, calls, operations, true)
+		elseif not refusal or refusal.code == "UNAUTHENTICATED" then
+			return minetest.after(RETRY_S, send, calls, operations, may_have_arrived or not refusal)
 		end
-		sequence = nil
+		sequence, is_fenced = nil, refusal.code == "INSTANCE_FENCED"
 		if not may_have_arrived and refusal.code:find("^SEQUENCE_") then
 			return send(calls, operations, false)
 		end
@@ -89,21 +103,19 @@ local function send(calls, operations, may_have_arrived)
 end
 
 minetest.register_globalstep(function()
-	if is_sending then
+	if is_sending or is_fenced then
 		return
 	end
-	if trouble and not reads[1] then
-		-- Nodes keep their items while the connection is in trouble, so something else has to notice its end.
+	if not client.is_answering() and not queue[1] then
+		-- Nodes keep their items until the connection works, so something else has to find that out.
 		client.call({ op = "totals", storage = mod.storage })
 	end
 	local calls, texts, bytes = {}, {}, 0
-	for _, queue in ipairs({ writes, marks, reads }) do
-		while queue[1] and #calls < MOST_OPERATIONS and bytes < MOST_BYTES do
-			local call = table.remove(queue, 1)
-			calls[#calls + 1] = call
-			texts[#texts + 1] = call.text
-			bytes = bytes + #call.text
-		end
+	while queue[1] and #calls < MOST_OPERATIONS and bytes < MOST_BYTES do
+		local call = table.remove(queue, 1)
+		calls[#calls + 1] = call
+		texts[#texts + 1] = call.text
+		bytes = bytes + #call.text
 	end
 	if calls[1] then
 		is_sending = true
@@ -112,15 +124,15 @@ minetest.register_globalstep(function()
 end)
 
 -- Queues an operation. The callback gets its result, which has the field `error` if it has failed. Callers
--- wait for their results before they queue more, which bounds the queues while the node is away.
+-- wait for their results before they queue more, which bounds the queue while the node is away.
 function client.call(operation, callback)
-	table.insert(QUEUES[operation.op] or reads, {
+	table.insert(queue, {
 		text = assert(minetest.write_json(operation)),
 		callback = callback or function() end,
 	})
 end
 
--- Waits by long poll until the storage may have changed, and calls back with the cursor for the next wait.
+-- Waits by long poll until the shared storage may have changed, and calls back with the cursor for the next wait.
 function client.wait_for_change(cursor, callback)
 	local target = "/v1/events?types=STORAGE_DEPOSIT,STORAGE_WITHDRAW&entityId=" .. escape(mod.storage)
 	fetch(cursor and target .. "&cursor=" .. cursor or target, nil, function(answer)
@@ -130,7 +142,11 @@ function client.wait_for_change(cursor, callback)
 end
 
 function client.is_answering()
-	return trouble == nil
+	return server_id ~= nil and trouble == nil and not is_fenced
+end
+
+function client.server_id()
+	return server_id
 end
 
 return client

@@ -1,24 +1,24 @@
--- Moves items between a map node and the storage, so that a crash neither doubles nor loses any.
+-- Moves items between a map node and a storage, so that a crash neither doubles nor loses any.
 --
--- The engine saves a node's inventory and metadata atomically, but at a moment of its own choice. So each node
--- is a checkpoint scope, and its metadata is valid after every server step. The metadata holds a mark, and an
--- account of the items that the node is owed. Offered items go from the inventory into the account. The answers
--- to an exchange are booked in the same step in which the mark that follows them is stored. When a node is
--- first visited after a start, the storage undoes whatever followed its mark.
+-- The engine saves a node's inventory and metadata atomically, but at a moment of its own choice. So each node has
+-- a save session, and its metadata is valid after every server step. The metadata holds the session's mark, a
+-- position, and an account. Offered items go from the inventory into the account, and the answers to an exchange
+-- are booked in the same step in which their position is stored. When a node is first visited after a start, the
+-- storage undoes whatever followed its position.
 local mod = ...
-local client, items = mod.client, mod.items
+local accounts, client, items, scopes = mod.accounts, mod.client, mod.items, mod.scopes
 local exchange = {}
 
 -- The engine does not report its saves. After this much game time one has certainly happened.
 local SAVED_AFTER_S = (tonumber(minetest.settings:get("server_map_save_interval")) or 5.3) + 3
--- The storage keeps 16 marks of a scope, and any uncommitted one may be the one on disk.
-local MOST_UNCOMMITTED = 14
 local MOST_WISHES = 8
 local FORGET_AFTER_S = SAVED_AFTER_S + 60
 local TAKE_TIMEOUT_MS = 500
+-- After these a save can never be reconciled.
+local FINAL_ERRORS = { SAVE_UNVERIFIABLE = true, SAVE_OWNER_RETIRED = true, SAVE_DAMAGED = true }
 
 local now = 0
--- What this run knows about each node that it has visited lately, by the hash of its position.
+-- What this run knows about each node that it has visited lately, by its scope. A state follows a node that is moved.
 local states = {}
 
 local next_sweep = 0
@@ -28,245 +28,243 @@ minetest.register_globalstep(function(elapsed)
 		return
 	end
 	next_sweep = now + FORGET_AFTER_S
-	for hash, state in pairs(states) do
+	for scope, state in pairs(states) do
 		if not state.is_busy and now > math.max(state.visited_at, state.saved_at) + FORGET_AFTER_S then
-			states[hash] = nil
+			states[scope] = nil
 		end
 	end
 end)
 
-local function state_of(pos)
-	local hash = minetest.hash_node_position(pos)
-	states[hash] = states[hash]
+local function known_fingerprint(scope)
+	return states[scope] and states[scope].fingerprint
+end
+
+local function state_of(pos, meta)
+	local scope = scopes.identify(pos, meta, known_fingerprint)
+	local state = states[scope]
 		or {
-			pos = vector.new(pos),
-			scope = { world = mod.name .. minetest.pos_to_string(pos) },
-			is_reconciled = false,
+			scope = scope,
+			is_open = false,
+			is_ready = false,
 			is_busy = false,
-			-- The marks that may not be on disk yet, oldest first.
-			uncommitted = {},
 			wishes = {},
-			visited_at = now,
-			-- When the newest mark will be on disk, and when the first one will.
+			-- When the newest mark and position will be on disk.
 			saved_at = 0,
-			usable_at = 0,
 		}
-	return states[hash]
+	states[scope] = state
+	state.pos, state.visited_at, state.fingerprint = vector.new(pos), now, scopes.fingerprint(meta)
+	return state
 end
 
-local function read_account(meta)
-	return minetest.deserialize(meta:get("account") or "return {}")
-end
-
-local function write_account(meta, account)
-	meta:set_string("account", next(account) and minetest.serialize(account) or "")
-	meta:mark_as_private("account")
-end
-
-local function book(account, item, amount)
-	local identity = items.identity(item)
-	local count = (account[identity] and account[identity].count or 0) + amount
-	account[identity] = count ~= 0 and { item = item, count = count } or nil
-end
-
-local function pay_out(inventory, list, account, item, count)
-	local stack = items.to_stack(item)
-	while count > 0 do
-		local offered = math.min(count, stack:get_stack_max())
-		stack:set_count(offered)
-		local added = offered - inventory:add_item(list, stack):get_count()
-		book(account, item, -added)
-		count = added == offered and count - added or 0
+-- Leaves an answer for the node's next visit, which is now unless the node has been moved or removed.
+local function answer(state, booking)
+	state.is_busy, state.booking = false, booking
+	minetest.load_area(state.pos)
+	if minetest.get_item_group(minetest.get_node(state.pos).name, "silo_mesh") > 0 then
+		exchange.book(state.pos)
 	end
 end
 
-local function collect_debt(inventory, account, identity)
-	for list, stacks in pairs(inventory:get_lists()) do
-		for slot, stack in ipairs(stacks) do
-			local item = account[identity] and items.from_stack(stack)
-			if item and items.identity(item) == identity then
-				book(account, item, stack:take_item(math.min(-account[identity].count, 65535)):get_count())
-				inventory:set_stack(list, slot, stack)
+local function store(state, meta, mark, position, changes)
+	local account = accounts.read(meta)
+	for _, change in ipairs(changes) do
+		accounts.book(account, change.item, tonumber(change.amount))
+	end
+	accounts.write(meta, account)
+	meta:set_string("mark", mark)
+	meta:set_string("position", ("%.0f"):format(position))
+	meta:mark_as_private({ "mark", "position" })
+	state.saved_at, state.is_unconfirmed = now + SAVED_AFTER_S, true
+	accounts.settle(meta)
+end
+
+local function begin_anew(state, meta, reason)
+	minetest.log("error", ("[silo_mesh] %s begins anew, and its last items may be doubled or lost: %s")
+		:format(minetest.pos_to_string(state.pos), reason))
+	scopes.begin_anew(state.pos, meta)
+end
+
+local function open(state, meta)
+	local mark = meta:get("mark")
+	-- Opening it here would end the session of the world that this one was copied from.
+	if mark and not mark:find("mark1:" .. client.server_id() .. ":", 1, true) then
+		return begin_anew(state, meta, "it was last used with another node")
+	end
+	state.is_busy, state.confirmation = true, nil
+	local position = mark and tonumber(meta:get_string("position"))
+	client.call({ op = "saves.open", scope = { world = state.scope }, mark = mark, position = position }, function(result)
+		answer(state, function(present)
+			if result.pending then
+				open(state, present)
+			elseif result.mark then
+				for _, correction in ipairs(result.corrections) do
+					minetest.log("action", ("[silo_mesh] %s is corrected by %s %s"):format(
+						minetest.pos_to_string(state.pos), correction.amount, correction.item.id))
+				end
+				state.is_open, state.is_ready = true, result.ready
+				store(state, present, result.mark, result.position, result.corrections)
+			elseif FINAL_ERRORS[result.error.code] then
+				begin_anew(state, present, result.error.message)
 			end
-		end
-	end
-end
-
--- Moves what the node is owed into its inventory, as far as it fits. A debt, which is left when others have
--- taken a deposit that had to be undone, is collected from the next such items that the node holds.
-local function settle(meta)
-	local inventory, account = meta:get_inventory(), read_account(meta)
-	if not next(account) then
-		return
-	end
-	local list = inventory:get_size("out") > 0 and "out" or "main"
-	for identity, entry in pairs(read_account(meta)) do
-		if entry.count > 0 then
-			pay_out(inventory, list, account, entry.item, entry.count)
-		else
-			collect_debt(inventory, account, identity)
-		end
-	end
-	write_account(meta, account)
-end
-
--- Asks for a mark, and stores it together with the bookings that the earlier answers have left in `changes`.
-local function conclude(state, changes)
-	client.call({ op = "checkpoints.begin", scope = state.scope }, function(result)
-		state.is_busy = false
-		minetest.load_area(state.pos)
-		local is_there = states[minetest.hash_node_position(state.pos)] == state
-			and minetest.get_item_group(minetest.get_node(state.pos).name, "silo_mesh") > 0
-		-- Without the new mark, the next visit has the storage undo this exchange.
-		state.is_reconciled = is_there and not result.error and not changes.is_in_doubt
-		if not state.is_reconciled then
-			return
-		end
-		local meta = minetest.get_meta(state.pos)
-		local account = read_account(meta)
-		for _, change in ipairs(changes) do
-			book(account, change.item, change.amount)
-		end
-		write_account(meta, account)
-		meta:set_string("mark", result.mark)
-		meta:mark_as_private("mark")
-		state.saved_at = now + SAVED_AFTER_S
-		table.insert(state.uncommitted, { mark = result.mark, saved_at = state.saved_at })
-		if changes.is_first then
-			-- A crash could still take the node, or its mark, out of the world, and nothing would be undone.
-			state.usable_at = state.saved_at
-		end
-		settle(meta)
+		end)
 	end)
 end
 
-local function reconcile(state, mark)
-	if not mark then
-		return conclude(state, { is_first = true })
+-- Tells the storage of a position once it is on disk. A new node may move items only then, since a crash could
+-- otherwise take it out of the world, and nothing would be undone.
+local function confirm_saved(state, meta)
+	local due = state.confirmation
+	if due and now >= due.at then
+		state.confirmation = nil
+		client.call({ op = "saves.confirm", session = due.mark, position = due.position }, function(result)
+			state.is_ready = state.is_ready or not result.error
+			state.is_open = state.is_open and not result.error
+		end)
+	elseif not due and state.is_unconfirmed then
+		state.is_unconfirmed = false
+		state.confirmation = { at = state.saved_at, mark = meta:get("mark"), position = tonumber(meta:get("position")) }
 	end
-	client.call({ op = "checkpoints.reconcile", scope = state.scope, mark = mark }, function(result)
-		local place = minetest.pos_to_string(state.pos)
-		if not result.error then
-			local changes = {}
-			for _, correction in ipairs(result.corrections) do
-				minetest.log("action", ("[silo_mesh] %s is corrected by %s %s"):format(
-					place, correction.amount, correction.item.id))
-				table.insert(changes, { item = correction.item, amount = tonumber(correction.amount) })
+end
+
+local function send_moves(state, meta, moves)
+	local mark, position = meta:get("mark"), tonumber(meta:get("position"))
+	local changes, unanswered, is_in_doubt = {}, #moves, false
+	local function book(present)
+		-- Opening the session again undoes the whole exchange.
+		state.is_open = state.is_open and not is_in_doubt
+		if state.is_open then
+			store(state, present, mark, position, changes)
+		end
+	end
+	state.is_busy = true
+	for _, move in ipairs(moves) do
+		move.storage, move.session = exchange.storage_of(meta), mark
+		client.call(move, function(result)
+			if result.error then
+				is_in_doubt = is_in_doubt or result.error.indeterminate or result.error.code == "SCOPE_CLOSED"
+			else
+				position = math.max(position, result.position or 0)
+				table.insert(changes, { item = move.item, amount = (move.op == "take" and 1 or -1) * result.amount })
 			end
-			state.uncommitted = {}
-			conclude(state, changes)
-		elseif result.error.code:find("^CHECKPOINT_") then
-			minetest.log("error", ("[silo_mesh] %s begins anew, and its last items may be doubled or lost: %s")
-				:format(place, result.error.message))
-			conclude(state, { is_first = true })
-		else
-			state.is_busy = false
-		end
-	end)
-end
-
-local function commit_saved(state)
-	local saved
-	while state.uncommitted[1] and state.uncommitted[1].saved_at < now do
-		saved = table.remove(state.uncommitted, 1)
-	end
-	if saved then
-		client.call({ op = "checkpoints.commit", mark = saved.mark })
+			unanswered = unanswered - 1
+			if unanswered == 0 then
+				answer(state, book)
+			end
+		end)
 	end
 end
 
-local function move(state, changes, operation, sign)
-	operation.storage, operation.scope = mod.storage, state.scope
-	client.call(operation, function(result)
-		if not result.error then
-			table.insert(changes, { item = operation.item, amount = sign * tonumber(result.amount) })
-		elseif result.error.indeterminate then
-			changes.is_in_doubt = true
-		end
-	end)
+local function take_of(item, by)
+	local amount = items.to_stack(item):get_stack_max()
+	return { op = "take", item = item, amount = amount, by = by, timeoutMs = TAKE_TIMEOUT_MS }
 end
 
 local function start_exchange(state, meta)
-	local inventory, account, changes = meta:get_inventory(), read_account(meta), {}
+	local inventory, account, moves = meta:get_inventory(), accounts.read(meta), {}
+	local refill = minetest.deserialize(meta:get("refill") or "return nil")
+	if refill and not state.wishes[1] and inventory:is_empty("out") and items.is_native(refill) then
+		state.wishes[1] = take_of(refill)
+	end
 	for slot, stack in ipairs(inventory:get_list("main")) do
 		local item = items.from_stack(stack)
 		if item then
-			state.is_busy = true
-			book(account, item, stack:get_count())
+			accounts.book(account, item, stack:get_count())
 			inventory:set_stack("main", slot, "")
-			move(state, changes, { op = "insert", item = item, amount = stack:get_count() }, -1)
+			table.insert(moves, { op = "insert", item = item, amount = stack:get_count() })
 		end
 	end
 	for _, wish in ipairs(state.wishes) do
-		state.is_busy = true
-		move(state, changes, wish, 1)
+		table.insert(moves, wish)
 	end
 	state.wishes = {}
-	if state.is_busy then
-		write_account(meta, account)
-		conclude(state, changes)
+	if moves[1] then
+		accounts.write(meta, account)
+		send_moves(state, meta, moves)
 	end
+end
+
+-- The storage that a node opens, or nil for a player's chest that has no owner.
+function exchange.storage_of(meta)
+	if not meta:contains("is_personal") then
+		return mod.storage
+	end
+	return meta:contains("owner") and mod.storage .. ":" .. meta:get_string("owner") or nil
+end
+
+-- Books the answer that waits for a node, if there is one, and returns its state.
+function exchange.book(pos)
+	local meta = minetest.get_meta(pos)
+	local state = state_of(pos, meta)
+	local booking = state.booking
+	if booking then
+		state.booking = nil
+		booking(meta)
+		state.fingerprint = scopes.fingerprint(meta)
+	end
+	return state
 end
 
 -- Does whatever is due at a node: the list "main" goes into the storage, and wishes come out of it.
 function exchange.visit(pos)
-	local state, meta = state_of(pos), minetest.get_meta(pos)
-	state.visited_at = now
-	if state.is_busy then
+	exchange.book(pos)
+	local meta = minetest.get_meta(pos)
+	local state = state_of(pos, meta)
+	if state.is_busy or not exchange.storage_of(meta) then
 		return
 	end
-	if not state.is_reconciled then
-		-- Reconciling discards the marks before this one, so it has to be the one on disk.
-		if now >= state.saved_at then
-			state.is_busy = true
-			reconcile(state, meta:get("mark"))
+	if state.is_open then
+		confirm_saved(state, meta)
+		accounts.settle(meta)
+		if state.is_ready and client.is_answering() then
+			start_exchange(state, meta)
 		end
-		return
+	elseif now >= state.saved_at and client.is_answering() then
+		-- Opening a save gives up the earlier ones, so it has to be the one on disk.
+		open(state, meta)
 	end
-	commit_saved(state)
-	settle(meta)
-	if now >= state.usable_at and #state.uncommitted < MOST_UNCOMMITTED and client.is_answering() then
-		start_exchange(state, meta)
-	end
+	state.fingerprint = scopes.fingerprint(meta)
 end
 
 -- Asks for up to one stack of an item for the node's list "out".
 function exchange.wish(pos, item, player_name)
-	local state, stack = state_of(pos), items.to_stack(item)
-	if #state.wishes < MOST_WISHES and minetest.get_meta(pos):get_inventory():room_for_item("out", stack) then
-		table.insert(state.wishes, {
-			op = "take",
-			item = item,
-			amount = stack:get_stack_max(),
-			by = player_name,
-			timeoutMs = TAKE_TIMEOUT_MS,
-		})
+	local meta = minetest.get_meta(pos)
+	local state = state_of(pos, meta)
+	if #state.wishes < MOST_WISHES and meta:get_inventory():room_for_item("out", items.to_stack(item)) then
+		table.insert(state.wishes, take_of(item, player_name))
 		exchange.visit(pos)
 	end
 end
 
 function exchange.is_ready(pos)
-	local state = state_of(pos)
-	return state.is_reconciled and now >= state.usable_at and client.is_answering()
+	local state = state_of(pos, minetest.get_meta(pos))
+	return state.is_open and state.is_ready and client.is_answering()
 end
 
--- Whether the node can be removed without an item or an undo being lost.
+-- Whether the node can be dug without an item or an undo being lost.
 function exchange.is_empty(pos)
-	local state, meta = state_of(pos), minetest.get_meta(pos)
-	if meta:contains("mark") and (state.is_busy or not state.is_reconciled) then
+	local state, meta = exchange.book(pos), minetest.get_meta(pos)
+	if meta:contains("mark") and (state.is_busy or not state.is_open) or accounts.is_owed_any(meta) then
 		return false
-	end
-	for _, entry in pairs(read_account(meta)) do
-		if entry.count > 0 then
-			return false
-		end
 	end
 	return meta:get_inventory():is_empty("main") and meta:get_inventory():is_empty("out")
 end
 
--- Forgets the node that stood here before.
-function exchange.reset(pos)
-	states[minetest.hash_node_position(pos)] = nil
+-- The node is being removed, perhaps in order to be placed elsewhere.
+function exchange.removing(pos)
+	local meta = minetest.get_meta(pos)
+	local scope = state_of(pos, meta).scope
+	if meta:contains("mark") then
+		scopes.note_removal(scope, meta)
+	end
+end
+
+-- The node is gone for good. Its session is closed once a crash can no longer bring the node back.
+function exchange.dug(fields)
+	if fields.scope and fields.mark and fields.position then
+		scopes.forget(fields.scope)
+		local closing = { op = "saves.confirm", session = fields.mark, position = tonumber(fields.position), closed = true }
+		minetest.after(SAVED_AFTER_S, client.call, closing)
+	end
 end
 
 return exchange

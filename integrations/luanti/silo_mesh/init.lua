@@ -10,12 +10,15 @@ end
 
 -- Mod security lets a mod read files only in the world and in the mods.
 local token_path = minetest.get_worldpath() .. "/game-api.token"
-local token_file = io.open(token_path)
-if not token_file then
+local function read_token()
+	local file = io.open(token_path)
+	local token = file and (file:read("*a"):match("[!-~]+") or "")
+	return file and file:close() and token
+end
+
+if not read_token() then
 	error("silo_mesh needs the node's token: start it with --game-api-token-file " .. token_path, 0)
 end
-local token = token_file:read("*a"):match("[!-~]+") or ""
-token_file:close()
 
 local mod = {
 	url = setting("url", "http://127.0.0.1:7420"):gsub("/+$", ""),
@@ -23,12 +26,21 @@ local mod = {
 	name = setting("client", "luanti"),
 }
 
+-- The ids have to differ between starts and between games, and need not be secret.
+local ids_made = 0
+function mod.random_id()
+	ids_made = ids_made + 1
+	return minetest.sha1(table.concat({ token_path, os.time(), minetest.get_us_time(), ids_made }, " ")):sub(1, 20)
+end
+
 local function load_part(name, ...)
 	return assert(loadfile(minetest.get_modpath("silo_mesh") .. "/" .. name .. ".lua"))(mod, ...)
 end
 
-mod.client = load_part("client", http, token)
+mod.client = load_part("client", http, read_token)
 mod.items = load_part("items")
+mod.accounts = load_part("account")
+mod.scopes = load_part("scopes")
 mod.exchange = load_part("exchange")
 mod.window = load_part("window")
 load_part("nodes")

@@ -14,22 +14,36 @@ local function decode(text)
 	end))
 end
 
-local UTF8_SEQUENCES = {
-	"[\194-\223][\128-\191]",
-	"\224[\160-\191][\128-\191]",
-	"[\225-\236\238\239][\128-\191][\128-\191]",
-	"\237[\128-\159][\128-\191]",
-	"\240[\144-\191][\128-\191][\128-\191]",
+local CHARACTERS = {
+	"^[\32-\127]",
+	"^[\194-\223][\128-\191]",
+	"^\224[\160-\191][\128-\191]",
+	"^[\225-\236\238\239][\128-\191][\128-\191]",
+	"^\237[\128-\159][\128-\191]",
+	"^\240[\144-\191][\128-\191][\128-\191]",
 }
+
+-- Returns the first characters of a text. It ends before a control character or bytes that are not UTF-8, for which
+-- the node would refuse a whole request.
+function items.cut(text, most_characters)
+	local length = 0
+	for _ = 1, most_characters do
+		local character
+		for _, pattern in ipairs(CHARACTERS) do
+			character = character or text:match(pattern, length + 1)
+		end
+		if not character then
+			break
+		end
+		length = length + #character
+	end
+	return text:sub(1, length)
+end
 
 -- The name that a search finds, without colours and translation marks. A name that is not UTF-8 has none.
 local function searchable(description)
 	local text = description:gsub("\27%b()", ""):gsub("\27.", ""):gsub("[%z\1-\31]", " ")
-	local rest = text
-	for _, pattern in ipairs(UTF8_SEQUENCES) do
-		rest = rest:gsub(pattern, " ")
-	end
-	return not rest:find("[\128-\255]") and text or nil
+	return items.cut(text, #text) == text and text or nil
 end
 
 -- Returns the kind of a stack, or nil if it is empty or its name belongs to no mod.
@@ -50,7 +64,7 @@ function items.from_stack(stack)
 end
 
 -- Returns a text that is equal for items of one kind. ItemStack:to_string() is not, as it orders metadata
--- arbitrarily.
+-- arbitrarily. An item under an alias is of the kind that the engine turns it into.
 function items.identity(item)
 	local components = item.components or {}
 	local fields = {}
@@ -58,7 +72,8 @@ function items.identity(item)
 		fields[#fields + 1] = name .. "\t" .. value
 	end
 	table.sort(fields)
-	return item.id .. "\n" .. (components.wear or 0) .. "\n" .. table.concat(fields, "\n")
+	local id = minetest.registered_aliases[item.id] or item.id
+	return id .. "\n" .. (components.wear or 0) .. "\n" .. table.concat(fields, "\n")
 end
 
 -- Returns a stack of one such item.

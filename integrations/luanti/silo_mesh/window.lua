@@ -40,6 +40,13 @@ local function draw_entry(index, entry)
 		button, escape(name .. "\n" .. entry.quantity .. wear))
 end
 
+-- A chest that refills gives hoppers and tubes something to draw.
+local function draw_refill(viewer)
+	local item = minetest.deserialize(minetest.get_meta(viewer.pos):get("refill") or "return nil")
+	local label = item and "Refill with " .. items.to_stack(item):get_short_description() or "Refill with next pick"
+	return ("checkbox[7.2,6.4;refill;%s;%s]"):format(escape(label), tostring(item ~= nil or viewer.picks_refill == true))
+end
+
 local function draw(viewer)
 	local page, pos = viewer.page, viewer.pos
 	local inventory = ("nodemeta:%d,%d,%d"):format(pos.x, pos.y, pos.z)
@@ -53,6 +60,7 @@ local function draw(viewer)
 		page.next and "button[9.45,0.35;0.8,0.8;next;>]" or "",
 		("label[0.5,6.4;Put in]list[%s;main;0.5,6.7;4,1]"):format(inventory),
 		("label[5.5,6.4;Taken out]list[%s;out;5.5,6.7;4,1]"):format(inventory),
+		draw_refill(viewer),
 		"list[current_player;main;0.5,8.1;8,4]",
 		("listring[%s;out]listring[current_player;main]listring[%s;main]listring[current_player;main]")
 			:format(inventory, inventory),
@@ -80,7 +88,7 @@ local function load_page(viewer)
 	viewer.is_loading = true
 	local query = {
 		op = "list",
-		storage = mod.storage,
+		storage = viewer.storage,
 		search = viewer.search ~= "" and viewer.search or nil,
 		limit = COLUMNS * ROWS,
 		after = viewer.after,
@@ -113,7 +121,13 @@ end
 
 function window.open(pos, player)
 	local name = player:get_player_name()
-	local viewer = { name = name, pos = pos, search = "", page = { entries = {}, offset = 0, total = 0 } }
+	local viewer = {
+		name = name,
+		pos = pos,
+		storage = exchange.storage_of(minetest.get_meta(pos)),
+		search = "",
+		page = { entries = {}, offset = 0, total = 0 },
+	}
 	viewers[name] = viewer
 	show(viewer)
 	if is_watching then
@@ -123,17 +137,22 @@ function window.open(pos, player)
 	end
 end
 
--- Updates the status line in the windows of a chest.
+-- Updates the status line in the windows of a chest. A player's storage is read again too, because the engine makes
+-- too few requests at once for a long poll each.
 function window.redraw(pos)
 	for _, viewer in pairs(viewers) do
 		if vector.equals(viewer.pos, pos) then
 			show(viewer)
+			if viewer.storage ~= mod.storage then
+				load_page(viewer)
+			end
 		end
 	end
 end
 
 local function may_use(viewer, player)
-	return minetest.get_node(viewer.pos).name == "silo_mesh:chest"
+	return minetest.get_item_group(minetest.get_node(viewer.pos).name, "silo_mesh_chest") > 0
+		and exchange.storage_of(minetest.get_meta(viewer.pos)) == viewer.storage
 		and vector.distance(player:get_pos(), viewer.pos) <= REACH
 		and not minetest.is_protected(viewer.pos, viewer.name)
 end
@@ -147,8 +166,12 @@ minetest.register_on_player_receive_fields(function(player, form, fields)
 		viewers[viewer.name] = nil
 		minetest.close_formspec(viewer.name, FORM)
 	elseif fields.find or fields.key_enter_field then
-		viewer.search, viewer.after, viewer.before = (fields.search or ""):sub(1, LONGEST_SEARCH), nil, nil
+		viewer.search, viewer.after, viewer.before = items.cut(fields.search or "", LONGEST_SEARCH), nil, nil
 		load_page(viewer)
+	elseif fields.refill then
+		viewer.picks_refill = fields.refill == "true"
+		minetest.get_meta(viewer.pos):set_string("refill", "")
+		show(viewer)
 	elseif fields.next or fields.previous then
 		viewer.after = fields.next and viewer.page.next
 		viewer.before = not fields.next and viewer.page.previous or nil
@@ -156,6 +179,10 @@ minetest.register_on_player_receive_fields(function(player, form, fields)
 	else
 		for _, entry in ipairs(viewer.page.entries) do
 			if fields[button_of(entry.item)] and items.is_native(entry.item) then
+				if viewer.picks_refill then
+					viewer.picks_refill = false
+					minetest.get_meta(viewer.pos):set_string("refill", minetest.serialize(entry.item))
+				end
 				exchange.wish(viewer.pos, entry.item, viewer.name)
 			end
 		end

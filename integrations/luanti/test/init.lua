@@ -1,8 +1,11 @@
 -- Uses the chest's formspec as a player would, and prints each step that has succeeded. The storage begins with
 -- 40 kinds of tickets and an item of another game, and has room for 10 more items.
+-- The test has left a chest of version 0.2 in the file `former.lua`.
 local CHEST = vector.new(1, 1, 1)
 
 minetest.register_craftitem("silo_mesh_test:ticket", { description = "Ticket" })
+
+minetest.register_alias("former:ticket", "silo_mesh_test:ticket")
 
 local formspec = ""
 function minetest.show_formspec(_, _, shown)
@@ -40,11 +43,85 @@ local function search(text, step, expected)
 	return formspec:match("tooltip%[(take_%x+);")
 end
 
+local function held(pos)
+	local sum = 0
+	for _, list in pairs(minetest.get_meta(pos):get_inventory():get_lists()) do
+		for _, stack in ipairs(list) do
+			sum = sum + stack:get_count()
+		end
+	end
+	return sum
+end
+
+local function place(pos, name, saved)
+	minetest.set_node(pos, { name = name })
+	if saved then
+		minetest.get_meta(pos):from_table(saved)
+	end
+	return minetest.get_meta(pos):get_inventory()
+end
+
+local function tick(pos)
+	minetest.registered_nodes["silo_mesh:chest"].on_timer(pos)
+end
+
+-- Sam's own storage begins with 5 tickets under their former name.
+local function personal_chest(pos)
+	local chest = minetest.registered_nodes["silo_mesh:personal_chest"]
+	local stranger = { get_player_name = function() return "eve" end }
+	assert(chest.allow_metadata_inventory_take(pos, "out", 1, ItemStack("silo_mesh_test:ticket"), stranger) == 0)
+	chest.on_rightclick(pos, nil, player)
+	await("a player's own storage", shows("1-1 of 1"))
+	submit({ refill = "true" })
+	submit({ [formspec:match("tooltip%[(take_%x+);")] = "" })
+	await("an item under an alias", function() return held(pos) == 5 end)
+
+	local inventory = minetest.get_meta(pos):get_inventory()
+	inventory:set_list("out", {})
+	assert(chest.tube.insert_object(pos, nil, ItemStack("silo_mesh_test:ticket 99")):is_empty())
+	repeat
+		coroutine.yield()
+		tick(pos)
+	until inventory:is_empty("main")
+	local saved = minetest.get_meta(pos):to_table()
+	assert(saved.fields.account, "no move is in flight")
+	local copy, moved, second_copy = pos:offset(0, 1, 0), pos:offset(0, 2, 0), pos:offset(0, 3, 0)
+	place(copy, "silo_mesh:personal_chest", saved)
+	tick(copy)
+	minetest.remove_node(pos)
+	place(moved, "silo_mesh:personal_chest", saved)
+	tick(moved)
+	place(second_copy, "silo_mesh:personal_chest", saved)
+	tick(second_copy)
+	for _, each in ipairs({ copy, second_copy }) do
+		assert(not minetest.get_meta(each):contains("account") and held(each) == 0, "a copy has the account")
+	end
+	await("a moved chest finishes its exchange", function() return chest.can_dig(moved) end)
+	return moved
+end
+
+local function refill(pos)
+	submit({ quit = "true" })
+	io.write(minetest.write_json({ step = "new token" }), "\n")
+	io.flush()
+	await("a chest refills, with a new token", function() return held(pos) == 5 end)
+	minetest.get_meta(pos):set_string("refill", "")
+end
+
 local function scenario()
 	local chest = minetest.registered_nodes["silo_mesh:chest"]
 	minetest.set_node(CHEST, { name = "silo_mesh:chest" })
 	minetest.forceload_block(CHEST, true)
 	local inventory = minetest.get_meta(CHEST):get_inventory()
+	local former, personal = CHEST:offset(2, 0, 0), CHEST:offset(4, 0, 0)
+	place(personal, "silo_mesh:personal_chest")
+	minetest.registered_nodes["silo_mesh:personal_chest"].after_place_node(personal, player)
+	place(former, "silo_mesh:chest")
+	for name, value in pairs(dofile(minetest.get_worldpath() .. "/former.lua")) do
+		minetest.get_meta(former):set_string(name, value)
+	end
+	await("a chest of version 0.2 gets its unsaved deposit back", function() return held(former) == 3 end)
+
 	chest.on_rightclick(CHEST, nil, player)
 	await("first page", shows("1-32 of 41"))
 	submit({ next = ">" })
@@ -52,6 +129,8 @@ local function scenario()
 	submit({ previous = "<" })
 	await("back", shows("1-32 of 41"))
 
+	search(("石"):rep(70) .. "\255", "a search is cut between characters", "search;;" .. ("石"):rep(64) .. "]")
+	await("and is answered", shows("0-0 of 0"))
 	submit({ [search("diamond", "foreign item", "(not of this game)")] = "" })
 	submit({ [search("NO. 17]", "search, with the name escaped", "No. 17\\]\\;")] = "" })
 	await("take", function() return not inventory:is_empty("out") end)
@@ -65,6 +144,8 @@ local function scenario()
 	await("what does not fit returns", function() return inventory:get_stack("out", 1):get_count() == 39 end)
 	inventory:set_list("out", {})
 	await("an empty chest can be dug", function() return chest.can_dig(CHEST) end)
+
+	refill(personal_chest(personal))
 end
 
 minetest.after(0, minetest.emerge_area, CHEST, CHEST, function()

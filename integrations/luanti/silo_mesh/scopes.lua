@@ -1,0 +1,70 @@
+-- Tells a node that was moved from a copy of it. Pistons and editors both reproduce the metadata, and only one node
+-- may continue a session and pay out its account. A node counts as moved if one with exactly its session, position
+-- and account has been removed, and no other has taken its place yet.
+local mod = ...
+local scopes = {}
+
+-- A tool may keep a node as an item for a long time.
+local REMOVALS_KEPT_S = 30 * 24 * 60 * 60
+
+local removals = minetest.get_mod_storage()
+for scope, removal in pairs(removals:to_table().fields) do
+	if os.time() - tonumber(removal:match("^%d+")) > REMOVALS_KEPT_S then
+		removals:set_string(scope, "")
+	end
+end
+
+local function keep(meta, name, value)
+	meta:set_string(name, value)
+	meta:mark_as_private(name)
+end
+
+-- Changes with everything that a copy could bring back.
+function scopes.fingerprint(meta)
+	local place = meta:get_string("place")
+	return table.concat({ place, meta:get_string("mark"), meta:get_string("position"), meta:get_string("account") }, "\n")
+end
+
+function scopes.begin_anew(pos, meta)
+	keep(meta, "scope", mod.name .. ":" .. mod.random_id())
+	keep(meta, "place", minetest.pos_to_string(pos))
+	meta:set_string("mark", "")
+	meta:set_string("position", "")
+	return meta:get_string("scope")
+end
+
+-- Returns the scope of the node at a position. `known` gives the fingerprint that a scope's node had when this run
+-- last changed it, if it has.
+function scopes.identify(pos, meta, known)
+	local here, mark = minetest.pos_to_string(pos), meta:get("mark")
+	if mark and not meta:contains("scope") and mark:match(":world:(.+)$") == mod.name .. here then
+		-- Version 0.2 used the position as the scope.
+		keep(meta, "scope", mod.name .. here)
+		keep(meta, "place", here)
+	end
+	local scope, fingerprint = meta:get("scope"), scopes.fingerprint(meta)
+	local removal = scope and removals:get(scope)
+	local is_home = scope and meta:get("place") == here and (known(scope) or fingerprint) == fingerprint
+	if is_home or removal and removal:match(" (.+)") == minetest.sha1(fingerprint) then
+		if removal then
+			scopes.forget(scope)
+			keep(meta, "place", here)
+		end
+		return scope
+	end
+	if meta:contains("account") then
+		minetest.log("action", ("[silo_mesh] %s is a copy, and leaves its account to the original"):format(here))
+		meta:set_string("account", "")
+	end
+	return scopes.begin_anew(pos, meta)
+end
+
+function scopes.note_removal(scope, meta)
+	removals:set_string(scope, ("%d %s"):format(os.time(), minetest.sha1(scopes.fingerprint(meta))))
+end
+
+function scopes.forget(scope)
+	removals:set_string(scope, "")
+end
+
+return scopes
