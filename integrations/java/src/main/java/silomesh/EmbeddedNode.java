@@ -124,7 +124,7 @@ public final class EmbeddedNode implements AutoCloseable {
                 throw command.failure();
             }
             if (!command.remarks().isEmpty()) {
-                Threads.LOG.log(Level.INFO, command.remarks());
+                Workers.LOG.log(Level.INFO, command.remarks());
             }
             return output.toString();
         } finally {
@@ -166,7 +166,7 @@ public final class EmbeddedNode implements AutoCloseable {
             launch(List.of("join", "--server", server), Map.of("SILO_MESH_TOKEN", invite));
         }
         synchronized (this) {
-            supervisor = Threads.start("supervisor", this::supervise);
+            supervisor = Workers.startDaemon("supervisor", this::supervise);
         }
     }
 
@@ -223,17 +223,17 @@ public final class EmbeddedNode implements AutoCloseable {
             while (true) {
                 long sinceNs = System.nanoTime();
                 if (current().await() == 0) {
-                    Threads.LOG.log(Level.WARNING, "an operator has stopped the node; it starts again with the game");
+                    Workers.LOG.log(Level.WARNING, "an operator has stopped the node; it starts again with the game");
                     return;
                 }
                 boolean hadRun = System.nanoTime() - sinceNs > LONGEST_PAUSE_MS * 1_000_000;
                 pauseMs = hadRun ? FIRST_PAUSE_MS : Math.min(LONGEST_PAUSE_MS, 2 * pauseMs);
-                Threads.LOG.log(Level.ERROR, current().failure().getMessage() + " It restarts in " + pauseMs + " ms.");
+                Workers.LOG.log(Level.ERROR, current().failure().getMessage() + " It restarts in " + pauseMs + " ms.");
                 Thread.sleep(pauseMs);
                 try {
                     launch(List.of("up"), Map.of());
                 } catch (IOException | SiloMeshException failure) {
-                    Threads.LOG.log(Level.DEBUG, "the restart has failed, which the next round reports", failure);
+                    Workers.LOG.log(Level.DEBUG, "the restart has failed, which the next round reports", failure);
                 }
             }
         } catch (InterruptedException closed) {

@@ -39,7 +39,7 @@ final class NodeProcess {
                             + directory.resolve(NodeSettings.FILE));
         }
         output = process.inputReader(StandardCharsets.UTF_8);
-        logging = Threads.start("node log", this::forwardLog);
+        logging = Workers.startDaemon("node log", this::forwardLog);
     }
 
     /** The next line of the standard output, or null once the process has closed it. */
@@ -98,7 +98,7 @@ final class NodeProcess {
             for (String line = log.readLine(); line != null; line = log.readLine()) {
                 Matcher entry = LOG_ENTRY.matcher(line);
                 if (entry.matches()) {
-                    Threads.LOG.log(levelOf(entry.group(1)), entry.group(2));
+                    Workers.LOG.log(levelOf(entry.group(1)), entry.group(2));
                     continue;
                 }
                 synchronized (remarks) {

@@ -54,14 +54,13 @@ final class Transport {
             return;
         }
         // Disconnecting blocks while the body of an answer is being read, so it gets a thread of its own.
-        Workers.daemon("abort", () -> {
-                    try {
-                        connection.disconnect();
-                    } catch (RuntimeException raced) {
-                        // The call has ended at the same moment.
-                    }
-                })
-                .start();
+        Workers.startDaemon("abort", () -> {
+            try {
+                connection.disconnect();
+            } catch (RuntimeException raced) {
+                // The call has ended at the same moment.
+            }
+        });
     }
 
     /** Waits before another attempt, longer with each failure. */

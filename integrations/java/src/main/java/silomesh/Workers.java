@@ -51,7 +51,7 @@ final class Workers {
     /** Like {@link #submit}, for work that must never be interrupted, such as writing a save. */
     static <T> CompletableFuture<T> detached(String name, Executor game, Callable<T> work) {
         CompletableFuture<T> future = new CompletableFuture<>();
-        daemon(name, completing(future, game, work)).start();
+        startDaemon(name, completing(future, game, work));
         return future;
     }
 
@@ -91,7 +91,14 @@ final class Workers {
         }
     }
 
-    static Thread daemon(String name, Runnable task) {
+    /** Starts a thread that belongs to no client. */
+    static Thread startDaemon(String name, Runnable task) {
+        Thread thread = daemon(name, task);
+        thread.start();
+        return thread;
+    }
+
+    private static Thread daemon(String name, Runnable task) {
         Thread thread = new Thread(task, "silo-mesh " + name);
         thread.setDaemon(true);
         return thread;
