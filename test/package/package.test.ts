@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
@@ -77,6 +77,14 @@ t.test('a game server embeds the library without the packages of the command lin
     [],
     'no second copy of the code beside the bundle',
   )
+  const deadLinks = paths
+    .filter((page) => page.endsWith('.md'))
+    .flatMap((page) =>
+      [...readFileSync(join(ROOT, page), 'utf8').matchAll(/\]\((?!https?:)([^)#\s]+)[^)\s]*\)/g)]
+        .map(([, target]) => posix.join(posix.dirname(page), target!))
+        .filter((target) => !paths.some((path) => path === target || path.startsWith(`${target}/`))),
+    )
+  t.same(deadLinks, [], 'the pages link only to packaged files')
   if (!install(t, folder, '--omit=optional', archive)) {
     t.comment('npm can reach neither its cache nor a registry')
     return
