@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { type DefinitionLookup, parseItemKey } from '../../base/model/items/item-key.js'
+import { namesOf } from '../../base/model/items/item-label.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { CellTable } from '../../state/table/cell-table.js'
@@ -12,17 +13,7 @@ const SPARE_TEXTS = 1_024
 /** The most cached texts of one partition. Further kinds are searched without the cache, and the next search empties it. */
 export const MAX_SEARCH_TEXTS = 262_144
 
-/** Where games keep the name that a player sees: components since 1.20.5, NBT before, and Luanti's metadata. */
-const NAME_PATHS = [
-  ['custom_name'],
-  ['item_name'],
-  ['written_book_content', 'title'],
-  ['display', 'Name'],
-  ['title'],
-  ['description'],
-] as const
 const MAY_HAVE_NAME = /name|title|description/i
-const FORMATTING_CODE = /§./gu
 
 /** An item's key, and its id and names in the form that is searched. */
 export interface Searchable {
@@ -102,34 +93,9 @@ function namesIn(data: string): string[] {
   if (!MAY_HAVE_NAME.test(data)) return []
   try {
     const { components } = parseItemKey(`any:item${data}`)
-    const names = NAME_PATHS.map((path) => plainText(path.reduce(field, components as unknown)))
-    return names
-      .filter((name) => name !== '')
-      .map((name) => name.replace(FORMATTING_CODE, '').slice(0, MAX_SEARCH_LENGTH))
+    return namesOf(components).map((name) => name.slice(0, MAX_SEARCH_LENGTH))
   } catch {
     // A later version wrote the key in a notation that this one cannot parse, so only its id is searched.
     return []
-  }
-}
-
-function field(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined
-}
-
-/** The visible text of a chat component, which may be a string, a list, a compound, or any of these as JSON text. */
-function plainText(component: unknown, mayBeJson = true): string {
-  if (Array.isArray(component)) return component.map((part) => plainText(part, false)).join('')
-  if (typeof component === 'string') return mayBeJson ? plainText(parsedJson(component), false) : component
-  if (typeof component !== 'object' || component === null) return ''
-  return ['text', 'raw', '', 'extra'].map((name) => plainText(field(component, name), false)).join('')
-}
-
-function parsedJson(text: string): unknown {
-  if (!/^["[{]/.test(text)) return text
-  try {
-    return JSON.parse(text)
-  } catch {
-    // A plain name such as "[Boss] Sword".
-    return text
   }
 }
