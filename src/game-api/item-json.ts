@@ -5,10 +5,11 @@
  */
 import * as v from 'valibot'
 import { DefinitionMissingError, InvalidArgumentError } from '../base/model/errors.js'
-import { endOfItemId, unquotedItemId } from '../base/model/items/item-id.js'
+import { DEFAULT_NAMESPACE, endOfItemId, unquotedItemId } from '../base/model/items/item-id.js'
 import type { ItemKey } from '../base/model/items/item-key.js'
 import { MAX_ITEM_DEPTH } from '../base/model/items/item-scanner.js'
 import { type ItemCompound, ItemNumber, type ItemValue } from '../base/model/items/item-value.js'
+import { coreOf } from '../node/internals.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { base64, isEmptyTable, text, wholeOf } from './fields.js'
 
@@ -30,6 +31,9 @@ export const itemOutput = v.object({
     v.description('The canonical key. Two items are of one kind if their keys are equal.'),
   ),
   id: v.string(),
+  shortId: v.optional(
+    v.pipe(v.string(), v.description('The id without its namespace, if that is the default one.')),
+  ),
   components: v.optional(components),
   bytes: v.optional(v.string()),
   incomplete: v.optional(
@@ -47,6 +51,7 @@ export const itemInput = v.union(
     v.strictObject({
       key: text,
       id: v.string(),
+      shortId: text,
       components: v.exactOptional(components),
       bytes: v.exactOptional(base64),
       incomplete: v.exactOptional(v.literal(true)),
@@ -70,15 +75,17 @@ export function readItem(item: v.InferOutput<typeof itemInput>, node: MeshNode):
 export function writeItem(key: string, node: MeshNode, itemText = key): v.InferOutput<typeof itemOutput> {
   const endOfId = endOfItemId(key)
   const id = unquotedItemId(key.slice(0, endOfId))
-  if (endOfId === key.length) return { key, id }
+  const namespace = `${coreOf(node).config.itemNamespace ?? DEFAULT_NAMESPACE}:`
+  const names = { key, id, ...(id.startsWith(namespace) && { shortId: id.slice(namespace.length) }) }
+  if (endOfId === key.length) return names
   try {
     const { [BYTES]: bytes, ...others } = node.item(itemText).components
     const isOpaque = typeof bytes === 'string' && Buffer.from(bytes, 'base64').toString('base64') === bytes
     const data = isOpaque || bytes === undefined ? others : { ...others, [BYTES]: bytes }
     const hasData = Object.keys(data).length > 0
-    return { key, id, ...(hasData && { components: writeValue(data) }), ...(isOpaque && { bytes }) }
+    return { ...names, ...(hasData && { components: writeValue(data) }), ...(isOpaque && { bytes }) }
   } catch (error) {
-    if (error instanceof DefinitionMissingError) return { key, id, incomplete: true }
+    if (error instanceof DefinitionMissingError) return { ...names, incomplete: true }
     throw error
   }
 }

@@ -336,6 +336,13 @@ t.test('the changes of a container transfer are events', async (t) => {
   ])
 })
 
+t.test('an item is described with its id as a game without namespaces writes it', async (t) => {
+  t.strictSame(await run({ op: 'describe', item: 'Ore_Iron' }, { op: 'describe', item: 'mod:gem' }), [
+    { item: { key: 'minecraft:"Ore_Iron"', id: 'minecraft:Ore_Iron', shortId: 'Ore_Iron' } },
+    { item: { key: 'mod:gem', id: 'mod:gem' } },
+  ])
+})
+
 t.test('an empty table is accepted however Lua writes it', async (t) => {
   for (const empty of [[], {}, null]) {
     const results = await run(

@@ -44,6 +44,7 @@ public final class ClientTest {
         provider();
         cursors();
         SessionTest.run(mesh);
+        ViewTest.run(mesh);
         HostTest.run(url, tokenFile);
         restarting();
     }

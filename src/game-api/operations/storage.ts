@@ -224,6 +224,17 @@ export const storageOperations = {
     },
   }),
 
+  describe: repeatable({
+    summary: 'Returns an item as results and events give it, under its present name.',
+    input: { item: itemInput },
+    output: { item: itemOutput },
+    run(input, { core, node }) {
+      const { key, text } = node.item(readItem(input.item, node))
+      const present = core.registry.names.current(key)
+      return { item: writeItem(present, node, present === key ? text : present) }
+    },
+  }),
+
   totals: repeatable({
     summary: 'Returns the number of items and kinds in a storage, its capacity and its free space.',
     input: place,

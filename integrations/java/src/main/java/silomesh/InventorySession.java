@@ -5,7 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -322,7 +321,7 @@ public final class InventorySession implements AutoCloseable {
     private void endIfFailed(CompletableFuture<?> step) {
         step.whenComplete((done, failure) -> {
             if (failure != null) {
-                end(failure instanceof CompletionException ? failure.getCause() : failure);
+                end(SiloMeshException.unwrap(failure));
             }
         });
     }

@@ -59,6 +59,17 @@ public final class Item {
         return (String) fields.get("id");
     }
 
+    /**
+     * The id as a game without namespaces writes it. The node gives {@code Ore_Iron} its default namespace, which this
+     * leaves out again. For an item that the game has made, it is the id as given.
+     */
+    public String shortId() {
+        if (text != null) {
+            return text.split("[\\[{]", 2)[0];
+        }
+        return (String) fields.getOrDefault("shortId", id());
+    }
+
     /** The item's data, which is empty if it has none or was made from a text. */
     public Map<String, Object> components() {
         return Collections.unmodifiableMap(Json.object(fields.getOrDefault("components", Map.of())));

@@ -60,6 +60,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final GameThread game;
     private final Workers workers;
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
+    private final Views views = new Views(this);
     private final ManualSaves manualSaves = new ManualSaves();
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
     private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
@@ -324,6 +325,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return sessions;
     }
 
+    Views views() {
+        return views;
+    }
+
     ManualSaves manualSaves() {
         return manualSaves;
     }
@@ -435,6 +440,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         private final List<Lane> lanes;
         private final List<Thread> threads;
         private final List<InventorySession> open = List.copyOf(sessions.values());
+        private final List<StorageView> shown = views.all();
 
         Closing() {
             synchronized (SiloMeshClient.this) {
@@ -457,6 +463,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             runCallbacks.run();
             workers.stop(threads);
             game.execute(() -> open.forEach(InventorySession::close));
+            game.execute(() -> shown.forEach(StorageView::close));
             game.setClosed(connection == null);
             runCallbacks.run();
             List<String> unknown = new ArrayList<>();

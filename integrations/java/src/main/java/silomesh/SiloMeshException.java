@@ -39,8 +39,11 @@ public final class SiloMeshException extends RuntimeException {
      * Whether the failure of a future, which may be wrapped or null, is one after which the call may have taken effect.
      */
     public static boolean isIndeterminate(Throwable failure) {
-        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return cause instanceof SiloMeshException known && known.indeterminate;
+        return unwrap(failure) instanceof SiloMeshException known && known.indeterminate;
+    }
+
+    static Throwable unwrap(Throwable failure) {
+        return failure instanceof CompletionException ? failure.getCause() : failure;
     }
 
     /** The stable code of the error, such as {@code INSUFFICIENT_RIGHTS}. */

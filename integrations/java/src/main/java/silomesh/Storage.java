@@ -15,6 +15,7 @@ public final class Storage {
      */
     static final long BORROWING_MS = 1_000;
     private static final String BORROWING = "\"timeoutMs\":" + BORROWING_MS + ",";
+    private static final int LARGEST_PAGE = 256;
 
     /**
      * One kind on a page.
@@ -148,15 +149,27 @@ public final class Storage {
      */
     public CompletableFuture<Page> list(String search, int limit, String after) {
         String operation = read("list", "search", search, "sort", "quantity", "limit", limit, "after", after);
-        return client.enqueue(operation, result -> {
-            List<Entry> entries = Json.objects(result.get("entries")).stream()
-                    .map(entry -> new Entry(
-                            Item.fromJson(entry.get("item")),
-                            Json.quantity(entry, "quantity"),
-                            Json.quantity(entry, "available")))
-                    .toList();
-            return new Page(entries, (Long) result.get("total"), (String) result.get("next"));
-        });
+        return client.enqueue(operation, Storage::pageOf);
+    }
+
+    /** Opens a copy of this storage that can be read without waiting. Close it when nothing shows it any more. */
+    public StorageView view() {
+        return client.views().open(this, id, world);
+    }
+
+    /** One page in the order of the keys, which changes of quantities do not disturb. */
+    CompletableFuture<Page> listByKey(String after) {
+        return client.enqueue(read("list", "limit", LARGEST_PAGE, "after", after), Storage::pageOf);
+    }
+
+    private static Page pageOf(Map<String, Object> result) {
+        List<Entry> entries = Json.objects(result.get("entries")).stream()
+                .map(entry -> new Entry(
+                        Item.fromJson(entry.get("item")),
+                        Json.quantity(entry, "quantity"),
+                        Json.quantity(entry, "available")))
+                .toList();
+        return new Page(entries, (Long) result.get("total"), (String) result.get("next"));
     }
 
     /** Writes the JSON directly, because a tick may make thousands of these calls on the game's thread. */

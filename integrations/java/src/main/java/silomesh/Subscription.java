@@ -72,7 +72,7 @@ public final class Subscription implements AutoCloseable {
         boolean hasGap = false;
         for (int failures = 0; !isClosed; ) {
             try {
-                Map<String, Object> query = Json.fields("types", types, "cursor", hasGap ? null : cursor);
+                Map<String, Object> query = Json.fields("types", types, "limit", 256, "cursor", hasGap ? null : cursor);
                 Map<String, Object> page = transport.get("/v1/events", query);
                 started.complete(null);
                 List<MeshEvent> events = new ArrayList<>(hasGap ? List.of(gap()) : List.of());

@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -112,7 +111,7 @@ final class Workers {
             } catch (InterruptedException closed) {
                 game.execute(() -> future.completeExceptionally(SiloMeshClient.notConnected()));
             } catch (Exception | Error failure) {
-                Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+                Throwable cause = SiloMeshException.unwrap(failure);
                 game.execute(() -> future.completeExceptionally(cause));
             }
         };
