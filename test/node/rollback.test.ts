@@ -13,6 +13,7 @@ import {
   ReadLevelNotReachedError,
 } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
+import { reconciled } from '../../src/node/rollback/core/plan.js'
 import { MAX_ROLLBACK_ROWS, Planner } from '../../src/node/rollback/core/planner.js'
 import { MAX_ROLLBACKS, PlanIndex, ROLLBACK_REACH_MS } from '../../src/node/rollback/plan-index.js'
 import { type Draft, type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
@@ -28,7 +29,8 @@ const CHESTS = Array.from({ length: 200 }, (_, number) => `chest-${number}`)
 async function threeServers(t: Test, optionsOf: (name: string) => TestNodeOptions = () => ({})) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
-  const start = (name: string) => mesh.start(name, { ledger: {}, ...optionsOf(name) })
+  const start = (name: string, options: TestNodeOptions = {}) =>
+    mesh.start(name, { ledger: {}, ...optionsOf(name), ...options })
   const [a, b, c] = [await start('a'), await start('b'), await start('c')]
   while (a.raft.view()?.peers.filter(({ voter }) => voter).length !== 3) await mesh.pass(500)
   const draft = (node: MeshNode, request: RollbackRequest = BY_STEVE) =>
@@ -206,6 +208,70 @@ t.test('a run that was cut off is resumed only once its server is back, or retir
   t.same(inChests(b), [10])
 })
 
+for (const missed of ['rollback', 'undo'])
+  t.test(`a Raft recovery that has missed the ${missed} repeats nothing`, async (t) => {
+    const { mesh, a, b, start, draft, rollBack } = await threeServers(t)
+    a.storage('vault').deposit(DIAMOND, 100, ALEX)
+    a.storage('vault').tryWithdraw(DIAMOND, 40, STEVE)
+    await mesh.pass(1_000)
+    const loseC = () => {
+      mesh.crash('c')
+      return mesh.pass(20_000)
+    }
+    if (missed === 'rollback') await loseC()
+    const { id } = (await rollBack(a))[0]!
+    if (missed === 'undo') {
+      await loseC()
+      await rollBack(a, { undo: id })
+      await rollBack(a)
+    }
+    await mesh.passUntil(Promise.all([a.stop(), b.stop()]))
+    const c = await start('c', { recoverRaft: 'accept-data-loss' })
+    for (const name of ['a', 'b']) await start(name)
+    await mesh.pass(60_000)
+    t.same(changesOf(await draft(c, { storage: 'vault', ...STEVE })), [])
+    await rollBack(c)
+    await rollBack(c, { resume: id })
+    t.same(diamonds(c, 'vault'), [100])
+    mesh.crash('b')
+    await mesh.pass(20_000)
+    await t.rejects(draft(c, { undo: id }), ReadLevelNotReachedError, 'any server may have acted on it')
+  })
+
+t.test('an undo that the items have missed is not taken for complete', async (t) => {
+  const listed = { madeAtMs: 1, isUndone: true, ended: [['', 'done']], actors: [] } as const
+  t.same([reconciled(listed, 1, false).ended, reconciled(listed, 1, true)], [[], listed])
+})
+
+t.test('operations are not rolled back anew until the undo of their rollback is complete', async (t) => {
+  const { mesh, a, draft, rollBack } = await threeServers(t)
+  const vault = a.storage('vault')
+  vault.deposit(DIAMOND, 40, ALEX)
+  vault.tryWithdraw(DIAMOND, 40, STEVE)
+  const { id } = (await rollBack(a))[0]!
+  vault.tryWithdraw(DIAMOND, 30, ALEX)
+  t.match(await rollBack(a, { undo: id }), [{ rows: [{ short: 30n }] }])
+  await t.rejects(draft(a), { code: 'CONFLICT', message: new RegExp(`--resume ${id}`) })
+  t.same(changesOf(await draft(a, ALEX)), ['vault -10'], 'other operations are not held up')
+  vault.deposit(DIAMOND, 30, ALEX)
+  await mesh.pass(1_000)
+  await rollBack(a, { resume: id })
+  t.same(changesOf(await draft(a)), ['vault 40'])
+})
+
+t.test('an undo frees its operations, although a later rollback has selected them too', async (t) => {
+  const { a, draft, rollBack } = await threeServers(t)
+  for (const storage of ['vault', 'hoard']) a.storage(storage).deposit(DIAMOND, 10, STEVE)
+  const { id } = (await rollBack(a, { storage: 'hoard' }))[0]!
+  await rollBack(a)
+  a.storage('chest').deposit(DIAMOND, 10, STEVE)
+  await rollBack(a)
+  await rollBack(a, { undo: id })
+  t.same(changesOf(await draft(a)), ['hoard -10'])
+  await rollBack(a)
+  t.same(changesOf(await draft(a, { item: DIAMOND })), [])
+})
+
 t.test('of two operators at once, one acts and the other is told', async (t) => {
   const { mesh, a, b, c, draft, mintInChests } = await threeServers(t)
   await mintInChests()
@@ -310,6 +376,43 @@ t.test('a deposit that the mesh took back as a duplicate is reversed only once',
   t.same(diamonds(c, 'vault'), [110])
   await rollBack(c)
   t.same(diamonds(c, 'vault'), [100])
+})
+
+t.test('a duplicate that the mesh takes back after its rollback is given back once', async (t) => {
+  const { mesh, a, b, c, rollBack } = await threeServers(t)
+  c.storage('vault').deposit(DIAMOND, 100, ALEX)
+  await mesh.pass(2_000)
+  for (const other of ['a', 'c']) mesh.cut('b', other)
+  for (const node of [b, a]) {
+    node.storage('vault').deposit(DIAMOND, 10, { ...STEVE, operationId: 'once' })
+    await mesh.pass(15_000)
+  }
+  await rollBack(a)
+  mesh.heal()
+  await mesh.pass(60_000)
+  t.equal((await mesh.passUntil(a.ledger.search({ by: 'duplicate' }))).entries.length, 1)
+  a.storage('vault').deposit(DIAMOND, 1, STEVE)
+  for (const round of [1, 2]) {
+    await rollBack(a)
+    t.same(diamonds(c, 'vault'), [100], `repeat ${round}`)
+  }
+})
+
+t.test('a rollback of one item keeps its operations when a rename begins or ends', async (t) => {
+  const { mesh, a, draft, rollBack } = await threeServers(t)
+  a.storage('vault').deposit('old:ruby', 50, ALEX)
+  a.storage('vault').tryWithdraw('old:ruby', 40, STEVE)
+  a.storage('shelf').deposit('old:ruby[cut=1]', 3, STEVE)
+  a.storage('chest').deposit('old:gem', 10, STEVE)
+  a.storage('hoard').deposit('new:gem', 20, STEVE)
+  await mesh.passUntil(a.renames.create('old:ruby', 'new:ruby'))
+  await mesh.pass(30_000)
+  for (const item of ['new:ruby', 'old:gem']) await rollBack(a, { ...STEVE, item })
+  await mesh.passUntil(a.renames.delete('old:ruby'))
+  await mesh.passUntil(a.renames.create('old:gem', 'new:gem', { merge: true }))
+  t.same(changesOf(await draft(a)), ['hoard -20', 'shelf -3'])
+  await rollBack(a, { ...BY_STEVE, item: 'old:ruby' })
+  t.same(changesOf(await draft(a)), ['hoard -20'], 'a loose name has matched the item with any data')
 })
 
 t.test('items are followed through a rename, before the plan and in the middle of it', async (t) => {

@@ -4,11 +4,14 @@ import type { MeshNode } from '../mesh-node.js'
 import { RecordedWrites } from '../recorded-writes.js'
 import { type Plan, SHARED } from './core/plan.js'
 import { ROLLBACK_BY, type Row } from './core/planner.js'
+import { ROLLBACK_REACH_MS } from './plan-index.js'
 
 /** A longer text would be replaced by its hash. */
 const RECORD_LENGTH = 1_500
 /** Begins every record, so that none can equal a text that has a meaning for operation ids. */
 const PREFIX = 'rollback '
+const NAMESPACE = 'silo-mesh:rollbacks'
+const DAY_MS = 24 * 60 * 60 * 1000
 
 type StoredRow = [storage: string, item: string, change: string, sinceMs: number]
 
@@ -24,7 +27,7 @@ export class PlanRecords {
     private readonly id: string,
     world = SHARED,
   ) {
-    this.writes = new RecordedWrites(node, 'silo-mesh:rollbacks', world || undefined)
+    this.writes = new RecordedWrites(node, NAMESPACE, world || undefined)
   }
 
   plan(): Plan | undefined {
@@ -50,6 +53,19 @@ export class PlanRecords {
       if (!changes) return runs
       runs.push(changes.map(BigInt))
     }
+  }
+
+  hasUndoBegun(): boolean {
+    return this.read('undo') !== undefined
+  }
+
+  /** Notes that a listed plan is about to change items, or to change them back. */
+  writeBeginning({ madeAtMs }: Plan, isUndone: boolean): void {
+    const day = dayOf(madeAtMs)
+    const ids = begunOn(this.writes, day)
+    const records = isUndone && !this.hasUndoBegun() ? this.recordsOf('undo', true) : []
+    if (!ids.includes(this.id)) records.push([begunKey(day, ids.length), PREFIX + this.id])
+    if (records.length > 0) this.writes.write([], records, this.by)
   }
 
   writePlan(plan: Plan): void {
@@ -93,4 +109,34 @@ export class PlanRecords {
       text += record.slice(PREFIX.length)
     }
   }
+}
+
+/**
+ * The ids of the rollbacks that have begun within reach, even if the strong store has lost them. Records can only be looked
+ * up by name, so these are numbered within the day of their plan.
+ */
+export function begunRollbacks(node: MeshNode, nowMs: number): string[] {
+  const writes = new RecordedWrites(node, NAMESPACE, undefined)
+  const ids: string[] = []
+  // Another server's clock may already be in the next day.
+  for (let day = dayOf(nowMs - ROLLBACK_REACH_MS); day <= dayOf(nowMs) + 1; day++)
+    ids.push(...begunOn(writes, day))
+  return ids
+}
+
+function begunOn(writes: RecordedWrites, day: number): string[] {
+  const ids: string[] = []
+  for (;;) {
+    const record = writes.read(begunKey(day, ids.length))
+    if (record === undefined) return ids
+    ids.push(record.slice(PREFIX.length))
+  }
+}
+
+function begunKey(day: number, number: number): string {
+  return `begun/${day}/${number}`
+}
+
+function dayOf(timeMs: number): number {
+  return Math.floor(timeMs / DAY_MS)
 }

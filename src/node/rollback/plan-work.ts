@@ -54,7 +54,7 @@ export class PlanWork {
     for (const [world, { writes }] of this.records) {
       const read = (how: FreshRead) =>
         core.read(writes.partition, { ...how, timeoutMs, ...(signal && { signal }) }, () => undefined)
-      await read({ level: 'QUORUM' })
+      await read({ level: state?.wasLost ? 'STRONG' : 'QUORUM' })
       for (const { replica, worlds } of state?.actors ?? []) {
         if (!worlds.includes(world) || replica === writes.partition.ownReplica.replica) continue
         const server = serverOfReplica(replica)
@@ -77,6 +77,11 @@ export class PlanWork {
       await nextTurn(this.core.environment.scheduler)
     }
     if (this.newBatches) this.shared.writePlan(this.plan)
+  }
+
+  /** Notes beside the items what the index says, in case the index is lost. */
+  recordBeginning(): void {
+    this.shared.writeBeginning(this.plan, this.isUndone)
   }
 
   /**

@@ -9,17 +9,19 @@ import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import {
   batchesOf,
+  effectOf,
   endsOf,
   isResumedBy,
   type Outcome,
   type Plan,
   type PlanState,
   progressOf,
+  reconciled,
   SHARED,
 } from './core/plan.js'
 import { compareRows, Planner, ROLLBACK_BY, type Selection, type SkippedRow } from './core/planner.js'
 import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
-import { PlanRecords } from './plan-records.js'
+import { begunRollbacks, PlanRecords } from './plan-records.js'
 import { PlanWork } from './plan-work.js'
 import { type Doubt, readLedgers } from './read-ledgers.js'
 import { type PlanReport, reportOn } from './report.js'
@@ -114,13 +116,13 @@ export class Rollbacks {
 
   private async planFor(asked: Selection, index: PlanIndex, limit: Limit) {
     const { core, node } = this
-    const standing = this.plansOf(index).filter(({ state }) => !state.isUndone)
-    const earlier = standing
-      .map(({ plan }) => plan)
+    const recorded = this.plansOf(index)
+    const earlier = recorded
+      .map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
       .filter(({ selection }) => selection.untilMs > asked.sinceMs)
     const planner = new Planner(asked, earlier, (item) => core.itemNames.current(item))
     const { covers, doubts } = await readLedgers(core, asked, planner, limit)
-    const works = standing
+    const works = recorded
       .filter(({ plan, state }) => isResumedBy(asked, plan, state))
       .map(({ plan }) => new PlanWork(node, plan, false))
     const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
@@ -131,7 +133,8 @@ export class Rollbacks {
         `${core.config.serverId} ${madeAtMs} ${core.environment.random.uniform()}`,
       ).slice(0, 12)
       const worlds = batches.map(([first]) => first!.world ?? SHARED)
-      works.push(new PlanWork(node, { id, madeAtMs, selection, covers, worlds }, false, batches))
+      const plan = { id, madeAtMs, selection, covers, worlds, ...planner.bounds() }
+      works.push(new PlanWork(node, plan, false, batches))
     }
     return { works: works.reverse(), doubts, actors: [...planner.actors], skipped: planner.skippedChanges() }
   }
@@ -183,16 +186,20 @@ export class Rollbacks {
     const { isUndone, plan, worlds } = work
     await work.record()
     await this.core.flush('QUORUM', { timeoutMs })
-    const { actors = [], ended = [], isUndone: wasUndone = false } = index.states.get(plan.id) ?? {}
+    const before = index.states.get(plan.id)
+    const { actors = [], ended = [], isUndone: wasUndone = false } = before ?? {}
     const { replica } = this.shared.ownReplica
     const own = actors.find((actor) => actor.replica === replica)
     const state = {
+      ...before,
       madeAtMs: plan.madeAtMs,
       isUndone,
       ended: wasUndone === isUndone ? ended.filter(([world]) => !worlds.includes(world)) : [],
       actors: [...actors.filter((actor) => actor !== own), { replica, worlds }],
     }
     await index.put(plan.id, state, { timeoutMs })
+    work.recordBeginning()
+    await this.core.flush('QUORUM', { timeoutMs })
     return state
   }
 
@@ -216,8 +223,16 @@ export class Rollbacks {
     const { store } = core.registry.parts
     const options = { timeoutMs, ...(signal && { signal }) }
     await store.barrier(options)
-    const index = new PlanIndex(store, core.environment.clock.wallMs())
+    const nowMs = core.environment.clock.wallMs()
+    const index = new PlanIndex(store, nowMs)
     await core.read(this.shared, { level: 'QUORUM', ...options }, () => undefined)
+    const { states } = index
+    for (const id of new Set([...states.keys(), ...begunRollbacks(this.node, nowMs)])) {
+      const records = new PlanRecords(this.node, id)
+      const madeAtMs = (states.get(id) ?? records.plan())?.madeAtMs
+      if (madeAtMs !== undefined && nowMs - madeAtMs <= ROLLBACK_REACH_MS)
+        states.set(id, reconciled(states.get(id), madeAtMs, records.hasUndoBegun()))
+    }
     return index
   }
 

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { Reach, Row, Selection } from './planner.js'
+import type { EarlierPlan, Reach, Row, Selection } from './planner.js'
 
 /** The most rows of a rollback that are written atomically. */
 export const MAX_ROWS_AT_ONCE = 64
@@ -8,7 +8,6 @@ export const SHARED = ''
 
 /** The part of a rollback that never changes. */
 export interface Plan extends Reach {
-  readonly id: string
   readonly madeAtMs: number
   /** The world of each batch of rows. */
   readonly worlds: readonly string[]
@@ -23,6 +22,22 @@ export interface PlanState {
   readonly ended: readonly (readonly [world: string, how: 'done' | 'short'])[]
   /** The replicas that have begun a run, and whose writes may not have reached a majority. */
   readonly actors: readonly { readonly replica: ReplicaId; readonly worlds: readonly string[] }[]
+  /** Set if the strong store has lost a part of this state, so that any replica may be among the actors. */
+  readonly wasLost?: boolean
+}
+
+/**
+ * Reconciles the listed state of a rollback with the records beside the items. A Raft recovery or a restore can set either
+ * of them back without the other.
+ */
+export function reconciled(
+  listed: PlanState | undefined,
+  madeAtMs: number,
+  hasUndoBegun: boolean,
+): PlanState {
+  if (!listed || (hasUndoBegun && !listed.isUndone))
+    return { madeAtMs, isUndone: hasUndoBegun, ended: [], actors: [], wasLost: true }
+  return listed.isUndone && !hasUndoBegun ? { ...listed, ended: [] } : listed
 }
 
 /** A row with what remains to be done about it. */
@@ -94,6 +109,12 @@ export function progressOf({ worlds }: Plan, { ended }: PlanState): 'unfinished'
   const how = new Map(ended)
   if (worlds.some((world) => !how.has(world))) return 'unfinished'
   return worlds.some((world) => how.get(world) === 'short') ? 'short' : 'done'
+}
+
+/** How much of a rollback's effect remains. */
+export function effectOf(plan: Plan, state: PlanState): EarlierPlan['effect'] {
+  if (!state.isUndone) return 'standing'
+  return progressOf(plan, state) === 'done' ? 'undone' : 'partly-undone'
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Unsettled } from '../../../audit/core/unsettled.js'
-import { InvalidArgumentError } from '../../../base/model/errors.js'
+import { ConflictError, InvalidArgumentError } from '../../../base/model/errors.js'
+import { idOfKey } from '../../../base/model/items/item-names.js'
 import { type LedgerLine, passes } from '../../../durable/ledger/entry.js'
 
 /** The most pairs of storage and item in one rollback. Its plan is held in memory and recorded on every server. */
@@ -25,12 +26,24 @@ export interface Cover {
   readonly untilMs: number
   /** What the plan has left to a later one. */
   readonly skipped: readonly Unsettled[]
+  /** The duplicate deposits that the mesh had taken back, and whose amounts the plan has allowed for. */
+  readonly takenBack?: readonly string[]
 }
 
-/** A plan accounts for the lines that its selection matches within its covers. */
+/** A plan accounts for the lines that its selection matches within its covers, unless it yields them to another. */
 export interface Reach {
+  readonly id: string
   readonly selection: Selection
   readonly covers: readonly Cover[]
+  /** The plans that stood when this one was made and had some of its lines. Those lines are free once they are undone. */
+  readonly yieldsTo?: readonly string[]
+  /** For a selection by item: the ids in the lines that it matched, which depended on the renames of that time. */
+  readonly itemIds?: readonly string[]
+}
+
+/** A recorded plan, and how much of its effect remains. */
+export interface EarlierPlan extends Reach {
+  readonly effect: 'standing' | 'partly-undone' | 'undone'
 }
 
 /** A change of one item in one storage. */
@@ -62,28 +75,29 @@ export class Planner {
   private readonly rows = new Map<string, Row>()
   /** What the plan leaves out. It goes with the draft. */
   private readonly skipped = new Map<string, SkippedRow>()
+  /** See `Reach.yieldsTo`. They go with the draft. */
+  private readonly yieldsTo = new Set<string>()
+  /** See `Reach.itemIds`. They go with the draft. */
+  private readonly itemIds = new Set<string>()
 
   constructor(
     private readonly selection: Selection,
-    /** The recorded plans that have not been undone. */
-    private readonly standing: readonly Reach[],
+    private readonly earlier: readonly EarlierPlan[],
     private readonly presentKey: PresentKey,
   ) {}
 
   /**
    * Begins one server's ledger. `add` takes its lines from the newest to the oldest, so that a compensation precedes its
    * withdrawal. `takenBack` holds the lines that have reversed its duplicate deposits.
+   * `add` throws a ConflictError for a line whose rollback is partly undone, since no plan could tell what remains of it.
    */
   server(offered: Cover, takenBack: readonly LedgerLine[]): { add(line: LedgerLine): void; cover(): Cover } {
     const { serverId } = offered
     const own = new CoveredLines(this.selection, offered, this.presentKey)
-    const earlier = this.standing.flatMap(({ covers, selection }) =>
-      covers
-        .filter((cover) => cover.serverId === serverId)
-        .map((cover) => new CoveredLines(selection, cover, this.presentKey)),
-    )
+    const earlier = new EarlierLines(this.earlier, serverId, this.presentKey)
     const compensated = new Set<string | undefined>()
     const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
+    const allowedFor = new Set<string>()
     const skipped = new Set<Unsettled>()
     const add = (written: LedgerLine) => {
       if (written.outcome === 'compensated') compensated.add(written.withdrawalId)
@@ -91,9 +105,18 @@ export class Planner {
       if (written.kind === 'provisional' && compensated.delete(written.withdrawalId)) return
       if (written.by === 'duplicate' && duplicates.has(operationKey(written))) return
       const line = asOriginal(written, this.presentKey)
-      if (!own.selects(line) || earlier.some((lines) => lines.includes(line))) return
+      if (!own.selects(line)) return
+      if (this.selection.item !== undefined) this.itemIds.add(idOfKey(written.item))
+      const owner = earlier.ownerOf(line, written.item)
+      if (owner) this.yieldTo(owner)
+      // The mesh may take a duplicate back after its rollback, and this plan then returns what was taken twice.
+      const key = operationKey(line)
+      const isDue = line.type === 'deposit' && !allowedFor.has(key) && !earlier.allowedFor.has(key)
+      const allowance = isDue ? duplicates.get(key) : undefined
+      if (owner && allowance === undefined) return
       const { storage, world, item, amount, timeMs: sinceMs } = line
-      const change = line.type === 'withdraw' ? amount : (duplicates.get(operationKey(line)) ?? 0n) - amount
+      const reversal = line.type === 'withdraw' ? amount : -amount
+      const change = (owner ? 0n : reversal) + (allowance ?? 0n)
       const row = { storage, world, item, change, sinceMs }
       const unsettled = own.unsettled(line)
       if (unsettled) {
@@ -102,10 +125,17 @@ export class Planner {
         addRow(this.skipped, `${serverId}\n${reason}\n${placeKey(row)}`, { ...row, serverId, reason })
       } else {
         addRow(this.rows, placeKey(row), row)
+        if (allowance !== undefined) allowedFor.add(key)
         if (line.by !== undefined && this.selection.by !== undefined) this.actors.add(line.by)
       }
     }
-    return { add, cover: () => ({ ...offered, skipped: [...skipped] }) }
+    return { add, cover: () => ({ ...offered, skipped: [...skipped], takenBack: [...allowedFor] }) }
+  }
+
+  /** What a later plan needs, besides the selection and the covers, to tell which lines this one accounts for. */
+  bounds(): Pick<Reach, 'yieldsTo' | 'itemIds'> {
+    const { itemIds, selection, yieldsTo } = this
+    return { yieldsTo: [...yieldsTo], ...(selection.item !== undefined && { itemIds: [...itemIds] }) }
   }
 
   changes(): Row[] {
@@ -115,6 +145,55 @@ export class Planner {
   skippedChanges(): SkippedRow[] {
     return [...this.skipped.values()]
   }
+
+  private yieldTo({ effect, id }: EarlierPlan): void {
+    if (effect === 'partly-undone')
+      throw new ConflictError(
+        `some of these operations belong to rollback ${id}, whose undo is not complete: finish it with \`silo-mesh rollback --resume ${id}\`, or select other operations`,
+      )
+    this.yieldsTo.add(id)
+  }
+}
+
+/** Decides which recorded plan accounts for a line of one server. */
+class EarlierLines {
+  /** The duplicates that a plan in effect has allowed for. They go with the draft. */
+  readonly allowedFor = new Set<string>()
+  private readonly plans: { readonly plan: EarlierPlan; readonly lines: CoveredLines }[] = []
+
+  constructor(plans: readonly EarlierPlan[], serverId: string, presentKey: PresentKey) {
+    for (const plan of plans) {
+      const cover = plan.covers.find((each) => each.serverId === serverId)
+      if (!cover) continue
+      const selection = plan.itemIds ? { ...plan.selection, item: undefined } : plan.selection
+      this.plans.push({ plan, lines: new CoveredLines(selection, cover, presentKey) })
+      if (plan.effect !== 'undone') for (const key of cover.takenBack ?? []) this.allowedFor.add(key)
+    }
+  }
+
+  /** Returns the plan that has reversed the line and is still in effect. `item` is the key as the ledger has it. */
+  ownerOf(line: LedgerLine, item: string): EarlierPlan | undefined {
+    const matching = this.plans
+      .filter(({ lines, plan }) => lines.includes(line) && selectedItem(plan, { ...line, item }))
+      .map(({ plan }) => plan)
+    if (matching.length === 0) return undefined
+    const answers = new Map<EarlierPlan, boolean>()
+    const reversed = (plan: EarlierPlan): boolean => {
+      const isYielded = (other: EarlierPlan) => plan.yieldsTo?.includes(other.id) && reversed(other)
+      if (!answers.has(plan)) answers.set(plan, !matching.some(isYielded))
+      return answers.get(plan)!
+    }
+    const owners = matching.filter((plan) => plan.effect !== 'undone' && reversed(plan))
+    return owners.find(({ effect }) => effect === 'standing') ?? owners[0]
+  }
+}
+
+/** Whether a plan matched the item of a line when it was made. A rename changes an item's id and keeps its data. */
+function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: LedgerLine): boolean {
+  if (item === undefined || itemIds === undefined) return true
+  const id = idOfKey(line.item)
+  if (!itemIds.includes(id)) return false
+  return passes({ ...line, item: idOfKey(item) + line.item.slice(id.length) }, { item, loose })
 }
 
 /** Decides which lines of one server a plan accounts for. */
