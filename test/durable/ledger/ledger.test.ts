@@ -249,6 +249,23 @@ t.test('damage and a crash in a binary file become gaps', async (t) => {
   t.same(await converted((bytes) => bytes.slice(0, -30)), [0, 1, 2, 3, 4, 'crash'])
 })
 
+t.test('a stored segment keeps what its undos undo, and is written the same way today', async (t) => {
+  const name = 'ledger-0000000000000001.ndjson'
+  const bytes = readFileSync(join(ROOT, 'test/durable/ledger/with-undos', name))
+  const home = new Home()
+  home.storage.files.set(name, { bytes, synced: bytes })
+  await home.open()
+  const undo = { type: 'withdraw', timeMs: 2_000, kind: 'backed' } as const
+  const lines = [
+    line(0),
+    line(0, { by: undefined }),
+    line(0, { ...undo, by: 'undo:2', group: 1, undoes: { by: undefined, timeMs: 1_000 } }),
+    line(0, { ...undo, by: 'undo:1', group: 2, undoes: { by: 'player:0', timeMs: 1_000 } }),
+  ]
+  t.strictSame(await home.all(), lines)
+  t.ok(bytes.includes(Buffer.from(encodeLines(lines))))
+})
+
 t.test('a segment of a newer format is refused', async (t) => {
   const home = new Home()
   const header = '{"type":"header","format":"silo-mesh-ledger","version":2,"time_ms":1,"running_ms":0'
