@@ -45,6 +45,7 @@ public final class ClientTest {
         cursors();
         SessionTest.run(mesh);
         ViewTest.run(mesh);
+        PlanTest.run(mesh, new SiloMeshClient(url, tokenFile, "configured", GAME));
         HostTest.run(url, tokenFile);
         restarting();
     }

@@ -1,13 +1,20 @@
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import silomesh.Anchor;
+import silomesh.ContainerTransfer;
+import silomesh.ContainerTransfer.Direction;
+import silomesh.Entities;
 import silomesh.InventorySession;
 import silomesh.Item;
+import silomesh.Position;
 import silomesh.SaveSession;
 import silomesh.Scope;
 import silomesh.SessionStorage;
 import silomesh.SiloMeshClient;
+import silomesh.WorldPosition;
 
 /** The sessions of the client. Each case has a scope and a storage of its own, under one name. */
 final class SessionTest {
@@ -111,12 +118,14 @@ final class SessionTest {
     }
 
     private static void transfers() throws Exception {
-        Map<String, Object> position = Map.of("x", 0, "y", 0, "z", 0);
-        String anchor = create("anchors", Map.of("storage", "belt", "world", "belt", "position", position));
-        String input = create("containerTransfers",
-                Map.of("anchor", anchor, "world", "belt", "position", position, "direction", "input", "rate", 10));
-        String output = create("containerTransfers",
-                Map.of("anchor", anchor, "world", "belt", "position", position, "direction", "output"));
+        WorldPosition place = new WorldPosition("belt", new Position(0, 0, 0));
+        UUID anchor = UUID.randomUUID();
+        UUID input = UUID.randomUUID();
+        UUID output = UUID.randomUUID();
+        mesh.anchors().create(Anchor.of(anchor, "belt", place));
+        Entities<ContainerTransfer> transfers = mesh.containerTransfers();
+        transfers.create(ContainerTransfer.of(input, anchor, place, Direction.INPUT).withPace(10, true));
+        ClientTest.await(transfers.create(ContainerTransfer.of(output, anchor, place, Direction.OUTPUT)));
         Pocket pocket = new Pocket(Map.of(GOLD_KEY, 64L));
         mesh.storage("belt").deposit(GEM, 9);
         InventorySession session = open("belt", pocket);
@@ -189,10 +198,6 @@ final class SessionTest {
         InventorySession session = begin(name, pocket);
         ClientTest.await(session.ready());
         return session;
-    }
-
-    private static String create(String kind, Map<String, ?> fields) throws Exception {
-        return (String) ((Map<?, ?>) ClientTest.await(mesh.call(kind + ".create", fields)).get("entity")).get("id");
     }
 
     /** The gold in the inventory, and in the storage. */

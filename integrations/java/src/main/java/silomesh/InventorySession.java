@@ -4,6 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -111,8 +112,8 @@ public final class InventorySession implements AutoCloseable {
     }
 
     /** A handle that runs the container transfer with this id against the inventory. */
-    public SessionTransfer transfer(String id) {
-        return new SessionTransfer(this, Objects.requireNonNull(id));
+    public SessionTransfer transfer(UUID id) {
+        return new SessionTransfer(this, id.toString());
     }
 
     /** Items that did not fit, or with a negative amount were not there. The session tries again every second. */

@@ -52,6 +52,10 @@ final class Json {
         return ((List<?>) value).stream().map(Json::object).toList();
     }
 
+    static List<String> strings(Object value) {
+        return ((List<?>) value).stream().map(String.class::cast).toList();
+    }
+
     /** Reads a quantity, which the API writes as a string. One beyond the range of a long throws. */
     static long quantity(Map<String, Object> object, String name) {
         return Long.parseLong((String) object.get(name));

@@ -46,6 +46,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
     /** Each lock that is awaited occupies one of the node's request slots. */
     private static final int MOST_LOCKS = 32;
+    private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(5);
     private static final int MOST_LOGGED = 20;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
     /** These wait for a majority of servers, so they have a lane of their own and never delay the items. */
@@ -68,6 +69,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
+    private volatile ConsistencyLevel providerLevel = ConsistencyLevel.LOCAL;
+    private volatile int maxBatchSize = SyncConfig.LARGEST_BATCH;
     private volatile List<Thread> endingLanes = List.of();
     /** Counts the disconnections, which tells a connect that it has been overtaken. */
     private volatile int closings;
@@ -116,6 +119,13 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
                 connecting.release();
             }
         });
+    }
+
+    /** Connects as the configuration's server. The writes of {@link SyncProvider} then wait for its level. */
+    public CompletableFuture<Void> connectWith(SyncConfig config) {
+        providerLevel = config.defaultConsistency();
+        maxBatchSize = config.maxBatchSize();
+        return connect(config.localServer());
     }
 
     /** Like {@link #close()}, but without blocking. */
@@ -170,8 +180,23 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return new Storage(this, Objects.requireNonNull(id), world, null, null);
     }
 
+    /** The blocks that give access to storages. */
+    public Entities<Anchor> anchors() {
+        return Entities.anchors(this);
+    }
+
+    /** The transfers between the storages of two anchors. */
+    public Entities<Transfer> transfers() {
+        return Entities.transfers(this);
+    }
+
+    /** The transfers between a container and the storage of an anchor. */
+    public Entities<ContainerTransfer> containerTransfers() {
+        return Entities.containerTransfers(this);
+    }
+
     /**
-     * Makes any operation of the game API, such as {@code anchors.create}, and returns its result. The fields may hold
+     * Makes any operation of the game API, such as {@code storages.get}, and returns its result. The fields may hold
      * maps, lists, strings, numbers, booleans, byte arrays, items and scopes. Operations on anchors, transfers, storage
      * definitions and strong counters are ordered among themselves, but not relative to the others.
      */
@@ -206,6 +231,9 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     @Override
     public CompletableFuture<Void> publishBatch(List<SyncEvent> events) {
+        if (events.size() > maxBatchSize) {
+            return CompletableFuture.failedFuture(SyncConfig.batchTooLarge(events.size(), maxBatchSize));
+        }
         List<Map<String, Object>> drafts = events.stream()
                 .map(event -> Json.fields(
                         "type", event.type().name(),
@@ -213,7 +241,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
                         "entityId", Objects.toString(event.entityId(), null),
                         "payload", event.payload()))
                 .toList();
-        return call("events.publish", Map.of("events", drafts)).thenApply(result -> null);
+        return write("events.publish", Map.of("events", drafts)).thenApply(result -> null);
     }
 
     @Override
@@ -282,7 +310,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     @Override
     public CompletableFuture<Long> incrementCounter(String key, long delta) {
-        return call("counters.add", Map.of("key", key, "delta", Long.toString(delta)))
+        return write("counters.add", Map.of("key", key, "delta", Long.toString(delta)))
                 .thenApply(result -> Json.quantity(result, "value"));
     }
 
@@ -296,7 +324,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     @Override
     public CompletableFuture<Void> setState(String key, byte[] value, Duration ttl) {
         Long timeToLiveMs = ttl == null ? null : ttl.toMillis();
-        return call("state.set", Json.fields("key", key, "value", value, "timeToLiveMs", timeToLiveMs))
+        return write("state.set", Json.fields("key", key, "value", value, "timeToLiveMs", timeToLiveMs))
                 .thenApply(result -> null);
     }
 
@@ -331,6 +359,22 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     ManualSaves manualSaves() {
         return manualSaves;
+    }
+
+    /** A write of the provider. If it does not reach the level it still stands, so the failure is indeterminate. */
+    private CompletableFuture<Map<String, Object>> write(String operation, Map<String, ?> fields) {
+        ConsistencyLevel level = providerLevel;
+        CompletableFuture<Map<String, Object>> written = call(operation, fields);
+        if (level.compareTo(ConsistencyLevel.QUORUM) < 0) {
+            return written;
+        }
+        return written.thenCompose(result -> reached(level, LEVEL_TIMEOUT).handle((done, failure) -> {
+            if (failure != null) {
+                String message = "the write stands, but has not reached " + level + ": " + failure.getMessage();
+                throw new SiloMeshException("LEVEL_NOT_REACHED", message, false, true);
+            }
+            return result;
+        }));
     }
 
     private static <T> CompletableFuture<T> enqueue(
