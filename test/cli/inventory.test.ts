@@ -252,6 +252,8 @@ t.test('what clients and spreadsheets do to names is undone, or refused with its
     ['03.04.2025', /into a date/],
     ['#NAME?', /error value/],
     ['TRUE', /truth value/],
+    ['WAHR', /truth value/],
+    ['="007"', /is a formula/],
     ['0x069a79f444e94726a5befca90e38aaf5', /binary column/],
     ['JÃ¶rg', /one encoding/],
   ] as const) {

@@ -18,7 +18,11 @@ const ALTERATIONS: readonly (readonly [pattern: RegExp, cause: string])[] = [
     ),
     `looks like a name that a spreadsheet has turned into a date or time: ${AS_TEXT}`,
   ],
-  [/^(?:TRUE|FALSE)$/, `looks like a name that a spreadsheet has turned into a truth value: ${AS_TEXT}`],
+  [/^=".*"$/s, 'is a formula that keeps a name as text in a spreadsheet: export the name alone'],
+  [
+    /^(?:TRUE|FALSE|WAHR|FALSCH)$/,
+    `looks like a name that a spreadsheet has turned into a truth value: ${AS_TEXT}`,
+  ],
   [
     /^(?:0x|\\{1,2}x)(?:[0-9a-f]{2}){8,}$/i,
     'is a binary column in hexadecimal: convert it to the text that the game uses',
