@@ -141,6 +141,7 @@ export class FileStore implements LedgerStore {
     this.hasWritten = true
     segment.bytes += lines.length
     if (segment.bytes < this.segmentBytes) return
+    digest?.complete()
     if (!durable) await this.sync()
     this.current = undefined
     await file.close()
@@ -265,6 +266,7 @@ async function* filesBackwards(
     }
     // A file without a digest was written by an earlier process, so it no longer grows.
     digests.set(number, digest)
+    if (!known) digest.complete()
     yield found
   }
 }

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { LedgerEntry, LedgerGap, LedgerLine } from './entry.js'
+import { LineWriter } from './line-writer.js'
 
 /**
  * A segment of the ledger is NDJSON: one object a line, UTF-8, each line ended by a line feed. `grep` and `jq` read it.
@@ -14,6 +15,7 @@ const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed'])
 const LINE_FEED = 0x0a
+const USUAL_LINE_BYTES = 256
 
 /** The header or end marker of a segment, with the server's recorded running time. */
 export interface SegmentMark {
@@ -25,14 +27,30 @@ export interface SegmentMark {
 export type ReadLine = LedgerEntry | SegmentMark | 'unknown' | 'damaged'
 
 export function encodeLines(entries: readonly LedgerEntry[]): Uint8Array {
-  return Buffer.from(entries.map((entry) => sealed(entryToJson(entry))).join(''))
+  const writer = new LineWriter(entries.length * USUAL_LINE_BYTES)
+  for (const entry of entries) {
+    writer.field('type', entry.type)
+    writer.field('time_ms', Math.max(0, Math.floor(entry.timeMs)))
+    if (entry.type === 'gap') {
+      writer.field('reason', entry.reason)
+      writer.field('missing', entry.missing)
+    } else writeLine(writer, entry)
+    writer.endLine()
+  }
+  return writer.finish()
 }
 
 export function encodeMark({ type, runningMs }: SegmentMark, wallMs: number): Uint8Array {
-  const version = type === 'header' ? { format: 'silo-mesh-ledger', version: FORMAT_VERSION } : {}
-  return Buffer.from(
-    sealed({ type, ...version, time_ms: Math.floor(wallMs), running_ms: Math.floor(runningMs) }),
-  )
+  const writer = new LineWriter(USUAL_LINE_BYTES)
+  writer.field('type', type)
+  if (type === 'header') {
+    writer.field('format', 'silo-mesh-ledger')
+    writer.field('version', FORMAT_VERSION)
+  }
+  writer.field('time_ms', Math.floor(wallMs))
+  writer.field('running_ms', Math.floor(runningMs))
+  writer.endLine()
+  return writer.finish()
 }
 
 /** The bytes of a line, without its line feed. */
@@ -73,35 +91,19 @@ export function entryBytes(entry: LedgerEntry): number {
   return 3 * length + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
 
-function sealed(fields: object): string {
-  const content = JSON.stringify(fields).slice(0, -1)
-  return `${content},"crc":${crc32(content)}}\n`
-}
-
-/** Converts an entry to the file format's field names. Undefined fields are omitted. */
-function entryToJson(entry: LedgerEntry): object {
-  const time_ms = Math.max(0, Math.floor(entry.timeMs))
-  if (entry.type === 'gap') return { type: 'gap', time_ms, reason: entry.reason, missing: entry.missing }
-  const { type, outcome, storage, world, item, amount, by, operationId, withdrawalId, kind, group, code } =
-    entry
-  const ids = { operation_id: operationId, withdrawal_id: withdrawalId }
-  const quantity = amount.toString()
-  const undoes = entry.undoes && { by: entry.undoes.by, time_ms: entry.undoes.timeMs }
-  return {
-    type,
-    time_ms,
-    outcome,
-    storage,
-    world,
-    item,
-    amount: quantity,
-    by,
-    ...ids,
-    kind,
-    group,
-    code,
-    undoes,
-  }
+function writeLine(writer: LineWriter, line: LedgerLine): void {
+  writer.field('outcome', line.outcome)
+  writer.field('storage', line.storage)
+  writer.field('world', line.world)
+  writer.field('item', line.item)
+  writer.field('amount', line.amount.toString())
+  writer.field('by', line.by)
+  writer.field('operation_id', line.operationId)
+  writer.field('withdrawal_id', line.withdrawalId)
+  writer.field('kind', line.kind)
+  writer.field('group', line.group)
+  writer.field('code', line.code)
+  writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
 }
 
 type Fields = Readonly<Record<string, never>>

@@ -1,12 +1,5 @@
 import { hashString } from '../../base/util/text-hash.js'
-import {
-  folded,
-  type LedgerEntry,
-  type LedgerFilter,
-  type LedgerLine,
-  SEARCHED_FIELDS,
-  searchTerms,
-} from './entry.js'
+import { folded, type LedgerEntry, type LedgerFilter, SEARCHED_FIELDS, searchTerms } from './entry.js'
 
 /**
  * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
@@ -14,6 +7,10 @@ import {
  */
 const FILTER_BITS = 1 << 17
 const HASHES = 4
+/** The most names of one field that a growing digest remembers. It then forgets them all, and hashes them again. */
+const MAX_SEEN_NAMES = 4_096
+
+type Field = (typeof SEARCHED_FIELDS)[number]
 
 /**
  * Answers, without reading a file of the ledger, whether no entry in it can pass a filter. A Bloom filter holds the
@@ -24,8 +21,12 @@ export class SegmentDigest {
   private earliestMs = Number.POSITIVE_INFINITY
   private latestMs = Number.NEGATIVE_INFINITY
   private hasGaps = false
-  /** Consecutive lines often share a name, which then need not be hashed again. */
-  private previous: LedgerLine | undefined
+  /** Most lines repeat names, which need not be hashed again. Each set holds up to `MAX_SEEN_NAMES`, until `complete`. */
+  private readonly seen: Record<Field, Set<string | undefined>> = {
+    item: new Set(),
+    storage: new Set(),
+    by: new Set(),
+  }
   private readonly bits = new Uint32Array(FILTER_BITS / 32)
 
   add(entry: LedgerEntry): void {
@@ -35,11 +36,19 @@ export class SegmentDigest {
       this.hasGaps = true
       return
     }
-    // The terms of a loose search include the whole folded name, so they serve exact searches too.
-    for (const field of SEARCHED_FIELDS)
-      if (entry[field] !== this.previous?.[field] || entry.undoes)
-        for (const term of searchTerms(entry, field)) this.put(field, term)
-    this.previous = entry
+    for (const field of SEARCHED_FIELDS) {
+      const seen = this.seen[field]
+      if (seen.has(entry[field]) && !entry.undoes) continue
+      if (seen.size >= MAX_SEEN_NAMES) seen.clear()
+      seen.add(entry[field])
+      // The terms of a loose search include the whole folded name, so they serve exact searches too.
+      for (const term of searchTerms(entry, field)) this.put(field, term)
+    }
+  }
+
+  /** Frees what only `add` needs, once the file no longer grows. */
+  complete(): void {
+    for (const field of SEARCHED_FIELDS) this.seen[field].clear()
   }
 
   /** Returns false only if no entry in the file can match. */
@@ -64,10 +73,9 @@ export class SegmentDigest {
 }
 
 function bitsOf(field: string, name: string): number[] {
-  const text = `${field} ${name}`
-  const first = hashString(0, text)
+  const first = hashString(hashString(0, field), name)
   // An odd step is coprime to the filter size, so it can reach every bit.
-  const second = hashString(first, text) | 1
+  const second = hashString(first, name) | 1
   const bits: number[] = []
   for (let count = 0; count < HASHES; count++)
     bits.push(((first + Math.imul(count, second)) >>> 0) % FILTER_BITS)

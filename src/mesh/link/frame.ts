@@ -12,8 +12,11 @@ import { pooledBytes } from '../../base/util/pooled-bytes.js'
 export const MAX_FRAME_BYTES = 512 * 1024
 /** Most messages in one frame. */
 export const MAX_MESSAGES_PER_FRAME = 8192
-/** Bodies above this are worth a trip to the thread pool. */
-export const COMPRESS_ABOVE_BYTES = 4 * 1024
+/**
+ * Smaller bodies are sent as they are. That includes the writes of one tick, which are too few to repay
+ * the cost of setting up zlib for every link.
+ */
+export const COMPRESS_ABOVE_BYTES = 32 * 1024
 /** What a length adds to its message: MAX_MESSAGE_BYTES takes three bytes. */
 const MAX_LENGTH_BYTES = 3
 

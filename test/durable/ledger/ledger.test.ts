@@ -121,8 +121,8 @@ const entries = fc.array(
   fc.oneof(
     fc.record({
       type: fc.constantFrom('deposit', 'withdraw', 'settlement'),
-      timeMs: fc.nat(),
-      storage: fc.constantFrom('vault', 'a/b'),
+      timeMs: fc.maxSafeNat(),
+      storage: fc.constantFrom('vault', 'a/b', 'a"b', 'a\\b', 'a\u007f'),
       world: fc.option(fc.constant('nether'), { nil: undefined }),
       item: fc.constantFrom('minecraft:diamond', 'minecraft:sword{damage:5}'),
       amount: fc.bigInt({ min: 1n, max: 2n ** 512n - 1n }),
@@ -154,7 +154,8 @@ t.test('each line is JSON, and gives back what went in', async (t) => {
         given.map((entry) => ({ ...entry })),
       )
       for (const [index, each] of lines.entries()) {
-        JSON.parse(Buffer.from(each).toString('utf8'))
+        const text = Buffer.from(each).toString('utf8')
+        t.equal(JSON.stringify(JSON.parse(text)), text)
         t.ok(each.length <= entryBytes(given[index]!), 'the estimate is no lower')
       }
     }),
