@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
 import { KINDS, TICK, type Variant } from './network-load.js'
-import { NetworkRedis } from './network-redis.js'
+import { DURABLE_REDIS, NetworkRedis, USUAL_REDIS } from './network-redis.js'
 import type { NetworkServerChild } from './network-server.js'
 import { perSecond, rounded } from './report.js'
 import { median } from './statistics.js'
@@ -13,6 +13,11 @@ const SIZES = (process.env.SILO_BENCH_STORAGES ?? '10000,100000').split(',').map
 const VARIANTS = (process.env.SILO_BENCH_VARIANTS ?? 'plain,ids,scopes').split(',') as Variant[]
 /** The contenders take turns, so that a busy moment of the machine meets both. */
 const ROUNDS = 3
+/** By the prefix of their figures. */
+const PEERS = [
+  ['', DURABLE_REDIS],
+  ['usual_', USUAL_REDIS],
+] as const
 const LABELS: Readonly<Record<Variant, string>> = {
   plain: 'plain',
   ids: 'with operation ids',
@@ -23,7 +28,7 @@ const LABELS: Readonly<Record<Variant, string>> = {
 export const network: Benchmark = {
   description:
     'deposits and withdrawals in many storages until a peer has them on disk, beside Redis with a replica',
-  defaultSeconds: 36,
+  defaultSeconds: 54,
   async run(context) {
     const results: Record<string, number | null> = {}
     for (const [index, storages] of SIZES.entries()) {
@@ -39,15 +44,17 @@ async function measure({ report, seconds }: BenchmarkContext, storages: number) 
   try {
     const [writer, peer] = await startServers(workplace)
     await writer.ask('stock', storages)
-    const redis = await NetworkRedis.start(workplace, storages)
-    const turnSeconds = seconds / (SIZES.length * VARIANTS.length * ROUNDS * 2)
+    const rivals = []
+    for (const [name, settings] of PEERS)
+      rivals.push({ name, settings, redis: await NetworkRedis.start(workplace, storages, settings) })
+    const turnSeconds = seconds / (SIZES.length * VARIANTS.length * ROUNDS * (1 + PEERS.length))
     const cpu = () => Promise.all([writer.ask('cpuMicroseconds'), peer.ask('cpuMicroseconds')])
     const figures = new Map<string, number | null>()
     report.line(
       `${storages.toLocaleString('en')} storages of ${KINDS} kinds, in ticks of ${TICK.toLocaleString('en')}`,
     )
     for (const variant of VARIANTS) {
-      const rates = { ours: [] as number[], theirs: [] as number[] }
+      const rates = { ours: [] as number[], theirs: rivals.map((): number[] => []) }
       let operations = 0
       const cpuBefore = await cpu()
       for (let round = 0; round < ROUNDS; round++) {
@@ -55,21 +62,27 @@ async function measure({ report, seconds }: BenchmarkContext, storages: number) 
         const ours = await timed(() => writer.ask('play', { seconds: turnSeconds, variant }))
         operations += ours.operations
         rates.ours.push(ours.rate)
-        if (redis) rates.theirs.push((await timed(() => redis.play(turnSeconds, variant === 'ids'))).rate)
+        for (const [index, { redis }] of rivals.entries())
+          if (redis)
+            rates.theirs[index]!.push((await timed(() => redis.play(turnSeconds, variant === 'ids'))).rate)
       }
       const [writerUs, peerUs] = (await cpu()).map((now, side) =>
         ((now - cpuBefore[side]!) / operations).toFixed(1),
       )
-      const [ours, theirs] = [median(rates.ours), redis ? median(rates.theirs) : undefined]
-      const comparison = theirs
-        ? `Redis ${perSecond(theirs)}, ratio ${(ours / theirs).toFixed(2)}`
-        : 'no Redis here'
+      const ours = median(rates.ours)
       const cost = `CPU of an operation: ${writerUs} µs, on the peer ${peerUs} µs`
-      report.line(`  ${LABELS[variant].padEnd(18)}  ${perSecond(ours)}, ${comparison}; ${cost}`)
+      report.line(`  ${LABELS[variant].padEnd(18)}  ${perSecond(ours)}; ${cost}`)
       const prefix = variant === 'plain' ? '' : `${variant}_`
       figures.set(`${prefix}operations_per_s`, Math.round(ours))
-      figures.set(`${prefix}peer_per_s`, theirs ? Math.round(theirs) : null)
-      figures.set(`${prefix}ratio`, theirs ? rounded(ours / theirs, 2) : null)
+      for (const [index, { name, redis, settings }] of rivals.entries()) {
+        const theirs = redis && median(rates.theirs[index]!)
+        const result = theirs ? `${perSecond(theirs)}, ratio ${(ours / theirs).toFixed(2)}` : 'not installed'
+        report.line(
+          `    Redis with appendfsync ${settings.appendfsync} and ${settings.pipelines} in flight: ${result}`,
+        )
+        figures.set(`${prefix}${name}peer_per_s`, theirs ? Math.round(theirs) : null)
+        figures.set(`${prefix}${name}ratio`, theirs ? rounded(ours / theirs, 2) : null)
+      }
     }
     const [expected, held] = await Promise.all([writer.ask('expectedTotal'), peer.ask('total')])
     if (held !== expected) throw new Error(`the peer holds ${held} items instead of ${expected}`)

@@ -9,6 +9,7 @@ const IN_FLIGHT = 100
 
 const DURABILITIES: Readonly<Record<RedisDurability, string>> = {
   none: 'no persistence',
+  'fsync-everysec': 'appendfsync everysec',
   'fsync-always': 'appendfsync always',
 }
 

@@ -5,8 +5,8 @@ import { freePort } from '../../src/platform/free-port.js'
 import { RedisClient } from './redis-client.js'
 import type { Workplace } from './workplace.js'
 
-/** How Redis keeps its data: only in memory, or each write synced before it answers. */
-export type RedisDurability = 'none' | 'fsync-always'
+/** How Redis keeps its data: only in memory, synced once a second, or each write synced before it answers. */
+export type RedisDurability = 'none' | 'fsync-everysec' | 'fsync-always'
 
 const START_TIMEOUT_MS = 10_000
 const RETRY_MS = 20
@@ -23,7 +23,9 @@ export async function startRedis(
   const port = await freePort()
   const directory = await workplace.directory('redis')
   const append =
-    durability === 'none' ? ['--appendonly', 'no'] : ['--appendonly', 'yes', '--appendfsync', 'always']
+    durability === 'none'
+      ? ['--appendonly', 'no']
+      : ['--appendonly', 'yes', '--appendfsync', durability.slice('fsync-'.length)]
   const fixed = ['--port', String(port), '--bind', '127.0.0.1', '--dir', directory, '--save', '']
   const server = spawn('redis-server', [...fixed, ...append, '--loglevel', 'warning'], { stdio: 'ignore' })
   if (!(await hasStarted(server))) return undefined

@@ -1,4 +1,4 @@
-/** The one node of a child process in `bench network` and `bench large`. */
+/** The one node of a child process in `bench network`, `bench paced` and `bench large`. */
 
 import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { IN_STOCK, type NetworkLoad } from './network-load.js'
@@ -8,7 +8,7 @@ const STORAGES_A_FLUSH = 100
 export let node: MeshNode
 
 export async function start(
-  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers'>,
+  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers' | 'ledger'>,
 ): Promise<string> {
   node = await MeshNode.start({ clusterId: 'bench', listen: { host: '127.0.0.1', port: 0 }, ...options })
   await node.ready

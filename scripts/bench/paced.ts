@@ -1,0 +1,77 @@
+import { randomBytes } from 'node:crypto'
+import type { Benchmark } from './benchmark.js'
+import { Child } from './child.js'
+import { NetworkRedis, USUAL_REDIS } from './network-redis.js'
+import { type Cost, OPERATIONS_A_TICK, type PacedServerChild, STALL_MS, TICK_MS } from './paced-server.js'
+import { rounded } from './report.js'
+import { median } from './statistics.js'
+
+const SERVERS = ['a', 'b', 'c']
+const STORAGES = Number(process.env.SILO_BENCH_STORAGES ?? 3_000)
+/** Warming up, the cost, the stalls, the idle node and Redis. */
+const PHASES = 5
+
+/** What a game's thread pays for a steady load on the safe path, beside a game that uses Redis. */
+export const paced: Benchmark = {
+  description: "a game's share of a core at 2,000 operations a second with scopes and ledger, beside Redis",
+  defaultSeconds: 50,
+  async run({ report, seconds, workplace }) {
+    const secret = Uint8Array.from(randomBytes(32))
+    const servers: Child<PacedServerChild>[] = []
+    const peers: string[] = []
+    for (const serverId of SERVERS) {
+      const server = Child.start<PacedServerChild>(
+        workplace,
+        new URL(import.meta.resolve('./paced-server.js')),
+      )
+      const dataDir = await workplace.directory(serverId)
+      peers.push(await server.ask('start', { serverId, secret, peers, dataDir, ledger: {} }))
+      servers.push(server)
+    }
+    const onAll = <Result>(ask: (server: Child<PacedServerChild>) => Promise<Result>) =>
+      Promise.all(servers.map(ask))
+    const percent = (costs: readonly Cost[], share: keyof Cost) =>
+      rounded(100 * median(costs.map((cost) => cost[share])), 1)
+    const phase = seconds / PHASES
+    await onAll((server) => server.ask('stock', STORAGES))
+    await onAll((server) => server.ask('play', phase))
+    const ours = await onAll((server) => server.ask('play', phase))
+    const turns = await onAll((server) => server.ask('stalls', phase))
+    await onAll((server) => server.ask('settle'))
+    const expected = (await onAll((server) => server.ask('expectedTotal'))).reduce((sum, each) => sum + each)
+    for (const held of await onAll((server) => server.ask('total')))
+      if (held !== expected) throw new Error(`a server holds ${held} items instead of ${expected}`)
+    const idle = await onAll((server) => server.ask('idle', phase))
+    const redis = await NetworkRedis.start(workplace, STORAGES, USUAL_REDIS)
+    const theirs =
+      redis && (await onAll((server) => server.ask('playRedis', { ...redis.access, seconds: phase })))
+    // The idle node still runs in the process that uses Redis.
+    const peer = theirs && rounded(percent(theirs, 'mainThread') - percent(idle, 'mainThread'), 1)
+    const figures = {
+      thread_percent: percent(ours, 'mainThread'),
+      in_calls_percent: percent(ours, 'inCalls'),
+      other_threads_percent: percent(ours, 'otherThreads'),
+      idle_thread_percent: percent(idle, 'mainThread'),
+      longest_turn_ms: rounded(Math.max(...turns.map(({ longestMs }) => longestMs)), 1),
+      stalls: turns.reduce((sum, { overLimit }) => sum + overLimit, 0),
+      peer_thread_percent: peer ?? null,
+      ratio: peer ? rounded(percent(ours, 'mainThread') / peer, 2) : null,
+    }
+    report.line(
+      `${SERVERS.length} servers, each with ${OPERATIONS_A_TICK} operations every ${TICK_MS} ms; the median server`,
+    )
+    report.line(
+      `  the game's thread: ${figures.thread_percent} % of a core, ${figures.in_calls_percent} % in calls, ${figures.idle_thread_percent} % when idle`,
+    )
+    report.line(`  other threads: ${figures.other_threads_percent} %`)
+    report.line(
+      `  longest turn on any server: ${figures.longest_turn_ms} ms, and ${figures.stalls} turns above ${STALL_MS} ms`,
+    )
+    report.line(
+      peer
+        ? `  with Redis (appendfsync ${USUAL_REDIS.appendfsync}, a pipeline each tick): ${peer} %, ratio ${figures.ratio}`
+        : '  no Redis here',
+    )
+    return figures
+  },
+}
