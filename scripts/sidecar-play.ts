@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { freePort } from '../src/platform/free-port.js'
 import { Lane, LinkProxy } from '../src/platform/link-proxy.js'
-import type { Extra, Game, GameMessage } from './play/game.js'
+import type { Extra, Game, GameMessage, MeshAddresses } from './play/game.js'
 import { java } from './play/java.js'
 import { luanti } from './play/luanti.js'
 import { Program } from './play/program.js'
@@ -36,7 +36,7 @@ export async function play(options: SidecarPlayOptions): Promise<boolean> {
     const passed = await stage
       .run(options.game === 'java' ? java(directory) : luanti())
       .finally(() => stage.close())
-    if (passed) await rm(directory, { recursive: true })
+    if (passed) await rm(directory, { recursive: true, maxRetries: 5 })
     else console.error(`the logs are in ${directory}`)
     return passed
   } catch (error) {
@@ -51,6 +51,7 @@ export async function play(options: SidecarPlayOptions): Promise<boolean> {
 class Server {
   readonly game: Program<GameMessage>
   command: readonly string[] = []
+  variables: Readonly<Record<string, string>> = {}
   /** The latest value of each field that the game has reported since it started. */
   state: GameMessage = {}
   taken = 0
@@ -65,6 +66,7 @@ class Server {
   ) {
     this.game = new Program(`the game of ${node.name}`, join(node.directory, 'game.log'), (message) => {
       this.state = { ...this.state, ...message }
+      if (message.node) node.startedByGame(message.node)
       this.taken += message.moved ?? 0
       this.fed += message.fed ?? 0
       this.pushes += message.pushed ?? 0
@@ -73,20 +75,18 @@ class Server {
   }
 
   /** Other nodes reach this one only through the proxy, which the play can cut. */
+  get addresses(): MeshAddresses {
+    return { listen: `127.0.0.1:${this.meshPort}`, advertise: this.proxy.address }
+  }
+
   get meshFlags(): string[] {
-    return [
-      '--server',
-      this.node.name,
-      '--listen',
-      `127.0.0.1:${this.meshPort}`,
-      '--advertise',
-      this.proxy.address,
-    ]
+    const { advertise, listen } = this.addresses
+    return ['--server', this.node.name, '--listen', listen, '--advertise', advertise]
   }
 
   startGame(): void {
     this.state = {}
-    this.game.start(this.command)
+    this.game.start(this.command, '', this.variables)
   }
 }
 
@@ -114,13 +114,14 @@ class Stage {
     await this.moves(0.25)
 
     await mine.game.kill()
+    mine.node.lostItsGame()
     this.say('the game of mine is killed with SIGKILL')
     mine.startGame()
     await this.moves(0.25)
 
-    await lobby.node.program.kill()
+    await lobby.node.kill()
     this.say('the node of lobby is killed with SIGKILL')
-    lobby.node.start()
+    if (!game.bringsNode) lobby.node.start()
     await this.until('the node to start again', () => lobby.node.isUp)
     await this.moves(0.25)
     await this.until(
@@ -135,32 +136,43 @@ class Stage {
   async close(): Promise<void> {
     await Promise.all(this.servers.map(({ game }) => game.kill()))
     await this.extra?.close()
-    await Promise.all(this.servers.map(({ node }) => node.program.kill()))
+    await Promise.all(this.servers.map(({ node }) => node.kill()))
     for (const { proxy } of this.servers) proxy.close()
   }
 
   private async start(game: Game): Promise<[Server, Server]> {
-    const [lobby, mine] = [await this.addServer('lobby'), await this.addServer('mine')]
-    await lobby.node.command('init', '--cluster', 'play', ...lobby.meshFlags)
-    lobby.node.start()
-    await this.until('the first node to start', () => lobby.node.isUp)
-    const { token } = await lobby.node.command('invite', '--timeout-ms', '60000')
-    mine.node.start(['join', '-', ...mine.meshFlags], token)
-    await this.until('the second node to join', () => mine.node.isUp)
-    this.extra = await game.extra?.(lobby.node, lobby.proxy.address)
+    const [lobby, mine] = [await this.addServer('lobby', game), await this.addServer('mine', game)]
     for (const server of this.servers) {
-      server.command = await game.install(server.node, this.options.checkpoints)
-      server.startGame()
+      const { directory, url } = server.node
+      server.command = await game.install({ directory, url, ...server.addresses }, this.options.checkpoints)
     }
+    await this.startNode(lobby, game)
+    const { token } = await lobby.node.command('invite', '--timeout-ms', '60000')
+    await this.startNode(mine, game, token)
+    this.extra = await game.extra?.(lobby.node, lobby.proxy.address)
+    if (!game.bringsNode) for (const server of this.servers) server.startGame()
     return [lobby, mine]
   }
 
-  private async addServer(name: string): Promise<Server> {
+  /** Without a token the node founds the mesh. */
+  private async startNode(server: Server, game: Game, token?: string): Promise<void> {
+    const { meshFlags, node } = server
+    if (game.bringsNode) {
+      server.variables = { PATH: '', INVITE: token ?? 'found' }
+      server.startGame()
+    } else if (token === undefined) {
+      await node.command('init', '--cluster', 'play', ...meshFlags)
+      node.start()
+    } else node.start(['join', '-', ...meshFlags], token)
+    await this.until(`the node of ${node.name} to start`, () => node.isUp)
+  }
+
+  private async addServer(name: string, game: Game): Promise<Server> {
     const home = join(this.directory, name)
     await mkdir(home)
     const port = await freePort()
     const proxy = await LinkProxy.open(this.link, this.link, () => port)
-    this.servers.push(new Server(await Sidecar.create(name, home), port, proxy))
+    this.servers.push(new Server(await Sidecar.create(name, home, game.bringsNode), port, proxy))
     return this.servers.at(-1)!
   }
 
@@ -203,7 +215,8 @@ class Stage {
     const expected = sum([...servers.map(({ state }) => state.kit), extra?.kit])
     const held = sum([...servers.map(({ state }) => state.held), extra?.held])
     const { lost, duplicated } = this.compare(expected, sum([held, stored]))
-    const passed = lost === 0 && duplicated === 0 && (extra?.passed ?? true)
+    const isFromJar = servers.every(({ state }) => state.node?.isFromJar === true)
+    const passed = lost === 0 && duplicated === 0 && (extra?.passed ?? true) && isFromJar === game.bringsNode
     const items = { expected: total(expected), players: total(held), storage: total(stored) }
     const [fed, taken] = [lobby.fed + mine.fed, lobby.taken + mine.taken]
     const debts = lobby.state.debts! + mine.state.debts!
@@ -225,6 +238,7 @@ class Stage {
       debts,
       switches: lobby.switches + mine.switches,
       pushes: lobby.pushes + mine.pushes,
+      from_jar: isFromJar,
     }
     if (this.options.json)
       console.log(JSON.stringify({ ...verdict, ...extra?.facts, items, seconds: this.seconds() }))

@@ -2,6 +2,8 @@ import type { Counts, Sidecar } from './sidecar.js'
 
 /** What a game process prints. */
 export interface GameMessage {
+  /** From a game that runs its own node, whenever that has started. */
+  readonly node?: { readonly url: string; readonly processId: number; readonly isFromJar: boolean }
   /** What it owned at its very first start. It says so whenever it has started. */
   readonly kit?: Counts
   /** A move out of the storage, or into it. */
@@ -32,14 +34,25 @@ export interface Extra {
   close(): Promise<void>
 }
 
+/** Where a node listens, and where the others reach it. */
+export interface MeshAddresses {
+  readonly listen: string
+  readonly advertise: string
+}
+
 /** What distinguishes the plays. */
 export interface Game {
   readonly title: string
   /** Whether the games take everything out of the storage before the count. */
   readonly emptiesStorage: boolean
+  /** Whether each game starts its node, and restarts it. It gets its invite, or `found`, in the variable INVITE. */
+  readonly bringsNode: boolean
   /** How often players have to change servers, and chests have to be moved. */
   readonly least: { readonly switches: number; readonly pushes: number }
   /** Prepares the directory of the game beside a node, and returns its command line. */
-  install(node: Pick<Sidecar, 'directory' | 'url'>, checkpoints: boolean): Promise<readonly string[]>
+  install(
+    node: Pick<Sidecar, 'directory' | 'url'> & Partial<MeshAddresses>,
+    checkpoints: boolean,
+  ): Promise<readonly string[]>
   extra?(founder: Sidecar, address: string): Promise<Extra>
 }

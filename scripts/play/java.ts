@@ -1,28 +1,35 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
 import { MeshNode } from '../../src/index.js'
 import type { Extra, Game } from './game.js'
-import { buildJava } from './java-build.js'
+import { buildNodeJar } from './jar-build.js'
 import type { Sidecar } from './sidecar.js'
 
 const DIAMOND = 'minecraft:diamond'
 const DIAMONDS = 500
 
-/** Java game loops that contend for a lock, beside a server that embeds its node. */
+/** Java game loops that run their nodes from the jar and contend for a lock, beside a server that embeds its node. */
 export function java(directory: string): Game {
-  const classPath = buildJava(directory, ['example', 'play'])
+  const { classes, jar } = buildNodeJar(directory, ['example', 'play'])
+  // The games get an empty PATH, so that they cannot find a Node.js there.
+  const program = process.env
+    .PATH!.split(delimiter)
+    .map((folder) => join(folder, process.platform === 'win32' ? 'java.exe' : 'java'))
+    .find(existsSync)!
   return {
     title: 'Java games',
     emptiesStorage: false,
     least: { switches: 10, pushes: 0 },
-    install: async ({ directory: home, url }, checkpoints) => [
-      'java',
+    bringsNode: true,
+    install: async ({ advertise, directory: home, listen }, checkpoints) => [
+      program,
       '-cp',
-      classPath,
+      [jar, classes].join(delimiter),
       'Game',
-      url,
       home,
       String(checkpoints),
+      listen!,
+      advertise!,
     ],
     extra: startNodeGame,
   }
@@ -49,7 +56,7 @@ async function startNodeGame(founder: Sidecar, address: string): Promise<Extra> 
     }
   }, 50)
   const lockLog = join(directory, 'lock.log')
-  writeFileSync(lockLog, '')
+  appendFileSync(lockLog, '')
   const judge = () => judgeLock(readFileSync(lockLog, 'utf8'))
   return {
     progress: () => judge().turns,

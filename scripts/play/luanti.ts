@@ -15,6 +15,7 @@ export function luanti(driver: 'play' | 'test' = 'play'): Game {
   return {
     title: 'Luanti servers',
     emptiesStorage: true,
+    bringsNode: false,
     least: { switches: 0, pushes: 10 },
     async install({ directory: world, url }, checkpoints) {
       await cp(join(source, 'silo_mesh'), join(world, 'worldmods', 'silo_mesh'), { recursive: true })

@@ -22,10 +22,10 @@ export class Program<Message> {
     private readonly onMessage: (message: Message) => void,
   ) {}
 
-  start([command, ...args]: readonly string[], input = ''): void {
+  start([command, ...args]: readonly string[], input = '', variables = {}): void {
     const log = openSync(this.log, 'a')
     // Luanti would send its requests to a proxy that the environment names.
-    const env = { ...process.env, no_proxy: '127.0.0.1' }
+    const env = { ...process.env, no_proxy: '127.0.0.1', ...variables }
     const child = spawn(command!, args, { stdio: ['pipe', 'pipe', log], env })
     closeSync(log)
     this.child = child

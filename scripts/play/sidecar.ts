@@ -12,32 +12,57 @@ const COMMAND = join(ROOT, 'bin', 'silo-mesh.js')
 /** How many items there are of each kind. */
 export type Counts = Readonly<Record<string, number>>
 
-/** A node that runs beside a game, started through the command line as an owner would start it. */
+/** A node that runs beside a game, started through the command line as an owner would start it, or by the game. */
 export class Sidecar {
   readonly program: Program<unknown>
   readonly dataDir: string
   readonly tokenFile: string
+  url: string
   isUp = false
+  /** The process of a node that its game has started. */
+  private processId: number | undefined
 
   private constructor(
     readonly name: string,
     /** The game's directory, which gets the token. */
     readonly directory: string,
     readonly apiPort: number,
+    isOfGame: boolean,
   ) {
-    this.dataDir = join(directory, 'node')
-    this.tokenFile = join(directory, 'game-api.token')
+    this.dataDir = isOfGame ? join(directory, 'mesh', 'data') : join(directory, 'node')
+    this.tokenFile = join(isOfGame ? this.dataDir : directory, 'game-api.token')
+    this.url = `http://127.0.0.1:${apiPort}`
     this.program = new Program(`the node of ${name}`, join(directory, 'node.log'), () => {
       this.isUp = true
     })
   }
 
-  static async create(name: string, directory: string): Promise<Sidecar> {
-    return new Sidecar(name, directory, await freePort())
+  static async create(name: string, directory: string, isOfGame = false): Promise<Sidecar> {
+    return new Sidecar(name, directory, await freePort(), isOfGame)
   }
 
-  get url(): string {
-    return `http://127.0.0.1:${this.apiPort}`
+  startedByGame({ processId, url }: { readonly processId: number; readonly url: string }): void {
+    this.processId = processId
+    this.url = url
+    this.isUp = true
+  }
+
+  /** The game has been killed, so its node stops by itself. */
+  lostItsGame(): void {
+    if (this.processId !== undefined) this.isUp = false
+    this.processId = undefined
+  }
+
+  async kill(): Promise<void> {
+    const { processId } = this
+    this.processId = undefined
+    this.isUp = false
+    await this.program.kill()
+    try {
+      if (processId !== undefined) process.kill(processId, 'SIGKILL')
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+    }
   }
 
   /** Runs a command on this node's data directory, and returns its JSON. */

@@ -1,6 +1,5 @@
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -11,6 +10,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import silomesh.EmbeddedNode;
 import silomesh.Item;
 import silomesh.MeshLock;
 import silomesh.SiloMeshClient;
@@ -18,7 +18,8 @@ import silomesh.TickExecutor;
 
 /**
  * A game loop of 20 ticks a second, in which players use the example's chest and change servers, the engine saves at
- * random ticks, and the game contends for a lock. It reports to the play in lines of JSON.
+ * random ticks, and the game contends for a lock. It runs its node from the jar, and reports to the play in lines of
+ * JSON.
  */
 public final class Game {
     private static final Map<String, Long> KIT =
@@ -38,22 +39,27 @@ public final class Game {
     private final String name;
     private final String otherGame;
     private final boolean usesCheckpoints;
+    private final EmbeddedNode node;
     private final SiloMeshClient mesh;
+    private ProcessHandle nodeProcess;
     private int pending;
     private boolean isContending;
 
-    private Game(URI url, Path directory, boolean usesCheckpoints) throws IOException {
+    private Game(Path directory, boolean usesCheckpoints, String listen, String advertise) throws Exception {
         this.directory = directory;
         this.players = Files.createDirectories(directory.resolveSibling("players"));
         this.name = directory.getFileName().toString();
         this.otherGame = name.equals("lobby") ? "mine" : "lobby";
         this.usesCheckpoints = usesCheckpoints;
-        this.mesh = new SiloMeshClient(url, directory.resolve("game-api.token"), "game", executor);
+        Map<String, String> settings =
+                Map.of("server", name, "cluster", "play", "listen", listen, "advertise", advertise);
+        this.node = EmbeddedNode.start(directory.resolve("mesh"), System.getenv("INVITE"), settings);
+        this.mesh = node.client("game", executor);
     }
 
-    /** The arguments are the node's URL, the game's directory, and whether to load the stamp of a save. */
+    /** The arguments are the game's directory, whether to load the stamp of a save, and the node's addresses. */
     public static void main(String[] arguments) throws Exception {
-        new Game(URI.create(arguments[0]), Path.of(arguments[1]), Boolean.parseBoolean(arguments[2])).run();
+        new Game(Path.of(arguments[0]), Boolean.parseBoolean(arguments[1]), arguments[2], arguments[3]).run();
     }
 
     private void run() throws Exception {
@@ -72,6 +78,7 @@ public final class Game {
         for (; ; Thread.sleep(TICK_MS)) {
             executor.runPending();
             boolean isReported = Files.exists(directory.resolve("report"));
+            reportNode();
             logIn();
             if (Files.notExists(directory.resolve("finish"))) {
                 act();
@@ -80,6 +87,25 @@ public final class Game {
             }
             mesh.flush();
         }
+    }
+
+    /** Tells the play which process to kill, once that answers. */
+    private void reportNode() {
+        if (nodeProcess != null && nodeProcess.isAlive()) {
+            return;
+        }
+        nodeProcess = ProcessHandle.current().children().findFirst().orElse(null);
+        ProcessHandle started = nodeProcess;
+        if (started != null) {
+            mesh.storage("vault").totals().thenRun(() -> System.out.printf(
+                    "{\"node\":{\"url\":\"%s\",\"processId\":%d,\"isFromJar\":%b}}%n",
+                    node.url(), started.pid(), isFromJar(started)));
+        }
+    }
+
+    private boolean isFromJar(ProcessHandle process) {
+        String unpacked = Path.of(name, "mesh", "runtime").toString();
+        return System.getenv("PATH").isEmpty() && process.info().command().orElse("").contains(unpacked);
     }
 
     private boolean isHere(String player) throws IOException {
