@@ -55,6 +55,7 @@ local function register(name, colour, lists, definition)
 			meta:set_string("infotext", definition.description)
 			meta:set_string("formspec", definition._formspec or "")
 			meta:set_string("is_personal", definition._is_personal and "1" or "")
+			mod.scopes.note_construction(pos)
 			minetest.get_node_timer(pos):start(VISIT_EVERY_S)
 		end,
 		after_place_node = function(pos, placer)

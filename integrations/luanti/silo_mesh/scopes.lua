@@ -14,6 +14,9 @@ for scope, removal in pairs(removals:to_table().fields) do
 	end
 end
 
+-- The places where a node has been set and not looked at since. Metadata that turns up there was brought along.
+local constructed = {}
+
 local function keep(meta, name, value)
 	meta:set_string(name, value)
 	meta:mark_as_private(name)
@@ -41,10 +44,13 @@ function scopes.identify(pos, meta, known)
 		-- Version 0.2 used the position as the scope.
 		keep(meta, "scope", mod.name .. here)
 		keep(meta, "place", here)
+		constructed[here] = nil
 	end
 	local scope, fingerprint = meta:get("scope"), scopes.fingerprint(meta)
 	local removal = scope and removals:get(scope)
-	local is_home = scope and meta:get("place") == here and (known(scope) or fingerprint) == fingerprint
+	local is_home = scope and not constructed[here] and meta:get("place") == here
+		and (known(scope) or fingerprint) == fingerprint
+	constructed[here] = nil
 	if is_home or removal and removal:match(" (.+)") == minetest.sha1(fingerprint) then
 		if removal then
 			scopes.forget(scope)
@@ -57,6 +63,10 @@ function scopes.identify(pos, meta, known)
 		meta:set_string("account", "")
 	end
 	return scopes.begin_anew(pos, meta)
+end
+
+function scopes.note_construction(pos)
+	constructed[minetest.pos_to_string(pos)] = true
 end
 
 function scopes.note_removal(scope, meta)

@@ -93,7 +93,11 @@ local function personal_chest(pos)
 	tick(moved)
 	place(second_copy, "silo_mesh:personal_chest", saved)
 	tick(second_copy)
-	for _, each in ipairs({ copy, second_copy }) do
+	-- An editor brings back a chest at its old place, long after this run has forgotten its scope.
+	saved.fields.scope = "forgotten"
+	place(pos, "silo_mesh:personal_chest", saved)
+	tick(pos)
+	for _, each in ipairs({ copy, second_copy, pos }) do
 		assert(not minetest.get_meta(each):contains("account") and held(each) == 0, "a copy has the account")
 	end
 	await("a moved chest finishes its exchange", function() return chest.can_dig(moved) end)
