@@ -92,4 +92,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [115383540350976, 'lost-disk-hunt', 'a new incarnation reports its anchors as deleted and created'],
   [59584747077632, 'renames', 'an edge takes a server for departed although its feeder hears it'],
   [7, 'backends', 'a state that is put back at a lower index gives a live session to another server'],
+  [41892008780895, 'lock-hunt', 'an edge that is cut off after its first entry gives the group up for good'],
 ]

@@ -141,6 +141,7 @@ export function createStructure(options: StructureOptions): Structure {
     linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),
     unlinkedPeers: () => links.unlinked([...overlay.unheardPeers(), ...options.awaitedPeers()]),
     servers: () => view.serverViews(strong.members, overlay.seats()),
+    otherServers: () => view.otherServers(),
     isMemoryOnly: (server) => options.directory.get(server)?.memoryOnly === true,
     advertisementChanged: options.advertisementChanged,
     exports,

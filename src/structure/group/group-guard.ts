@@ -38,8 +38,10 @@ export interface GroupGuardOptions {
   readonly linkedServers: () => Iterable<string>
   /** Configured addresses at which no linked server listens. */
   readonly unlinkedPeers: () => readonly string[]
-  /** All servers of the mesh, this one included, as seen here. */
+  /** The servers that are in the group or belong there, and this one. With tiers, these are few. */
   readonly servers: () => readonly ServerView[]
+  /** All other servers of the mesh. */
+  readonly otherServers: () => readonly string[]
   readonly isMemoryOnly: (server: string) => boolean
   /** Sends a heartbeat at once, because the advertisement has changed. */
   readonly advertisementChanged: () => void
@@ -255,16 +257,15 @@ export class GroupGuard {
   /** Leaves a group that has permanently lost a majority of memory-only voters. */
   private leaveIfLost(voters: readonly NodeId[], servers: readonly ServerView[]): void {
     const nowMs = this.options.environment.clock.monotonicMs()
-    if (this.lost.isLost(voters, servers, this.isLastMember(servers), nowMs))
-      this.end.leave('', 'lost-voters')
+    if (this.lost.isLost(voters, servers, this.isLastMember(), nowMs)) this.end.leave('', 'lost-voters')
   }
 
-  private isLastMember(servers: readonly ServerView[]): boolean {
-    const { backends, disk, serverId, unlinkedPeers } = this.options
+  /** Any server may lead the group, including one that has no seat in it, so all of them must have said that they are outside. */
+  private isLastMember(): boolean {
+    const { backends, disk, otherServers, unlinkedPeers } = this.options
     // Keys in a backend have no voters.
     if (backends || unlinkedPeers().length > 0) return false
-    const others = servers.filter((server) => server.serverId !== serverId && !server.departed)
-    const groups = others.map((server) => this.signs.get(server.serverId)?.groupId)
+    const groups = [...otherServers(), ...this.signs.keys()].map((server) => this.signs.get(server)?.groupId)
     return groups.length > 0 && groups.every((groupId) => groupId !== undefined && groupId !== disk.belongsTo)
   }
 

@@ -8,16 +8,19 @@ import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY } from '../../../src/structure/kv/gr
 const LOOK_MS = 250
 
 /** The guard of a member whose group has counted one member with a disk. */
-function guarding() {
+function guarding(
+  raft: object = { leader: 'a@1', configuration: { voters: ['a@1'], learners: [] }, members: [] },
+) {
   let nowMs = 0
   let look = () => {}
   const ends: string[] = []
   const disk = { belongsTo: 'small', group: { groupId: 'small' }, past: { ended: [], revision: 0 } }
   const strong = {
     start: () => undefined,
-    status: () => ({
-      raft: { leader: 'a@1', configuration: { voters: ['a@1'], learners: [] }, members: [] },
-    }),
+    status: () => ({ raft }),
+    suspend: () => {
+      throw new Error('the group was given up')
+    },
     get: (key: string) =>
       key === GROUP_MEMBERS_KEY ? { value: Buffer.from('65536'), modRevision: 1 } : undefined,
     revision: 1,
@@ -42,7 +45,10 @@ function guarding() {
     strong,
     store: strong,
     isFounder: false,
-    servers: () => [],
+    servers: () => [{ serverId: 'hub' }],
+    otherServers: () => ['hub', 'leader'],
+    unlinkedPeers: () => [],
+    onEnded: () => undefined,
     advertisementChanged: () => undefined,
     electionMs: 500,
   } as unknown as GroupGuardOptions)
@@ -89,3 +95,16 @@ t.test('a member that has changed its group waits again before it compares', asy
   pass(LOOK_MS)
   t.same(ends, ['great'])
 })
+
+t.test(
+  'a follower that knows no voters keeps its group while a server without a seat may lead it',
+  async (t) => {
+    const { guard, pass } = guarding({ configuration: { voters: [], learners: [] }, members: [] })
+    guard.heard('hub', sign('', 0))
+    t.doesNotThrow(() => pass(5_000), 'the leader is not linked')
+    guard.heard('leader', sign('small', 65_536))
+    t.doesNotThrow(() => pass(5_000), 'the leader is cut off')
+    guard.heard('leader', sign('', 0))
+    t.throws(() => pass(5_000), /given up/)
+  },
+)
