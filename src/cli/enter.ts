@@ -84,7 +84,6 @@ async function configOf(
 }
 
 async function redeem({ environment, stderr }: CommandContext, how: RedeemOptions): Promise<RedeemedOptions> {
-  const letProcessEnd = environment.keepProcessAlive()
   const slow = environment.scheduler.after(RETRY_MS, () =>
     stderr.write('waiting for the mesh to accept the token\n'),
   )
@@ -99,7 +98,6 @@ async function redeem({ environment, stderr }: CommandContext, how: RedeemOption
     }
   } finally {
     slow.cancel()
-    letProcessEnd()
   }
 }
 

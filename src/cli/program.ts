@@ -43,6 +43,8 @@ export async function run(words: readonly string[], given: CommandContext): Prom
   const setExitCode = (code: number) => {
     exitCode = code
   }
+  // No timer of the environment keeps the process alive, so a command that only waits would end unfinished with code 0.
+  const letProcessEnd = context.environment.keepProcessAlive()
   try {
     await createProgram(context, setExitCode).parseAsync([...words], { from: 'user' })
     return exitCode
@@ -50,6 +52,8 @@ export async function run(words: readonly string[], given: CommandContext): Prom
     const meaning = explainImport(error)
     report(context, meaning)
     return exitCodeOf(meaning)
+  } finally {
+    letProcessEnd()
   }
 }
 

@@ -81,18 +81,13 @@ async function membersOnceStarted(
 ): Promise<Given<'members'>[]> {
   const { clock, scheduler } = context.environment
   const untilMs = clock.monotonicMs() + options.timeoutMs
-  const letProcessEnd = context.environment.keepProcessAlive()
-  try {
-    for (;;) {
-      try {
-        return await askAll(context, options, 'members', {})
-      } catch (error) {
-        if (!(error instanceof NoNodeError) || clock.monotonicMs() >= untilMs) throw error
-        await pause(scheduler, LOOK_EVERY_MS)
-      }
+  for (;;) {
+    try {
+      return await askAll(context, options, 'members', {})
+    } catch (error) {
+      if (!(error instanceof NoNodeError) || clock.monotonicMs() >= untilMs) throw error
+      await pause(scheduler, LOOK_EVERY_MS)
     }
-  } finally {
-    letProcessEnd()
   }
 }
 

@@ -29,19 +29,14 @@ export function addStop(program: Command, context: CommandContext): void {
 }
 
 async function stop(context: CommandContext, options: CommonOptions): Promise<void> {
-  const { clock, keepProcessAlive, scheduler } = context.environment
+  const { clock, scheduler } = context.environment
   const { server_id } = await ask(context, options, 'stop', {})
   const endMs = clock.monotonicMs() + STOP_MS
-  const letProcessEnd = keepProcessAlive()
-  try {
-    // The socket closes only after the journal, so the directory is free once nothing answers.
-    while (await isRunning(context, options)) {
-      if (clock.monotonicMs() > endMs)
-        throw new OverloadedError(`${server_id} is still stopping after ${STOP_MS} ms: check its log`)
-      await pause(scheduler, LOOK_MS)
-    }
-  } finally {
-    letProcessEnd()
+  // The socket closes only after the journal, so the directory is free once nothing answers.
+  while (await isRunning(context, options)) {
+    if (clock.monotonicMs() > endMs)
+      throw new OverloadedError(`${server_id} is still stopping after ${STOP_MS} ms: check its log`)
+    await pause(scheduler, LOOK_MS)
   }
   if (options.json) printJson(context.stdout, { server_id, stopped: true })
   else context.stdout.write(`${server_id} has stopped\n`)
