@@ -285,6 +285,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       view: this.view,
       trust: this.trust,
       crowdedOut: () => this.readiness.crowdedOut,
+      restores: () => this.retirements.restores(),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),
       onLinksChanged: () => {
         this.reachable.ask()
@@ -379,7 +380,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       recorder: this.recorder,
       canWrite: () => this.isWritable,
       succession: {
-        restoredAs: () => this.retirements.restoredAs(),
+        restores: () => this.retirements.restores(),
         due: (partition: Partition) => this.retirements.due(partition),
         ended: (partition: Partition, last: ReplicaId) => this.retirements.ended(partition, last),
       },

@@ -1,4 +1,6 @@
 import t from 'tap'
+import { SILENCE } from '../../src/mesh/link/open-link.js'
+import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
 import { CHECKS } from '../../src/node/health/checks.js'
 import type { HealthFacts } from '../../src/node/health/health-facts.js'
 import { judge } from '../../src/node/health/verdict.js'
@@ -44,6 +46,7 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
 
 const dead = { status: 'dead' }
 const wrongSecret = { serverId: '', dialled: '', by: 'local', reason: 'wrong-secret', detail: 'they differ' }
+const formerVoters = voters('a', 'b', 'c').map((voter) => ({ ...voter, replica: `${voter.serverId}@1` }))
 const away = { name: 'redis', connected: false }
 const CASES: [given: Record<string, unknown>, found: string][] = [
   [{}, ''],
@@ -74,6 +77,9 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ status: { nameRefused: 'b' } }, 'failure identity'],
   [{ status: { strongStopped: 'defect' } }, 'failure strong_group'],
   [{ raft: { peers: voters('a', 'b', 'c') } }, 'warning strong_group'],
+  [{ raft: { peers: formerVoters }, b: { replica: 'b@2' } }, 'warning strong_group'],
+  [{ raft: { peers: formerVoters }, b: { replica: 'b@2' }, c: { replica: 'c@2' } }, 'failure strong_group'],
+  [{ refusals: [{ ...wrongSecret, serverId: 'd', reason: 'other-restore' }] }, 'failure links'],
   [{ status: { backend: away } }, 'warning backend'],
   [{ status: { backend: away, address: '' } }, 'failure backend'],
   [{ status: { numberingHeld: true } }, 'warning replication'],
@@ -119,8 +125,19 @@ t.test('a destructive step is advised only when nothing else explains an absence
     'members retire c',
   ])
   t.same(advised({ b: { ...dead, hasSilentLink: true } }), [])
+  const frozen = { ...dead, reason: `its link closed: ${SILENCE} in 30000 ms` }
+  t.same(advised({ b: frozen, c: frozen }), [])
+  t.same(advised({ b: { ...frozen, silentMs: 3_600_000 } }), ['members retire b'])
   t.same(advised({ b: { ...dead, address: '' }, status: { backend: away } }), [])
   t.same(advised({ b: dead, raft: { groupId: '', peers: [] }, status: { strongProblem: 'no group' } }), [
     'members retire b',
   ])
+})
+
+t.test('a refusal without a name is forgotten once a server links', async (t) => {
+  const log = new RefusalLog({ monotonicMs: () => 0, wallMs: () => 0 })
+  log.note(wrongSecret as Parameters<RefusalLog['note']>[0])
+  t.equal(log.current().length, 1)
+  log.linked('c', 'ws://c:1')
+  t.same(log.current(), [])
 })

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { haveDiverged, restoreFeatures } from '../../src/mesh/link/restores.js'
 import { flipMiddleByte } from '../../src/platform/temporary-directory.js'
 import { RAFT } from '../node/mesh.js'
 import { silo, temporaryDirectory } from './harness.js'
@@ -61,6 +62,34 @@ t.test('a mesh whose directories are all destroyed comes back from one backup', 
   t.match(await restored.node.anchors.get(anchor.id, { linearizable: true, ...PATIENT }), PLACE)
   await takeAll(joined, 30)
   await eventually(async () => (await restored.run(['audit'])).exitCode === 0)
+})
+
+t.test('two restores of one mesh refuse each other, unless one descends from the other', async (t) => {
+  const { a, b, c, mesh } = await servedThree(t)
+  await fill(a, b, c)
+  const backups = await temporaryDirectory(t)
+  for (const [name, server] of Object.entries({ a, b }))
+    await server.run(['backup', 'create', join(backups, name)])
+  await Promise.all([a, b, c].map(({ node }) => node.stop()))
+  for (const [name, server] of Object.entries({ a, b })) {
+    rmSync(server.dataDir, { recursive: true })
+    t.match(await server.run(['backup', 'restore', join(backups, name), '--whole-mesh', '--yes']), {
+      exitCode: 0,
+      stderr: /give them all to this one command/,
+    })
+  }
+  const first = await serve(await mesh.start('a', { raft: RAFT }))
+  const second = await mesh.start('b', { raft: RAFT, peers: [first.node.address] })
+  await eventually(async () => /failure.*other-restore/.test((await first.run(['doctor'])).stdout))
+  t.same(
+    [first.node, second].map((node) => node.storage('vault').quantity('diamond')),
+    [30n, 30n],
+  )
+
+  const features = (...restores: string[]) => ['deflate', ...restoreFeatures(restores)]
+  t.notOk(haveDiverged(features('c@3', 'a@2'), features('a@2')))
+  t.notOk(haveDiverged(features(), features('a@2')))
+  t.ok(haveDiverged(features('c@3', 'a@2'), features('b@3', 'a@2')))
 })
 
 t.test('a mesh whose servers host different worlds comes back from the backups of all', async (t) => {

@@ -325,6 +325,8 @@ export type RefusalReason =
   | 'retired'
   /** The mesh secret was rotated. The server has neither the present one nor a key that the mesh knows. */
   | 'old-secret'
+  /** The two servers stem from different restores of the whole mesh, each of which holds all items. */
+  | 'other-restore'
 
 /** This server or the other one refused the link during the hello. */
 export class LinkRefusedError extends SiloMeshError {

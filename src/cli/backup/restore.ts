@@ -119,9 +119,13 @@ async function confirmLoss(
       `The worlds ${plain(lost.join(', '))} are lost, unless you --keep a server that hosts them and restore its backup too.\n`,
     )
   stderr.write(
-    `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}. Items that players have withdrawn since then exist twice.\n` +
+    `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}${keep.length > 0 ? ', or to a later backup of a kept server' : ''}. Items that players have withdrawn since then exist twice.\n` +
       `${manifest.server_id} takes over the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
   )
+  if (names.length > 0)
+    stderr.write(
+      'If you have backups of those, give them all to this one command instead. A second restore with --whole-mesh makes a second mesh with the same items, which refuses links with this one.\n',
+    )
   if (keep.length > 0)
     stderr.write(
       `The backups of ${plain(keep.join(', '))} add the deposits and withdrawals that they hold. Anchors, capacities and transfers come from this backup alone.\n`,

@@ -276,6 +276,8 @@ async function change(
   context.stdout.write(
     `${CHANGES[kind].verb} ${moved} ${display.item(item)}; ${done.storage} now holds ${shown(done.quantity)}\n`,
   )
+  if (kind === 'take' && done.amount !== amount && BigInt(done.quantity) > 0n)
+    context.stderr.write('The rights to the rest are out of reach: `silo-mesh doctor` says where they are.\n')
   if (taken?.kind === 'provisional')
     context.stdout.write(
       `provisional (${taken.withdrawal_id}): confirmed when the rights to it arrive; otherwise it is taken back, and ` +

@@ -207,7 +207,7 @@ export class FoldDriver {
 
   /** Returns the former replicas that began before the last restore of the whole mesh. */
   private beforeRestore(replicas: readonly ReplicaId[]): ReplicaId[] {
-    const restored = this.options.succession.restoredAs()
+    const restored = this.options.succession.restores()[0]
     if (restored === undefined) return []
     return replicas
       .slice(0, -1)

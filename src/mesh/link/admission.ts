@@ -14,6 +14,8 @@ export interface AdmissionOptions {
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
+  /** Whether the peer stems from another restore of the whole mesh. */
+  readonly hasDiverged: (hello: Hello) => boolean
   /** Whether the peer has the current mesh secret, or a key that the mesh knows. */
   readonly isTrusted: (hello: Hello, channel: Channel) => boolean
   /** Open links by server id; read, never changed here. */
@@ -70,6 +72,11 @@ export class Admission {
     if (hello.serverId === ownServerId) {
       return { reason: 'name-in-use', detail: `there are two servers named '${ownServerId}'` }
     }
+    if (this.options.hasDiverged(hello))
+      return {
+        reason: 'other-restore',
+        detail: 'the two servers stem from different restores of the whole mesh, and each has all items',
+      }
     if (this.options.isRetired(hello.replicaId))
       return {
         reason: 'retired',

@@ -216,6 +216,7 @@ function isLasting(outcome: DialOutcome): boolean {
     reason === 'wrong-secret' ||
     reason === 'wrong-cluster' ||
     reason === 'unsupported-version' ||
-    reason === 'retired'
+    reason === 'retired' ||
+    reason === 'other-restore'
   )
 }

@@ -83,6 +83,7 @@ const REFUSAL_REASONS: ReadonlySet<string> = new Set<RefusalReason>([
   'cut',
   'retired',
   'old-secret',
+  'other-restore',
 ])
 
 /**

@@ -41,6 +41,8 @@ export interface LinkManagerOptions {
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
   /** Whether the server that writes as this replica was retired, as far as known. */
   readonly isRetired?: (replica: ReplicaId) => boolean
+  /** The restores of the whole mesh that this server descends from, newest first. */
+  readonly restores?: () => readonly string[]
   /**
    * Additional transports besides the environment's network, in order of preference. The order must be the same on
    * all servers.

@@ -38,6 +38,7 @@ import {
 } from './link-manager-options.js'
 import { OpenLink } from './open-link.js'
 import { RefusalLog } from './refusal-log.js'
+import { haveDiverged, restoreFeatures } from './restores.js'
 import { leadsTo, type Transport, Transports } from './transports.js'
 import { Turns } from './turns.js'
 
@@ -102,6 +103,7 @@ export class LinkManager {
       crowdedOut: () => options.crowdedOut?.(),
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
+      hasDiverged: ({ features }) => haveDiverged(this.presentFeatures(), features),
       isTrusted: (hello, channel) => options.trust?.admits(hello, channel) ?? true,
       links: this.open,
     })
@@ -254,7 +256,11 @@ export class LinkManager {
       channel,
       secret,
       ownPublicKey: keyPair.publicKey,
-      hello: { ...this.hello(this.options.replicaId()), rotationProofs: trust?.proofs(channel) ?? [] },
+      hello: {
+        ...this.hello(this.options.replicaId()),
+        features: this.presentFeatures(),
+        rotationProofs: trust?.proofs(channel) ?? [],
+      },
       scheduler: environment.scheduler,
       admit: (hello) => this.admission.admit(hello, channel, claim),
       join: async (request) => trust?.join(request, channel) ?? { refusal: 'unknown' },
@@ -277,6 +283,10 @@ export class LinkManager {
   private limitGreetings(): void {
     const incoming = [...this.greetings].filter((greeting) => greeting.incoming)
     if (incoming.length > MAX_GREETINGS) incoming[0]!.abandon('hello-timeout', 'too many servers at once')
+  }
+
+  private presentFeatures(): string[] {
+    return [...this.features, ...restoreFeatures(this.options.restores?.() ?? [])]
   }
 
   private hello(replica: ReplicaId): Hello {

@@ -11,6 +11,9 @@ import type { InboundMessage, Link, LinkCounters, LinkDownReason, LinkHandler, R
 import { Outbound } from './outbound.js'
 import type { Turns } from './turns.js'
 
+/** Begins the reason for which a silent link is closed. */
+export const SILENCE = 'nothing received from the peer'
+
 /** The link's own messages, below `FIRST_PROTOCOL_MESSAGE_TYPE`. */
 const PING = 0
 const PONG = 1
@@ -242,7 +245,7 @@ export class OpenLink implements Link {
     this.quietTicks = this.inbound.paused ? 0 : this.quietTicks + 1
     if (this.quietTicks >= TICKS_UNTIL_CLOSED) {
       const silentMs = SILENCE_TICK_MS * TICKS_UNTIL_CLOSED
-      this.end({ reason: `nothing received from the peer in ${silentMs} ms`, by: 'local' }, true)
+      this.end({ reason: `${SILENCE} in ${silentMs} ms`, by: 'local' }, true)
     } else if (this.quietTicks >= TICKS_UNTIL_PING) {
       this.sendControl(encodeMessage([PING, 0]))
     }

@@ -10,6 +10,7 @@ const LASTING_REASONS = [
   'name-in-use',
   'retired',
   'old-secret',
+  'other-restore',
   'cut',
   'certificate',
 ] as const satisfies readonly (RefusalReason | 'certificate')[]
@@ -49,9 +50,12 @@ export class RefusalLog {
     if (this.latest.size > MAX_REFUSALS) this.latest.delete(this.latest.keys().next().value!)
   }
 
-  /** Forgets the refusals of a server that is linked now, given its name and its addresses. */
+  /**
+   * Forgets the refusals of a server that is linked now, given its name and its addresses. It may also be the one whose
+   * connections were refused unnamed, and any other is noted again when it next dials.
+   */
   linked(...peers: readonly string[]): void {
-    for (const peer of peers) this.latest.delete(peer)
+    for (const peer of [...peers, ...LASTING_REASONS]) this.latest.delete(peer)
   }
 
   current(): LastingRefusal[] {

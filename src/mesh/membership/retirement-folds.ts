@@ -17,8 +17,8 @@ export interface Succession {
   due(partition: Partition): readonly DueFold[]
   /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
   ended(partition: Partition, last: ReplicaId): void
-  /** The replica that began with the last restore of the whole mesh, if there was one. */
-  restoredAs(): ReplicaId | undefined
+  /** The replicas that began with the last restores of the whole mesh, newest first. */
+  restores(): readonly ReplicaId[]
 }
 
 export interface RetirementFoldsOptions {

@@ -13,6 +13,7 @@ import {
   RETIREMENTS_KEY,
 } from '../../structure/kv/group-keys.js'
 import type { KeyValue } from '../../structure/kv/key-value-store.js'
+import { MAX_RESTORES } from '../link/restores.js'
 import { hasAll } from './core/host-entry.js'
 import {
   decodeHolding,
@@ -147,13 +148,15 @@ export class Retirements implements Succession {
 
   /** Records that every server was lost, and that the mesh goes on from a backup with this replica. */
   async markRestored(replica: ReplicaId, timeoutMs: number): Promise<void> {
-    const put = { kind: 'put', key: GROUP_RESTORED_KEY, value: Buffer.from(replica), lease: 0 } as const
+    const value = Buffer.from([replica, ...this.restores()].slice(0, MAX_RESTORES).join('\n'))
+    const put = { kind: 'put', key: GROUP_RESTORED_KEY, value, lease: 0 } as const
     await this.options.store.transact({ comparisons: [], success: [put] }, { timeoutMs })
   }
 
-  restoredAs(): ReplicaId | undefined {
+  /** The replicas with which the mesh went on after each of its last restores, newest first. */
+  restores(): ReplicaId[] {
     const stored = this.options.store.get(GROUP_RESTORED_KEY)
-    return stored && Buffer.from(stored.value).toString()
+    return stored ? Buffer.from(stored.value).toString().split('\n') : []
   }
 
   /** Applies a change in the strong store at once, and schedules any steps that follow from it. */

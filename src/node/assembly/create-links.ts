@@ -26,6 +26,8 @@ export interface NodeLinksOptions {
   readonly relays: readonly Relay[]
   /** See `LinkManagerOptions`. */
   readonly crowdedOut: () => string | undefined
+  /** See `LinkManagerOptions`. */
+  readonly restores: () => readonly string[]
   /** A link has come or gone. */
   readonly onLinksChanged: () => void
   /** The link to that server is gone; either side may have closed it. */
@@ -40,6 +42,7 @@ export function createLinks(options: NodeLinksOptions): LinkManager {
   return new LinkManager({
     trust: options.trust,
     crowdedOut: options.crowdedOut,
+    restores: options.restores,
     relays: options.relays,
     environment,
     logger: config.logger,

@@ -1,5 +1,9 @@
+import { SILENCE } from '../../mesh/link/open-link.js'
 import type { LastingReason, LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
+
+/** A restart or an update is shorter. */
+export const LONG_ABSENCE_MS = 10 * 60_000
 
 /** A suspect server that is still linked is only late, and usually recovers within a heartbeat or two. */
 export const isAway = ({ linked, self, status }: PeerFacts): boolean =>
@@ -15,6 +19,8 @@ const REMEDIES: Readonly<Record<LastingReason, string>> = {
   retired: 'Restart the retired server, which then begins as a new one.',
   'old-secret':
     'Make a token with `silo-mesh invite`, and pass it to `silo-mesh join` on the refused server.',
+  'other-restore':
+    'Stop the games, since players can take every item twice. Keep one restore: stop the servers of the other, and let them join with empty directories. Or restore the newest backups of all servers with one command.',
   cut: 'A test or a chaos script has cut the link, and has to heal it.',
   certificate:
     'Renew the certificate of the proxy at that address, or name its authority in NODE_EXTRA_CA_CERTS on this server.',
@@ -63,5 +69,8 @@ export function explainAbsence(facts: HealthFacts, server: PeerFacts): string | 
     return 'Bring back the backend or the DHT, by which the servers reach each other.'
   if (server.hasSilentLink)
     return `The link to ${server.serverId} is still open, so check whether its process is frozen.`
+  // A process that ends closes its links. After a long time, a machine that is gone becomes the likelier cause.
+  if (server.reason.includes(SILENCE) && (server.silentMs ?? server.forMs) < LONG_ABSENCE_MS)
+    return `The link to ${server.serverId} fell silent instead of closing, so check whether its process is frozen, and its machine and network.`
   return undefined
 }

@@ -1,6 +1,6 @@
 import { describeSpan } from '../../base/util/span.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
-import { describeRefusal, explainAbsence, isAway, refusalsOf } from './absences.js'
+import { describeRefusal, explainAbsence, isAway, LONG_ABSENCE_MS, refusalsOf } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
@@ -15,8 +15,8 @@ export const THRESHOLDS = {
   diskFailureBytes: 100 * MIB,
   loopDelayMs: 1_000,
   openWithdrawalMs: 60_000,
-  /** A restart or an update is shorter, and its effect on garbage collection is of no concern. */
-  longAbsenceMs: 10 * 60_000,
+  /** The effect of a shorter absence on garbage collection is of no concern. */
+  longAbsenceMs: LONG_ABSENCE_MS,
 } as const
 
 export interface Problem {
@@ -93,7 +93,7 @@ export const CHECKS = {
     for (const refusal of refusalsOf(facts)) {
       if (refusal.reason === 'name-in-use' && nameRefused !== undefined) continue
       const { message, remedy } = describeRefusal(refusal)
-      yield (voters || writers ? failure : warning)(message, remedy)
+      yield (voters || writers || refusal.reason === 'other-restore' ? failure : warning)(message, remedy)
     }
   },
 
@@ -129,13 +129,24 @@ export const CHECKS = {
           ? 'See `silo-mesh raft peers` and `silo-mesh home show`.'
           : servers.some(isAway)
             ? 'Bring back the absent servers, which may have the group. Its leader then adds this server.'
-            : 'A leader adds this server within seconds of linking. Only if every server lacks the group, see `silo-mesh raft recover --help`.',
+            : 'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.',
       )
-    else if (raft && raft.peers.length > 0 && raft.leader === undefined)
-      yield warning(
-        'the strong group has no leader',
-        'An election takes a few seconds once a majority is linked. `silo-mesh raft peers` shows who is missing.',
+    else if (raft && raft.peers.length > 0 && raft.leader === undefined) {
+      const voters = raft.peers.filter(({ voter }) => voter)
+      // A server that runs as another replica never votes as its former one again.
+      const lost = voters.filter(({ replica, serverId }) =>
+        servers.some((server) => server.serverId === serverId && !isAway(server) && server.replica > replica),
       )
+      yield lost.length > 0 && 2 * lost.length >= voters.length
+        ? failure(
+            `the strong group cannot elect a leader, because ${names(lost)} lost their votes in a restore or with a disk`,
+            'Stop one server that still has the group, run `silo-mesh raft recover --accept-data-loss` on it alone, and start it again.',
+          )
+        : warning(
+            'the strong group has no leader',
+            'An election takes a few seconds once a majority is linked. `silo-mesh raft peers` shows who is missing.',
+          )
+    }
   },
 
   *backend({ status }) {

@@ -69,6 +69,8 @@ const GROUP_ID_BYTES = 16
 const NO_GROUP =
   'nothing was done, because this server belongs to no Raft group. In a new mesh, start exactly one server with the ' +
   'option `found: true` (`silo-mesh init` sets it); otherwise check that the founder is running and reachable'
+const NO_GROUP_ANY_MORE =
+  'nothing was done, because this server belongs to no Raft group any more. `silo-mesh doctor` says how it gets one'
 
 /** The message types that only a leader sends. A server without a group treats them as an invitation to join. */
 const FROM_LEADER: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
@@ -97,7 +99,9 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     super(options.environment, options.serverId)
     const { serverId, links, maxVoters, voterGraceMs } = options
     this.client.explainTimeout = () =>
-      options.disk.belongsTo === '' ? new NoQuorumError(NO_GROUP) : undefined
+      options.disk.belongsTo === ''
+        ? new NoQuorumError(options.disk.past.mayHaveBelonged ? NO_GROUP_ANY_MORE : NO_GROUP)
+        : undefined
     this.transport = new RaftTransport(serverId, links)
     this.manager = new MembershipManager({ maxVoters, voterGraceMs })
     this.rejected = new RejectedMessages(options.logger, options.environment.clock)

@@ -5,7 +5,7 @@
  *     group/ended        id of the group that goes on instead; from then on this one executes nothing
  *     group/home         the home of these keys, after the first move: see structure/home/core/home.ts
  *     group/moved        the next home and its mover; from then on this one executes nothing
- *     group/restored     the replica that recovered this group when all servers were lost: see `FoldDriver`
+ *     group/restored     the replicas that recovered this group when all servers were lost, a line each, newest first
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
  *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
