@@ -50,6 +50,17 @@ t.test('quantities are read as spreadsheets write them, and never guessed', asyn
   t.throws(() => read('-3'), /negative/)
 })
 
+t.test('a JSON number with decimals is read as the same text in a CSV file is', async (t) => {
+  const a = await servedAlone(t, { itemScales: { 'shop:coins': 2 } })
+  const rows = [
+    '{"storage":"a 1.0","item":"shop:coins","quantity":12.00}',
+    '{"storage":"a 1.0","item":"dirt","quantity":64.000}',
+  ]
+  const words = ['storage', 'import', await saved(t, rows.join('\n'))]
+  t.match((await a.json(words)).problems, { length: 1, 0: { line: 1, problem: /pass --decimals/ } })
+  t.match(await a.json([...words, '--decimals', '--decimal-mark', ',']), { items: /^1264$/ })
+})
+
 t.test('the same rows are the same import, however the file was saved', async (t) => {
   const a = await servedAlone(t, { worlds: ['Höhle'] })
   const plain = 'storage,item,quantity,world\nvault,diamond,1000,\nchest,dirt,64,Höhle\n'

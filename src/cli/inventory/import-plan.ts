@@ -161,6 +161,7 @@ function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, deli
         `this server does not host the world ${JSON.stringify(world)}: see \`silo-mesh world add\``,
       )
     const { scale, text } = checked.get(raw.item) ?? checkItem(raw.item)
-    return { world, row: [storage, text, readQuantity(raw.quantity, rules, scale)] }
+    const quantity = readQuantity(raw.quantity, raw.hasPoint ? { ...rules, mark: '.' } : rules, scale)
+    return { world, row: [storage, text, quantity] }
   }
 }

@@ -7,7 +7,10 @@ export const COLUMNS = ['storage', 'item', 'quantity', 'world'] as const
 type Column = (typeof COLUMNS)[number]
 
 /** One row as the file spells it. The world is empty for a shared storage. */
-export type RawRow = Readonly<Record<Column, string>>
+export type RawRow = Readonly<Record<Column, string>> & {
+  /** Set for a JSON number with a decimal point, which no option turns into a separator of thousands. */
+  readonly hasPoint?: boolean
+}
 
 export interface RowSink {
   row(line: number, row: RawRow): void
@@ -137,7 +140,8 @@ function jsonLines(text: string, isEscaped: boolean): RowSource {
     let known = { keys: '', objection: objectTo([]), names: [] as (string | undefined)[] }
     for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
       if (content.trim() === '') continue
-      const object = objectIn(isEscaped ? unescaped(content) : content)
+      const json = isEscaped ? unescaped(content) : content
+      const object = objectIn(json)
       const keys = Object.keys(object ?? {})
       if (keys.join() !== known.keys) {
         const names = COLUMNS.map((column) => keys.find((key) => columnOf(key) === column))
@@ -147,7 +151,9 @@ function jsonLines(text: string, isEscaped: boolean): RowSource {
       const values = known.names.map((name) => (name === undefined ? '' : (object?.[name] ?? '')))
       const problem = object ? (known.objection ?? objectToValues(values)) : 'it is not one JSON object'
       const [storage, item, quantity, world] = values.map(String) as [string, string, string, string]
+      const decimal = !problem && typeof values[2] === 'number' && decimalText(json, known.names[2]!)
       if (problem) sink.problem(index + 1, problem)
+      else if (decimal) sink.row(index + 1, { storage, item, quantity: decimal, world, hasPoint: true })
       else sink.row(index + 1, { storage, item, quantity, world })
     }
   }
@@ -161,6 +167,16 @@ function objectIn(line: string): Readonly<Record<string, unknown>> | undefined {
   } catch {
     return undefined
   }
+}
+
+/** The text of a number in an object, if it has decimals. Parsing drops them from 12.00, which may be an amount of money. */
+function decimalText(json: string, name: string): string | undefined {
+  if (!/\d\.\d/.test(json)) return undefined
+  const quoted = json.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) =>
+    /^\d+\.\d+$/.test(token) ? `"${token}"` : token,
+  )
+  const value = objectIn(quoted)?.[name]
+  return typeof value === 'string' ? value : undefined
 }
 
 function objectToValues(values: readonly unknown[]): string | undefined {
