@@ -1,5 +1,6 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
-import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
+import { LINE_LAG_MS, Reversals } from '../durable/ledger/core/reversals.js'
+import type { LedgerEntry, LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
@@ -43,8 +44,17 @@ async function pageOf(ledger: Ledger, search: LedgerSearch) {
 
 async function sumsOf(pacing: Pacing, ledger: Ledger, search: LedgerSearch, groupBy: readonly LedgerGroup[]) {
   const all = new LedgerSums(groupBy)
-  for await (const run of ledger.backwards(search))
-    await inSlices(pacing, run, ({ entry }) => all.addEntry(entry))
+  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = search
+  const add = (entry: LedgerEntry) => {
+    if (sinceMs <= entry.timeMs && entry.timeMs < untilMs) all.addEntry(entry)
+  }
+  const reversals = new Reversals()
+  // An operation's undo or compensation may come after the end of the range.
+  for await (const run of ledger.backwards({ ...search, sinceMs: sinceMs - LINE_LAG_MS, untilMs: undefined }))
+    await inSlices(pacing, run.toReversed(), ({ entry }) => {
+      if (entry.type === 'gap' || !reversals.holds(entry)) add(entry)
+    })
+  await inSlices(pacing, reversals.paired(), add)
   const listed = await all.list(pacing)
   const sums = await largestOf(pacing, listed)
   const isTruncated = all.isTruncated || sums.length < listed.length

@@ -2,7 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { labelOf } from '../../src/base/model/items/item-label.js'
 import { temporaryDirectory } from './harness.js'
-import { servedAlone } from './served.js'
+import { Running } from './running.js'
+import { eventually, servedAlone } from './served.js'
 
 const STEVE = { by: 'player:steve' }
 const FILLING = `lore=["${'x'.repeat(2_000)}"]`
@@ -76,6 +77,13 @@ t.test('rollback: shows, asks, acts, lists and undoes; an import goes by its id'
   t.match(done, { exitCode: 1, stdout: /Made 1 of 2 changes in full, and 1 in part[\s\S]*Not reversed/ })
   const id = /--undo (\w+)/.exec(done.stdout)![1]!
   t.match((await run(['rollback', '--list'])).stdout, new RegExp(`${id}.*items were gone`))
+  t.match(await run([...words, '--item', 'diamond']), {
+    exitCode: 1,
+    stdout: `already rolled back by ${id}, which did not find all of the items: silo-mesh rollback --resume ${id}`,
+  })
+  t.match(await run(['rollback', '--by', 'stve', '--since', '1h']), { stdout: /^No operation matches/ })
+  t.match((await run(['storage', 'supply'])).stderr, `rollbacks have reversed: ${id} (of Steve)`)
+  t.notMatch((await run(['storage', 'supply'])).stdout, /rollback:/)
   t.match(await json(['rollback', '--undo', id, '--yes']), { applied: true, plans: [{ id, action: 'undo' }] })
   t.same([vault.quantity('diamond'), node.storage('bank').quantity('emerald')], [70n, 5n])
 
@@ -83,30 +91,38 @@ t.test('rollback: shows, asks, acts, lists and undoes; an import goes by its id'
   await writeFile(file, 'storage,item,quantity\nvault,diamond,11\nchest,dirt,3\n')
   const imported = ['rollback', '--import', (await json(['storage', 'import', file])).id, '--yes']
   t.match(await run(imported), { exitCode: 0, stdout: /Made 2 of 2/ })
-  t.match(await run(imported), { exitCode: 0, stdout: 'There is nothing to roll back.\n' })
+  t.match(await run(imported), { exitCode: 0, stdout: /already rolled back by \w+\.\nThere is nothing more/ })
+  t.match((await run(['storage', 'import', file])).stderr, /that import was rolled back.*--undo/)
   t.same([vault.quantity('diamond'), node.storage('chest').quantity('dirt')], [70n, 0n])
   for (const bad of [
     ['--by', 'steve'],
     ['--since', '1h'],
     ['--import', 'x'],
+    ['--by', 'steve', '--by', 'eve', '--since', '1h'],
+    ['--by', 'steve', '--since', '2026-02-31'],
+    ['--by', 'steve', '--since', '2999-01-01T10:00'],
     ['--undo', id, '--by', 'steve'],
   ])
     t.match(await run(['rollback', ...bad]), { exitCode: 64 })
 })
 
 t.test('rollback: skips what a save can undo, or waits for the save', async (t) => {
-  const { node, run } = await servedAlone(t)
+  const { dataDir, node, run } = await servedAlone(t)
   const scope = { player: 'steve' }
   await node.checkpoints.begin(scope).durable
   node.storage('vault').deposit('diamond', 8, { ...STEVE, scope })
   const words = ['rollback', '--by', 'steve', '--since', '1h', '--yes']
-  t.match(await run(words), { exitCode: 75, stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it/ })
-  const save = async () => {
-    const { durable, mark } = node.checkpoints.begin(scope)
-    await durable
-    node.checkpoints.commit(mark)
-  }
-  const onStderr = (text: string) => text.startsWith('waiting') && save()
-  t.match(await run([...words, '--wait', '2m'], { onStderr }), { exitCode: 0 })
+  t.match(await run(words), {
+    exitCode: 75,
+    stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it/,
+    stderr: /To finish later: silo-mesh rollback --by steve --since \S+Z --until \S+Z\n/,
+  })
+  // In a process of its own, which nothing but the wait keeps alive.
+  const waiting = new Running(t, [...words, '--wait', '2m', '--data-dir', dataDir])
+  await eventually(() => waiting.stderr.includes('waiting'))
+  const { durable, mark } = node.checkpoints.begin(scope)
+  await durable
+  node.checkpoints.commit(mark)
+  t.equal(await waiting.exit, 0)
   t.equal(node.storage('vault').quantity('diamond'), 0n)
 })

@@ -1,5 +1,7 @@
 import t, { type Test } from 'tap'
 import { MAX_UNSETTLED } from '../../src/audit/core/unsettled.js'
+import { RenamedIds } from '../../src/base/model/items/item-names.js'
+import type { Ledger } from '../../src/durable/ledger/ledger.js'
 import {
   AbortedError,
   ConflictError,
@@ -13,6 +15,8 @@ import {
   ReadLevelNotReachedError,
 } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
+import type { NodeCore } from '../../src/node/node-core.js'
+import { ItemHistory } from '../../src/node/rollback/core/item-history.js'
 import { reconciled } from '../../src/node/rollback/core/plan.js'
 import { MAX_ROLLBACK_ROWS, Planner } from '../../src/node/rollback/core/planner.js'
 import { MAX_ROLLBACKS, PlanIndex, ROLLBACK_REACH_MS } from '../../src/node/rollback/plan-index.js'
@@ -134,7 +138,10 @@ t.test('what is gone is listed with whoever took it, and nothing falls below zer
   t.match(report!.rows, [short])
   t.same(diamonds(a, 'vault', 'hoard'), [0, 30])
   await rollBack(a, ALEX)
-  t.match(await rollBack(b), [{ id: report!.id, action: 'resume', rows: [{ change: -30n, short: 0n }] }])
+  const movedOn = { ...BY_STEVE, sinceMs: coreOf(b).environment.clock.wallMs() }
+  t.match(await rollBack(b, movedOn), [
+    { id: report!.id, action: 'resume', rows: [{ change: -30n, short: 0n }] },
+  ])
   t.same(diamonds(a, 'vault', 'hoard'), [0, 0], 'after the accomplice, a repeat takes the rest')
 })
 
@@ -411,7 +418,7 @@ t.test('a rollback of one item keeps its operations when a rename begins or ends
   await mesh.passUntil(a.renames.delete('old:ruby'))
   await mesh.passUntil(a.renames.create('old:gem', 'new:gem', { merge: true }))
   t.same(changesOf(await draft(a)), ['hoard -20', 'shelf -3'])
-  await rollBack(a, { ...BY_STEVE, item: 'old:ruby' })
+  await rollBack(a, { ...BY_STEVE, item: 'new:ruby' })
   t.same(changesOf(await draft(a)), ['hoard -20'], 'a loose name has matched the item with any data')
 })
 
@@ -431,6 +438,132 @@ t.test('items are followed through a rename, before the plan and in the middle o
   await run(made)
   t.same([c.storage('vault').quantity('new:ruby'), c.storage('vault').quantity('new:gem')], [3n, 3n])
 })
+
+t.test(
+  'items are followed through a rename that has ended, and the new use of their id is spared',
+  async (t) => {
+    const { mesh, a, b, draft, rollBack } = await threeServers(t)
+    const vault = a.storage('vault')
+    const counts = () => ['gem', 'ruby', 'opal', 'OPAL'].map((item) => Number(vault.quantity(item)))
+    vault.deposit('ruby', 9, { by: 'eve' })
+    const { id } = (await rollBack(a, { by: 'eve' }))[0]!
+    vault.deposit('ruby', 100, STEVE)
+    vault.deposit('OPAL', 5, STEVE)
+    await mesh.passUntil(Promise.all([a.renames.create('ruby', 'gem'), a.renames.mergeUpperCase()]))
+    await mesh.pass(30_000)
+    await mesh.passUntil(a.renames.delete('ruby'))
+    await mesh.passUntil(a.renames.separateUpperCase())
+    await mesh.pass(1_000)
+    vault.deposit('ruby', 170, ALEX)
+    vault.deposit('OPAL', 7, ALEX)
+    await rollBack(b, { item: 'gem' })
+    await rollBack(b)
+    t.same(counts(), [0, 170, 0, 7])
+    t.same(changesOf(await draft(b, { item: 'ruby' })), ['vault -170'], 'the plan for gems has not had these')
+    await rollBack(b, { undo: id })
+    t.same(counts(), [9, 170, 0, 7], 'a plan from before the rename follows it too')
+  },
+)
+
+t.test('an undo whose operation a crash has kept out of the ledger does not count', async (t) => {
+  const { mesh, a, b, start, draft } = await threeServers(t)
+  a.storage('vault').deposit(DIAMOND, 500, ALEX)
+  const scope = { player: 'steve' }
+  const { durable, mark } = b.checkpoints.begin(scope)
+  await mesh.passUntil(durable)
+  await mesh.passUntil(b.storage('vault').deposit(DIAMOND, 70, { ...STEVE, scope }).durable)
+  mesh.crash('b')
+  const again = await start('b')
+  await mesh.pass(10_000)
+  await mesh.passUntil(again.checkpoints.reconcile({ scope, mark }, 'undo'))
+  await mesh.pass(1_000)
+  const { entries } = await mesh.passUntil(a.ledger.search(BY_STEVE))
+  t.match(entries, { length: 2, 0: { reason: 'crash' }, 1: { amount: 70n, undoes: STEVE } })
+  t.same(changesOf(await draft(a)), [])
+  t.same((await mesh.passUntil(a.ledger.sums(STEVE))).sums, [])
+})
+
+t.test('a time range selects an operation and its undo together', async (t) => {
+  const { mesh, a, draft } = await threeServers(t)
+  const { ledger, environment } = coreOf(a).recorder as unknown as Pick<NodeCore, 'environment'> & {
+    ledger: Ledger
+  }
+  const timeMs = environment.clock.wallMs()
+  const line = { storage: 'vault', item: DIAMOND, amount: 70n, outcome: 'durable', group: 0 } as LedgerLine
+  ledger.record({ ...line, ...STEVE, type: 'deposit', timeMs })
+  const undoes = { ...STEVE, timeMs: timeMs - 1 }
+  ledger.record({ ...line, type: 'withdraw', by: 'undo:1', timeMs: timeMs + 5_000, undoes })
+  await mesh.pass(6_000)
+  for (const range of [
+    { sinceMs: timeMs },
+    { sinceMs: timeMs + 1 },
+    { untilMs: timeMs },
+    { untilMs: timeMs + 1 },
+  ]) {
+    const { sums } = await mesh.passUntil(a.ledger.sums({ ...STEVE, ...range }))
+    t.same(
+      [changesOf(await draft(a, { ...STEVE, ...range })), sums.filter(({ net }) => net !== 0n)],
+      [[], []],
+    )
+  }
+})
+
+t.test('what restore-storage has set back is not reversed again, until the restore is', async (t) => {
+  const { mesh, a, b, c, draft, run, rollBack } = await threeServers(t)
+  a.storage('vault').deposit(DIAMOND, 1_000, ALEX)
+  a.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.pass(1_000)
+  const sinceMs = Math.floor(coreOf(a).environment.clock.wallMs())
+  const restore = { by: `restore:${new Date(sinceMs).toISOString()}` }
+  b.storage('vault').deposit(DIAMOND, 600, STEVE)
+  b.storage('hoard').deposit(DIAMOND, 50, STEVE)
+  await mesh.pass(1_000)
+  await mesh.passUntil(c.storage('hoard').take(DIAMOND, 20, ALEX))
+  await mesh.passUntil(c.storage('vault').take(DIAMOND, 600, restore))
+  await mesh.pass(1_000)
+  t.same(changesOf(await draft(a, { storage: 'vault', sinceMs })), [], 'it cancels out with its operations')
+  const planned = await draft(a)
+  t.same(changesOf(planned), ['hoard -50', 'vault -1'])
+  t.match(planned.restores, [{ storage: 'vault', backupMs: sinceMs }])
+  const { id } = (await run(planned))[0]!
+  await rollBack(a, restore)
+  await rollBack(a)
+  t.same(diamonds(b, 'vault'), [1_000])
+
+  c.storage('hoard').deposit(DIAMOND, 90, restore)
+  await mesh.pass(1_000)
+  t.match(await draft(a, { resume: id }), { restores: [{ storage: 'hoard' }] })
+  await rollBack(a, { resume: id })
+  t.same(diamonds(b, 'hoard'), [90], 'nor is a shortfall taken from a storage that was restored since')
+})
+
+for (const how of ['a repeat', '--resume'])
+  t.test(`${how} finishes the original range of a plan that left operations out`, async (t) => {
+    const { mesh, a, b, start, rollBack } = await threeServers(t)
+    const progress = async () => (await mesh.passUntil(new Rollbacks(a).list(LIMIT)))[0]!.progress
+    const scope = { player: 'steve' }
+    await mesh.passUntil(a.checkpoints.begin(scope).durable)
+    a.storage('vault').deposit(DIAMOND, 100, STEVE)
+    a.storage('chest').deposit(DIAMOND, 3, { ...STEVE, scope })
+    b.storage('hoard').deposit(DIAMOND, 50, STEVE)
+    await mesh.pass(1_000)
+    await mesh.passUntil(b.stop())
+    await mesh.pass(10_000)
+    const { id } = (await rollBack(a))[0]!
+    a.storage('vault').deposit(DIAMOND, 7, STEVE)
+    await start('b')
+    await mesh.pass(10_000)
+    const rest =
+      how === 'a repeat' ? { ...BY_STEVE, sinceMs: coreOf(a).environment.clock.wallMs() } : { resume: id }
+    await rollBack(a, rest)
+    t.same([diamonds(a, 'vault', 'hoard', 'chest'), await progress()], [[7, 0, 3], 'unfinished'])
+    const save = a.checkpoints.begin(scope)
+    await mesh.passUntil(save.durable)
+    a.checkpoints.commit(save.mark)
+    await mesh.pass(1_000)
+    await rollBack(a, rest)
+    t.same([diamonds(a, 'vault', 'hoard', 'chest'), await progress()], [[7, 0, 0], 'done'])
+  })
 
 t.test("a world's part is done, and undone, by a server that hosts it", async (t) => {
   const { mesh, a, b, rollBack } = await threeServers(t, (name) =>
@@ -538,7 +671,11 @@ t.test('the list of rollbacks is bounded, and forgets those that are a year old'
 })
 
 t.test('a plan is bounded', async (t) => {
-  const planner = new Planner({ loose: false, sinceMs: 0, untilMs: 2 }, [], String)
+  const planner = new Planner(
+    { loose: false, sinceMs: 0, untilMs: 2 },
+    [],
+    new ItemHistory(new RenamedIds(), []),
+  )
   const { add } = planner.server({ serverId: 'a', untilMs: 2, skipped: [] }, [])
   const line = { type: 'deposit', outcome: 'durable', item: DIAMOND, amount: 1n, timeMs: 1 } as LedgerLine
   for (let row = 0; row < MAX_ROLLBACK_ROWS; row++) add({ ...line, storage: `${row}` })

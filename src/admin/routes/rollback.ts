@@ -12,6 +12,8 @@ import {
 
 const place = { storage: v.string(), world: nullableText }
 
+const progress = v.picklist(['unfinished', 'short', 'done'])
+
 const selection = v.object({
   by: v.nullish(v.string()),
   storage: v.nullish(v.string()),
@@ -53,7 +55,7 @@ export const rollbackRoutes = {
       made_at_ms: v.number(),
       selection,
       is_undone: v.boolean(),
-      progress: v.picklist(['unfinished', 'short', 'done']),
+      progress,
     }),
   ),
   rollback_draft: stream(
@@ -74,6 +76,14 @@ export const rollbackRoutes = {
       ...planLines,
       v.object({ type: v.literal('actor'), by: v.string() }),
       v.object({ type: v.literal('overfull'), ...place }),
+      v.object({ type: v.literal('earlier'), id: v.string(), progress }),
+      v.object({
+        type: v.literal('restore'),
+        ...place,
+        item: v.string(),
+        backup_ms: v.number(),
+        time_ms: v.number(),
+      }),
       v.object({
         type: v.literal('doubt'),
         server_id: v.string(),
@@ -89,7 +99,7 @@ export const rollbackRoutes = {
         server_id: v.string(),
         reason: v.picklist(['save', 'withdrawal', 'duplicate']),
       }),
-      v.object({ type: v.literal('ready'), draft: v.string() }),
+      v.object({ type: v.literal('ready'), draft: v.string(), has_matched: v.boolean() }),
     ]),
   ),
   rollback_run: stream(

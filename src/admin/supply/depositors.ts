@@ -1,8 +1,10 @@
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { inSlices } from '../../base/util/slices.js'
 import { coreOf } from '../../node/internals.js'
+import { ROLLBACK_BY } from '../../node/rollback/core/planner.js'
+import { PlanRecords } from '../../node/rollback/plan-records.js'
 import type { ServedNode } from '../served-node.js'
-import { type Note, notesOnLedgers } from './notes.js'
+import { type Note, notesOnLedgers, notesOnRollbacks } from './notes.js'
 
 const LARGEST_DEPOSITORS = 5
 /** The most sums that `node.ledger.sums()` returns at once. */
@@ -25,9 +27,12 @@ export async function findDepositors(
   const filter = only === undefined ? {} : { item: only, loose: true }
   const ledgers = await node.ledger.sums({ ...range, ...filter, groupBy: ['by'], limit: SUMS_ASKED })
   const nets = new Map(ids.map((id) => [id, new Map<string | undefined, bigint>()]))
+  const rollbacks = new Set<string>()
   await inSlices(environment, ledgers.sums, ({ by, item, net }) => {
     const ofItem = nets.get(idOfKey(item))
-    if (ofItem && !isTransfer(by)) ofItem.set(by, (ofItem.get(by) ?? 0n) + net)
+    if (!ofItem || net === 0n || isTransfer(by)) return
+    if (by?.startsWith(ROLLBACK_BY)) rollbacks.add(by.slice(ROLLBACK_BY.length))
+    else ofItem.set(by, (ofItem.get(by) ?? 0n) + net)
   })
   const byItem = new Map<string, Depositor[]>()
   for (const [id, ofItem] of nets) {
@@ -38,7 +43,8 @@ export async function findDepositors(
     })
     byItem.set(id, largest)
   }
-  return { byItem, notes: notesOnLedgers(ledgers) }
+  const reversed = [...rollbacks].map((id) => ({ id, by: new PlanRecords(node, id).plan()?.selection.by }))
+  return { byItem, notes: [...notesOnLedgers(ledgers), ...notesOnRollbacks(reversed)] }
 }
 
 /** A transfer makes no items, although one side of a move can be in a ledger before the other. */

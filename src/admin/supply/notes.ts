@@ -70,6 +70,14 @@ export function notesOnLedgers({ gaps, servers, sums, total }: MeshLedgerSums): 
   })
 }
 
+export function notesOnRollbacks(rollbacks: readonly { id: string; by: string | undefined }[]): Note[] {
+  const names = rollbacks.map(({ by, id }) => (by === undefined ? id : `${id} (of ${by})`))
+  return notesOf({
+    'rolled-back':
+      names.length > 0 && `The deposits still include what these rollbacks have reversed: ${some(names)}.`,
+  })
+}
+
 function notesOf(messages: Readonly<Record<string, string | false>>): Note[] {
   return Object.entries(messages).flatMap(([code, message]) => (message ? [{ code, message }] : []))
 }

@@ -7,6 +7,9 @@ export function isoTime(wallMs: number): string {
 export function isoDateMs(text: string): number | undefined {
   const found = /^\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]\d{2}:\d{2})?)?$/.exec(text)
   if (!found) return undefined
+  // The parser would turn the 31st of February into a day in March.
+  const day = text.slice(0, 'YYYY-MM-DD'.length)
+  if (!new Date(day).toJSON()?.startsWith(day)) return undefined
   const zone = found[1] !== undefined && found[4] === undefined ? 'Z' : ''
   const timeMs = Date.parse(text + zone)
   return Number.isNaN(timeMs) ? undefined : timeMs

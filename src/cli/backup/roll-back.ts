@@ -2,6 +2,7 @@ import { ControlClient } from '../../admin/client.js'
 import { MAX_ROWS_A_REQUEST } from '../../admin/routes/inventory.js'
 import { type Routes, routes } from '../../admin/routes.js'
 import { NotFoundError } from '../../base/model/errors.js'
+import { RESTORE_BY } from '../../durable/ledger/entry.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
@@ -89,7 +90,7 @@ export async function rollBackStorage(
     `This creates and destroys items. Whatever players have taken since ${manifest.made_at} stays with them.\n`,
   )
   await confirm(context, `Put ${plain(storage)} back?`, options.yes)
-  const by = `restore:${manifest.made_at}`
+  const by = RESTORE_BY + manifest.made_at
   // Withdrawals can fail, so they come first: a failed run has then created nothing.
   for (const { inBackup, key, now } of differences.filter((each) => each.now > each.inBackup)) {
     const change = { ...place, item: key, amount: `${now - inBackup}`, by, timeout_ms: timeoutMs }

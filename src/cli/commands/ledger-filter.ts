@@ -22,7 +22,7 @@ export function addLedgerFilter(command: Command): Command {
     .option('--by <who>', 'only the operations of this actor, as named by the game server')
     .option(
       '--since <time>',
-      'only what was done since: a span like 90s, 15m, 2h, 7d, or a date like 2026-11-27',
+      'only what was done since: a span like 90s, 15m, 2h, 7d, or a date like 2026-11-27T18:00, in UTC unless it has a zone',
       moment,
     )
     .option('--until <time>', 'only what was done before: a span or a date, as for --since', moment)

@@ -39,6 +39,7 @@ export function addRollback(
     )
     .option('--dry-run', 'only show the plan')
     .option('--yes', 'do not ask')
+  refuseRepeats(command)
   addClientOptions(addTimeout(command)).addHelpText(
     'after',
     `
@@ -55,6 +56,16 @@ were no longer there. 75: a repeat can do more, because a server was away or ope
   })
 }
 
+/** Commander keeps the last value of a repeated option, which would silently leave out a player. */
+function refuseRepeats(command: Command): void {
+  for (const option of command.options.filter(({ required }) => required)) {
+    let count = 0
+    command.on(`option:${option.name()}`, () => {
+      if (++count > 1) throw new UsageError(`${option.long} is given twice: run one rollback for each value`)
+    })
+  }
+}
+
 /** @throws UsageError */
 function requestOf(options: RollbackOptions, nowMs: number) {
   const { resume, undo } = options
@@ -64,6 +75,10 @@ function requestOf(options: RollbackOptions, nowMs: number) {
     throw new UsageError('say what to roll back, with --by, --import, --storage or --item')
   if (options.since === undefined && options.import === undefined)
     throw new UsageError('say how far to go back, like --since 1h')
+  if (filter.since_ms !== undefined && filter.since_ms > nowMs)
+    throw new UsageError(
+      `--since ${isoTime(filter.since_ms)} is in the future. A time without a zone is UTC: add yours, like +01:00`,
+    )
   return filter
 }
 

@@ -21,6 +21,8 @@ export const MAX_IMPORT_BYTES = 256 * 1024 * 1024
 const IN_FLIGHT = 2
 const LINES_SHOWN = 1_000
 const BATCH_MS = 60_000
+/** How long a mere hint waits for the Raft group. */
+const HINT_MS = 2_000
 
 export interface ImportOptions extends TimedOptions, PlanOptions {
   readonly dryRun?: boolean
@@ -69,11 +71,12 @@ export async function importFile(
     }
     printJson(context.stdout, { id: batching.id, dry_run: dryRun, ...counts })
   } else if (plan.rows === 0) context.stdout.write('the file has no rows with items\n')
-  else if (added === 0)
+  else if (added === 0) {
     context.stdout.write(
       `all ${plan.rows} rows were imported before, so nothing changes. To add them once more, pass --again with a new label\n`,
     )
-  else {
+    if (!options.local) await mentionRollbacks(context, client, batching.id)
+  } else {
     const rest = before > 0 ? `; the other ${before} were imported before` : ` with ${plan.items} items`
     context.stdout.write(`${dryRun ? 'would import' : 'imported'} ${added} rows${rest}\n`)
     if (!dryRun)
@@ -133,6 +136,23 @@ async function hintAtUpperCase(
     `note: ids in upper case, such as ${plain(upperCaseId)}, are other items than those in lower case. If they are ` +
       "Bukkit's names for the same items, run `silo-mesh storage merge-upper-case`, before or after the import\n",
   )
+}
+
+async function mentionRollbacks(
+  { stderr }: CommandContext,
+  client: ControlClient<Routes>,
+  id: string,
+): Promise<void> {
+  try {
+    for await (const rollback of client.stream('rollbacks', { timeout_ms: HINT_MS }))
+      if (!rollback.is_undone && rollback.selection.by === `import:${id.slice(0, 12)}`)
+        stderr.write(
+          `note: that import was rolled back. To bring its items back: silo-mesh rollback --undo ${rollback.id}\n`,
+        )
+  } catch (error) {
+    // The import has succeeded, even on a server that cannot list the rollbacks.
+    if (!(error instanceof ReportedError)) throw error
+  }
 }
 
 function refuse(

@@ -13,10 +13,12 @@ export type Findings = {
   skipped: Of<'skipped'>[]
   doubts: Of<'doubt'>[]
   overfull: Of<'overfull'>[]
+  earlier: Of<'earlier'>[]
+  restores: Of<'restore'>[]
 }
 
 export function noFindings(): Findings {
-  return { plans: [], actors: [], skipped: [], doubts: [], overfull: [] }
+  return { plans: [], actors: [], skipped: [], doubts: [], overfull: [], earlier: [], restores: [] }
 }
 
 export function addFinding(findings: Findings, line: Exclude<Line, { type: 'ready' }>): void {
@@ -26,15 +28,24 @@ export function addFinding(findings: Findings, line: Exclude<Line, { type: 'read
   else if (line.type === 'actor') findings.actors.push(line.by)
   else if (line.type === 'skipped') findings.skipped.push(fieldsOf(line))
   else if (line.type === 'doubt') findings.doubts.push(fieldsOf(line))
+  else if (line.type === 'earlier') findings.earlier.push(fieldsOf(line))
+  else if (line.type === 'restore') findings.restores.push(fieldsOf(line))
   else findings.overfull.push(fieldsOf(line))
 }
 
-/** Whether a repeat can do more: later, or on another server. */
-export function isUnfinished({ doubts, plans, skipped }: Findings): boolean {
+/** Whether operations were left out that a later plan can find. */
+export function isPartial({ doubts, skipped }: Findings): boolean {
   return (
     skipped.length > 0 ||
-    doubts.some(({ cause }) => cause === 'unreachable' || cause === 'silent' || cause === 'unsettled') ||
-    plans.some(
+    doubts.some(({ cause }) => cause === 'unreachable' || cause === 'silent' || cause === 'unsettled')
+  )
+}
+
+/** Whether a repeat can do more: later, or on another server. */
+export function isUnfinished(findings: Findings): boolean {
+  return (
+    isPartial(findings) ||
+    findings.plans.some(
       (plan) => plan.other_worlds.length > 0 || plan.rows.some(({ obstacle }) => obstacle === 'rights'),
     )
   )

@@ -7,7 +7,7 @@ import type { Findings, Plan, Row } from './findings.js'
 /** The most rows of one table. */
 const ROWS_SHOWN = 200
 
-const LEFT_OUT = 'so its operations are left to a repeat of this command'
+const LEFT_OUT = 'so its operations are left for later'
 const DOUBTS: Readonly<Record<string, string>> = {
   unreachable: `cannot be reached, ${LEFT_OUT}`,
   silent: `did not answer in time or runs an earlier version, ${LEFT_OUT}`,
@@ -19,6 +19,7 @@ const SKIPPED = {
   withdrawal: 'a withdrawal is not settled',
   duplicate: 'a duplicate is being taken back',
 } as const
+const OUTSTANDING = { unfinished: 'is unfinished', short: 'did not find all of the items' } as const
 const OBSTACLES = {
   gone: 'the storage no longer holds them',
   rights: 'a server that is away holds the rights',
@@ -33,7 +34,7 @@ export function describeSelection({ by, item, since_ms, storage, until_ms }: Pla
 
 /** Everything that the operator should know before confirming. */
 export function printDraft(sink: TextSink, findings: Findings, display: ItemDisplay): void {
-  const { actors, overfull, plans, skipped } = findings
+  const { actors, earlier, overfull, plans, restores, skipped } = findings
   for (const plan of plans) {
     const title = { new: 'Rollback', resume: 'The rest of rollback', undo: 'The undo of rollback' }[
       plan.action
@@ -50,11 +51,23 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
       sink.write(`This creates ${display.amount(item, amount)} ${display.item(item)}, ${why}.\n`)
     printShortfalls(sink, plan, display, 'It cannot reverse:')
   }
+  for (const { id, progress } of earlier) {
+    const rest =
+      progress === 'done' ? '.' : `, which ${OUTSTANDING[progress]}: silo-mesh rollback --resume ${id}`
+    sink.write(`Matching operations were already rolled back by ${id}${rest}\n`)
+  }
+  if (restores.length > 0) sink.write('Left out, because restore-storage has already set them back:\n')
+  printRows(sink, ['storage', 'item', 'operations from', 'until'], restores, (restore) => [
+    placeName(restore),
+    display.item(restore.item),
+    isoTime(restore.backup_ms),
+    isoTime(restore.time_ms),
+  ])
   if (actors.length > 1)
     sink.write(`The name matches several actors: ${actors.join(', ')}. --exact takes only one.\n`)
   if (overfull.length > 0)
     sink.write(`These storages will exceed their capacity: ${overfull.map(placeName).join(', ')}\n`)
-  if (skipped.length > 0) sink.write('Skipped for now. Repeat the command later, or pass --wait:\n')
+  if (skipped.length > 0) sink.write('Skipped for now, since --wait was not given or has run out:\n')
   printRows(sink, ['server', 'storage', 'item', 'change', 'since', 'why'], skipped, (row) => [
     row.server_id,
     placeName(row),
@@ -84,6 +97,10 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
 
 export function printResult(sink: TextSink, plan: Plan, display: ItemDisplay): void {
   const { action, id, rows } = plan
+  if (rows.length === 0 && plan.other_worlds.length === 0) {
+    sink.write(`No change of rollback ${id} remained to be made.\n`)
+    return
+  }
   const whole = rows.filter(({ obstacle }) => obstacle === null).length
   const partial = rows.filter(
     ({ change, obstacle, short }) => obstacle && change.replace('-', '') !== short,

@@ -3,15 +3,16 @@ import type { ClientInput } from '../../admin/route.js'
 import type { Routes } from '../../admin/routes.js'
 import { AbortedError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
+import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
-import { allPlain } from '../../terminal/visible.js'
+import { allPlain, plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
 import { confirm } from '../confirm.js'
 import { ExitCode } from '../exit-codes.js'
 import { ItemDisplay } from '../item-display.js'
-import { addFinding, type Findings, isUnfinished, noFindings } from './findings.js'
+import { addFinding, type Findings, isPartial, isUnfinished, noFindings } from './findings.js'
 import { printDoubts, printDraft, printResult } from './print-findings.js'
 
 export interface RunOptions extends TimedOptions {
@@ -28,6 +29,7 @@ type Request = ClientInput<Routes['rollback_draft']>
 interface Draft extends Disposable {
   readonly id: string
   readonly findings: Findings
+  readonly hasMatched: boolean
 }
 
 const REPLAN_MS = 1_000
@@ -41,9 +43,10 @@ export async function runRollback(
 ): Promise<number> {
   const { stderr, stdout } = context
   const { dryRun = false, json, timeoutMs } = options
+  const startedMs = context.environment.clock.wallMs()
   using draft = await settledDraft(context, client, { ...request, timeout_ms: timeoutMs }, options.wait ?? 0)
   const { findings } = draft
-  const rows = [...findings.plans.flatMap((plan) => plan.rows), ...findings.skipped]
+  const rows = [...findings.plans.flatMap((plan) => plan.rows), ...findings.skipped, ...findings.restores]
   const display = await ItemDisplay.of(
     client,
     rows.map(({ item }) => item),
@@ -57,12 +60,45 @@ export async function runRollback(
       await confirm(context, 'Go ahead?', options.yes)
     findings.plans = await act(context, client, draft.id, timeoutMs)
   }
-  if (json) printJson(stdout, { applied, ...findings })
+  if (json) printJson(stdout, { applied, has_matched: draft.hasMatched, ...findings })
   else if (applied) for (const plan of findings.plans) printResult(stdout, plan, display)
-  else stdout.write(findings.plans.length > 0 ? 'Nothing has changed.\n' : 'There is nothing to roll back.\n')
-  if (isUnfinished(findings)) return ExitCode.tryAgain
-  const isShort = findings.plans.some((plan) => plan.rows.some(({ obstacle }) => obstacle !== null))
-  return isShort ? ExitCode.failed : ExitCode.ok
+  else stdout.write(`${whyUnchanged(draft)}\n`)
+  if (isPartial(findings) && !dryRun)
+    stderr.write(`To finish later: silo-mesh rollback ${plain(wordsOf(request, startedMs))}\n`)
+  return exitCodeOf(findings)
+}
+
+function whyUnchanged({ findings, hasMatched }: Draft): string {
+  const isOutstanding = findings.earlier.some(({ progress }) => progress !== 'done')
+  if (findings.plans.length > 0 || isPartial(findings) || isOutstanding) return 'Nothing has changed.'
+  if (!hasMatched)
+    return 'No operation matches. Check the names and the time range with `silo-mesh ledger --all`.'
+  if (findings.earlier.length + findings.restores.length > 0) return 'There is nothing more to roll back.'
+  return 'The matching operations cancel each other out, so there is nothing to roll back.'
+}
+
+function exitCodeOf(findings: Findings): number {
+  const { earlier, plans } = findings
+  // Without a plan of its own, the command is only as complete as the rollbacks that it relies on.
+  const reliesOn = (state: string) => plans.length === 0 && earlier.some(({ progress }) => progress === state)
+  if (isUnfinished(findings) || reliesOn('unfinished')) return ExitCode.tryAgain
+  const isShort = plans.some((plan) => plan.rows.some(({ obstacle }) => obstacle !== null))
+  return isShort || reliesOn('short') ? ExitCode.failed : ExitCode.ok
+}
+
+/** The request as options for a shell, with absolute times, since a relative one moves on. */
+function wordsOf(request: Request, nowMs: number): string {
+  const { by, item, loose, resume, since_ms: sinceMs, storage, until_ms: untilMs } = request
+  if (resume !== undefined) return `--resume ${resume}`
+  const times = { since: isoTime(sinceMs ?? 0), until: isoTime(untilMs ?? nowMs) }
+  const options = Object.entries({ by, storage, item, ...times }).flatMap(([name, value]) =>
+    value === undefined ? [] : `--${name} ${quoted(value)}`,
+  )
+  return [...options, ...(loose ? [] : ['--exact'])].join(' ')
+}
+
+function quoted(word: string): string {
+  return /^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
 /** Plans again until nothing is skipped or the time is up. The range ends when the wait begins, or it might never settle. */
@@ -91,7 +127,13 @@ async function makeDraft(client: Client, request: Request): Promise<Draft> {
   // Leaving a `for await` would close the response, and with it the draft.
   for (let next = await lines.next(); !next.done; next = await lines.next()) {
     const line = next.value
-    if (line.type === 'ready') return { id: line.draft, findings, [Symbol.dispose]: () => released.abort() }
+    if (line.type === 'ready')
+      return {
+        id: line.draft,
+        findings,
+        hasMatched: line.has_matched,
+        [Symbol.dispose]: () => released.abort(),
+      }
     addFinding(findings, line)
   }
   throw new AbortedError('the server stopped while it planned the rollback; nothing has changed')

@@ -303,6 +303,7 @@ export class DurableState {
       onStatus: (status, error) => this.onStatus(status, error),
     }
     const { dataDir } = this.config
+    let wasStoppedCleanly = true
     if (dataDir === undefined) {
       this.journal = new MemoryJournal(this.environment.scheduler, events)
     } else {
@@ -318,6 +319,7 @@ export class DurableState {
         },
       })
       this.journal = opened.journal
+      wasStoppedCleanly = opened.recovery.cleanStop
       const { emptyFile, tornBytes, tornFile } = opened.recovery
       if (emptyFile !== undefined)
         this.config.logger.warn(
@@ -331,7 +333,7 @@ export class DurableState {
     try {
       this.requireOwnJournal(replay.incarnation)
       const move = await this.findMove(replay.incarnation)
-      await this.openLedger()
+      await this.openLedger(replay.incarnation !== undefined && !wasStoppedCleanly)
       if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)
       this.begin(replay, move)
       if (move === 'moved') await this.endMove()
@@ -370,10 +372,11 @@ export class DurableState {
     await this.environment.disk.remove(`${this.config.dataDir}/${MOVED_FILE}`)
   }
 
-  private async openLedger(): Promise<void> {
+  private async openLedger(followsCrash: boolean): Promise<void> {
     const { environment } = this
     const { dataDir: directory, ledger: settings, logger } = this.config
-    if (settings) this.ledger = await Ledger.open({ ...settings, environment, directory, logger })
+    if (settings)
+      this.ledger = await Ledger.open({ ...settings, environment, directory, logger, followsCrash })
   }
 
   /** Does the scan of `writeAs` ahead of it and in slices. At once, it would stall a game for 70 ms a million cells. */

@@ -3,6 +3,8 @@ import { endOfItemId } from '../../base/model/items/item-id.js'
 
 /** Longest text that says who did something. */
 export const MAX_ACTOR_LENGTH = 128
+/** How the actor of `restore-storage` begins. The time of the backup follows, and a loose search finds it without that. */
+export const RESTORE_BY = 'restore:'
 
 /** One operation on this server, or its refusal. A batch or a transfer's move is several lines. */
 export interface LedgerLine {
@@ -144,7 +146,8 @@ export function searchTerms(line: SearchedLine, field: (typeof SEARCHED_FIELDS)[
 }
 
 function actorTerms(by: string): string[] {
-  return termsOf(by, by.slice(by.indexOf(':') + 1))
+  const terms = termsOf(by, by.slice(by.indexOf(':') + 1))
+  return by.startsWith(RESTORE_BY) ? [...terms, RESTORE_BY] : terms
 }
 
 function termsOf(whole: string, part: string): string[] {

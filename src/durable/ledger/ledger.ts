@@ -19,6 +19,8 @@ export interface LedgerHome extends LedgerSettings {
   /** Undefined: in memory. */
   readonly directory: string | undefined
   readonly logger: Logger
+  /** Whether the journal ends in a crash. The ledger cannot tell if that run had not written its first line yet. */
+  readonly followsCrash?: boolean
 }
 
 /** Bytes of entries that may wait to be written, about; what comes beyond is counted and not kept. */
@@ -67,7 +69,7 @@ export class Ledger {
     if (directory === undefined) return new Ledger(options, new MemoryStore())
     const store = await FileStore.open({ ...options, ...environment, directory })
     const ledger = new Ledger(options, store)
-    if (store.endedInCrash) ledger.add(ledger.gap('crash', undefined))
+    if (store.endedInCrash || options.followsCrash) ledger.add(ledger.gap('crash', undefined))
     return ledger
   }
 

@@ -4,6 +4,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import { inSlices } from '../../base/util/slices.js'
 import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { type LedgerFilter, passes } from '../../durable/ledger/entry.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -18,8 +19,7 @@ export async function cutLedger(core: NodeCore, filter: LedgerFilter): Promise<L
   // Whatever happens after this pause has a later time.
   await pause(scheduler, 2)
   const item = filter.item && core.itemNames.current(filter.item)
-  // An operation's line may bear a slightly later time than its entry in the undo log.
-  const wanted = { ...filter, item, sinceMs: (filter.sinceMs ?? 0) - 1_000, untilMs }
+  const wanted = { ...filter, item, sinceMs: (filter.sinceMs ?? 0) - LINE_LAG_MS, untilMs }
   const found = new Map<string, Unsettled>()
   const add = (each: Unsettled) => {
     const key = [each.storage, each.world, each.item, each.by, each.operationId].join('\n')

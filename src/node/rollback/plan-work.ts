@@ -8,6 +8,7 @@ import type { BatchWrite } from '../../items/storage/batch.js'
 import { Room } from '../../items/storage/room.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
+import type { ItemHistory } from './core/item-history.js'
 import {
   madeOf,
   type Obstacle,
@@ -18,13 +19,21 @@ import {
   type Step,
   stepsOf,
 } from './core/plan.js'
-import { placeKey, type Row } from './core/planner.js'
+import type { Row } from './core/planner.js'
+import { placeKey, type Restore, Restores } from './core/restores.js'
+import { itemHistoryOf } from './item-history-of.js'
 import { PlanRecords } from './plan-records.js'
 
 /** Does one rollback's work in the storages that this server hosts. */
 export class PlanWork {
   /** The plan's worlds that this server hosts. */
   readonly worlds: readonly string[]
+  /** Set if the draft's other plans cover all that this partial one has left out. */
+  isSupplemented = false
+  /** The restores since the plan that have done the work of some of its rows. They go with the draft. */
+  readonly restoresMet = new Set<Restore>()
+  private readonly restores = new Restores()
+  private history: ItemHistory
   private readonly core
   private readonly shared: PlanRecords
   /** One for each hosted partition that the rollback touches. They go with the draft. */
@@ -38,6 +47,7 @@ export class PlanWork {
     readonly newBatches?: readonly (readonly Row[])[],
   ) {
     this.core = coreOf(node)
+    this.history = itemHistoryOf(this.core)
     this.shared = new PlanRecords(node, plan.id)
     const hosted = new Set([SHARED, ...node.worlds.list()])
     this.worlds = [...new Set(plan.worlds)].filter((world) => hosted.has(world))
@@ -51,6 +61,7 @@ export class PlanWork {
    */
   async catchUp(state: PlanState | undefined, { signal, timeoutMs }: Limit): Promise<void> {
     const { core } = this
+    this.history = itemHistoryOf(core)
     for (const [world, { writes }] of this.records) {
       const read = (how: FreshRead) =>
         core.read(writes.partition, { ...how, timeoutMs, ...(signal && { signal }) }, () => undefined)
@@ -68,6 +79,12 @@ export class PlanWork {
         })
       }
     }
+  }
+
+  /** Makes the work leave alone whatever these restores have set back since the plan was made. */
+  allowFor(restores: readonly Restore[]): void {
+    for (const restore of restores)
+      this.restores.add({ ...restore, item: this.history.present(restore.item, restore.timeMs) })
   }
 
   /** Writes a new plan, which takes effect only once the index lists it. */
@@ -144,7 +161,7 @@ export class PlanWork {
     // A rename since the plan may have made one item of two rows.
     const taken = new Map<string, bigint>()
     return stepsOf(rows, records.runs(batch), this.isUndone).map((planned) => {
-      const step = { ...planned, item: this.entriesOf(records).presentKey(planned.storage, planned.item) }
+      const step = this.asOfNow(records, planned)
       const { change, item } = step
       if (change === 0n) return { ...step, short: 0n, obstacle: undefined }
       const hash = definitionHash(item)
@@ -161,6 +178,20 @@ export class PlanWork {
       const short = -change - amount
       return { ...step, short, obstacle: short === 0n ? undefined : amount < held ? 'rights' : 'gone' }
     })
+  }
+
+  /** Follows the renames and restores since the plan. */
+  private asOfNow(records: PlanRecords, planned: Step): Step {
+    const { history, isUndone, plan } = this
+    const key = history.throughEnded(planned.item, plan.namesAsOfMs ?? 0, history.asOfMs)
+    const step = { ...planned, item: this.entriesOf(records).presentKey(planned.storage, key) }
+    const place = { ...step, item: history.present(key) }
+    // A row is one sum, so a backup from the middle of its range leaves out all of it rather than take honest items.
+    const lastMs = isUndone ? plan.madeAtMs : Math.min(plan.selection.untilMs, plan.madeAtMs)
+    const restore = this.restores.covering(place, lastMs, plan.madeAtMs)
+    if (!restore || step.change === 0n) return step
+    this.restoresMet.add(restore)
+    return { ...step, change: 0n }
   }
 
   private storageOf({ storage, world }: Row) {

@@ -1,47 +1,32 @@
 import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
-import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
-import { sortInSlices } from '../../base/util/slices.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
-import {
-  batchesOf,
-  effectOf,
-  endsOf,
-  isResumedBy,
-  type Outcome,
-  type Plan,
-  type PlanState,
-  progressOf,
-  reconciled,
-  SHARED,
-} from './core/plan.js'
-import { compareRows, Planner, ROLLBACK_BY, type Selection, type SkippedRow } from './core/planner.js'
+import { endsOf, isResumedBy, type Outcome, type PlanState, progressOf, reconciled } from './core/plan.js'
+import { ROLLBACK_BY, type Selection } from './core/planner.js'
+import { Drafting, type Findings, type RecordedPlan } from './drafting.js'
 import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
 import { begunRollbacks, PlanRecords } from './plan-records.js'
-import { PlanWork } from './plan-work.js'
-import { type Doubt, readLedgers } from './read-ledgers.js'
+import type { PlanWork } from './plan-work.js'
 import { type PlanReport, reportOn } from './report.js'
 
 /** How long a run waits for another one, which is enough for the largest plan. */
 const LOCK_WAIT_MS = 30 * 60_000
 
+type Named = { readonly resume: string } | { readonly undo: string }
+
 /** Selects operations in the ledgers, or names a recorded rollback. */
 export type RollbackRequest =
   | Pick<LedgerOptions, 'by' | 'storage' | 'item' | 'loose' | 'sinceMs' | 'untilMs'>
-  | { readonly resume: string }
-  | { readonly undo: string }
+  | Named
 
 /** What a request would do. Nothing is recorded until it is run. */
-export interface Draft {
-  /** The newest plan comes first, since it may give back what an older one has yet to take. */
+export interface Draft extends Findings {
+  /** In the order in which they run. */
   readonly plans: readonly PlanReport[]
-  readonly actors: readonly string[]
-  readonly skipped: readonly SkippedRow[]
-  readonly doubts: readonly Doubt[]
   /** The storages that will exceed their capacity. */
   readonly overfull: readonly { readonly storage: string; readonly world: string | undefined }[]
   /** @throws ConflictError if another rollback was recorded since the draft; as `Rollbacks.draft` and `Storage.batch` */
@@ -68,8 +53,8 @@ export class Rollbacks {
   async draft(request: RollbackRequest, limit: Limit): Promise<Draft> {
     const asked = 'resume' in request || 'undo' in request ? request : this.selectionOf(request)
     const index = await this.index(limit)
-    const { works, ...findings } =
-      'sinceMs' in asked ? await this.planFor(asked, index, limit) : this.recorded(asked, index)
+    const drafting = await this.gather(asked, index, limit)
+    const { works } = drafting
     const overfull = new Map<string, Draft['overfull'][number]>()
     const plans: PlanReport[] = []
     for (const work of works) {
@@ -87,7 +72,7 @@ export class Rollbacks {
         (lock) => this.run(works, basis, lock, { signal, timeoutMs }, onProgress),
         { timeoutMs: LOCK_WAIT_MS, ...(signal && { signal }) },
       )
-    return { ...findings, plans, overfull: [...overfull.values()], run }
+    return { ...drafting.findings(), plans, overfull: [...overfull.values()], run }
   }
 
   private selectionOf(options: LedgerOptions): Selection {
@@ -114,38 +99,21 @@ export class Rollbacks {
     }
   }
 
-  private async planFor(asked: Selection, index: PlanIndex, limit: Limit) {
-    const { core, node } = this
+  private async gather(asked: Selection | Named, index: PlanIndex, limit: Limit): Promise<Drafting> {
     const recorded = this.plansOf(index)
-    const earlier = recorded
-      .map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
-      .filter(({ selection }) => selection.untilMs > asked.sinceMs)
-    const planner = new Planner(asked, earlier, (item) => core.itemNames.current(item))
-    const { covers, doubts } = await readLedgers(core, asked, planner, limit)
-    const works = recorded
-      .filter(({ plan, state }) => isResumedBy(asked, plan, state))
-      .map(({ plan }) => new PlanWork(node, plan, false))
-    const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
-    if (batches.length > 0) {
-      const selection = { ...asked, untilMs: Math.max(...covers.map(({ untilMs }) => untilMs)) }
-      const madeAtMs = Math.floor(core.environment.clock.wallMs())
-      const id = contentHash(
-        `${core.config.serverId} ${madeAtMs} ${core.environment.random.uniform()}`,
-      ).slice(0, 12)
-      const worlds = batches.map(([first]) => first!.world ?? SHARED)
-      const plan = { id, madeAtMs, selection, covers, worlds, ...planner.bounds() }
-      works.push(new PlanWork(node, plan, false, batches))
+    const drafting = new Drafting(this.node, recorded, limit)
+    if ('sinceMs' in asked) {
+      for (const each of recorded)
+        if (isResumedBy(asked, each.plan, each.state)) await drafting.resume(each, false)
+      await drafting.select(asked)
+      return drafting
     }
-    return { works: works.reverse(), doubts, actors: [...planner.actors], skipped: planner.skippedChanges() }
-  }
-
-  private recorded(request: { resume: string } | { undo: string }, index: PlanIndex) {
-    const id = 'undo' in request ? request.undo : request.resume
-    const found = this.plansOf(index).find(({ plan }) => plan.id === id)
+    const id = 'undo' in asked ? asked.undo : asked.resume
+    const found = recorded.find(({ plan }) => plan.id === id)
     if (!found)
       throw new NotFoundError(`there is no rollback ${JSON.stringify(id)}: see \`silo-mesh rollback --list\``)
-    const work = new PlanWork(this.node, found.plan, 'undo' in request || found.state.isUndone)
-    return { works: [work], doubts: [], actors: [], skipped: [] }
+    await drafting.resume(found, 'undo' in asked || found.state.isUndone)
+    return drafting
   }
 
   private async run(
@@ -175,7 +143,9 @@ export class Rollbacks {
         await this.end(work, begun, [], index, limit).catch(() => undefined)
         throw error
       }
-      const state = await this.end(work, begun, endsOf(work.worlds, outcomes), index, limit)
+      // New plans run first, so its supplement is recorded by now.
+      const reached = work.isSupplemented ? { ...begun, isSupplemented: true } : begun
+      const state = await this.end(work, reached, endsOf(work.worlds, outcomes), index, limit)
       reports.push(await reportOn(this.node, work, state, outcomes, limit))
     }
     return reports
@@ -237,7 +207,7 @@ export class Rollbacks {
   }
 
   /** A plan is missing if the items were restored from a backup that is older than it, which lacks its changes too. */
-  private plansOf({ states }: PlanIndex): { plan: Plan; state: PlanState }[] {
+  private plansOf({ states }: PlanIndex): RecordedPlan[] {
     return [...states]
       .flatMap(([id, state]) => {
         const plan = new PlanRecords(this.node, id).plan()

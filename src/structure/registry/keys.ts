@@ -21,6 +21,7 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     storage-capacity/<storage>                 the limits of a defined storage
  *     item-names                                 put with each change of a renamed item; has no value
  *     item-name/<former id>                      a renamed item: its present id, who renamed it, and when
+ *     item-ended-name/<time>                     a rename that has ended, for the ledger lines before that time
  *     item-upper-case                            present while upper-case item ids mean their lower-case forms
  *     counter/<key>                              value of a strong counter, in decimals
  *     rollback/<id>, rollbacks                   see node/rollback/plan-index.ts
@@ -39,6 +40,7 @@ export const CONTAINER_TRANSFER_PREFIX = 'container/transfer/'
 export const RENAMES_KEY = 'item-names'
 export const UPPER_CASE_KEY = 'item-upper-case'
 export const RENAME_PREFIX = 'item-name/'
+export const ENDED_RENAME_PREFIX = 'item-ended-name/'
 
 export function anchorKey(id: string): string {
   return ANCHOR_PREFIX + id

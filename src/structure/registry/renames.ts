@@ -11,6 +11,7 @@ import type { Comparison } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts } from './anchors.js'
 import { change } from './attempts.js'
+import { noteOfEnd } from './ended-renames.js'
 import { RENAME_PREFIX, RENAMES_KEY, UPPER_CASE_KEY } from './keys.js'
 import { planRename } from './rename-plan.js'
 import { NO_VALUE, put, remove } from './values.js'
@@ -83,12 +84,14 @@ export class RenameStore {
 
   /** @throws NotFoundError, and as each change of anchors */
   async remove(from: string, options: StrongOptions): Promise<void> {
-    const { store } = this.parts
+    const { environment, store } = this.parts
     await change(this.parts, `end of the rename of ${from}`, options, () => {
-      if (store.get(keyOf(from)) === undefined) throw new NotFoundError(`${from} was not renamed`)
+      const entry = store.get(keyOf(from))
+      if (entry === undefined) throw new NotFoundError(`${from} was not renamed`)
+      const note = noteOfEnd(store, environment.clock.wallMs(), from, renameOf(entry).to)
       return {
         comparisons: [unchanged(store)],
-        operations: [put(RENAMES_KEY, NO_VALUE), remove(keyOf(from))],
+        operations: [put(RENAMES_KEY, NO_VALUE), remove(keyOf(from)), ...note],
       }
     })
   }
@@ -103,13 +106,15 @@ export class RenameStore {
    * wait for each other to learn of it, exactly as for a rename.
    */
   async setMergesUpperCase(merges: boolean, options: StrongOptions): Promise<void> {
-    const { itemNamespace = DEFAULT_NAMESPACE, store } = this.parts
+    const { environment, itemNamespace = DEFAULT_NAMESPACE, store } = this.parts
     await change(this.parts, 'merging of upper-case ids', options, () => {
-      if (this.mergesUpperCase === merges) return undefined
-      const setting = merges
-        ? put(UPPER_CASE_KEY, encodeMessage([FORMAT_VERSION, itemNamespace]))
-        : remove(UPPER_CASE_KEY)
-      return { comparisons: [unchanged(store)], operations: [put(RENAMES_KEY, NO_VALUE), setting] }
+      const merged = readUpperCaseNamespace(store)
+      if ((merged !== undefined) === merges) return undefined
+      const setting =
+        merged === undefined
+          ? [put(UPPER_CASE_KEY, encodeMessage([FORMAT_VERSION, itemNamespace]))]
+          : [remove(UPPER_CASE_KEY), ...noteOfEnd(store, environment.clock.wallMs(), null, merged)]
+      return { comparisons: [unchanged(store)], operations: [put(RENAMES_KEY, NO_VALUE), ...setting] }
     })
   }
 

@@ -11,6 +11,13 @@ export interface ItemNames {
   former(key: string): readonly string[]
 }
 
+/** A rename that an operator has ended. Since then, its former id means another item. */
+export interface EndedRename {
+  readonly endedAtMs: number
+  /** Holds only this rename. */
+  readonly names: ItemNames
+}
+
 const NONE: readonly string[] = []
 /** The part of a canonical id after the colon, for names like Bukkit's materials and for their lower-case forms. */
 const UPPER_CASE = /^"([0-9_]*[A-Z][A-Z0-9_]*)"$/

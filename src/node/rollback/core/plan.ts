@@ -5,12 +5,16 @@ import type { EarlierPlan, Reach, Row, Selection } from './planner.js'
 export const MAX_ROWS_AT_ONCE = 64
 /** Stands for the shared storages in a list of worlds. */
 export const SHARED = ''
+/** For so long after the end of its range, a command with the same names retries the items that were gone. */
+const REPEATED_WITHIN_MS = 24 * 60 * 60 * 1000
 
 /** The part of a rollback that never changes. */
 export interface Plan extends Reach {
   readonly madeAtMs: number
   /** The world of each batch of rows. */
   readonly worlds: readonly string[]
+  /** Set if it has left out skipped operations, or those of a server that was away. */
+  readonly isPartial?: boolean
 }
 
 /** The part of a rollback that changes. */
@@ -24,6 +28,8 @@ export interface PlanState {
   readonly actors: readonly { readonly replica: ReplicaId; readonly worlds: readonly string[] }[]
   /** Set if the strong store has lost a part of this state, so that any replica may be among the actors. */
   readonly wasLost?: boolean
+  /** Set once later plans have covered all that a partial one left out. */
+  readonly isSupplemented?: boolean
 }
 
 /**
@@ -104,10 +110,21 @@ export function createdBy(outcomes: readonly Outcome[], isUndone: boolean): Map<
   return new Map([...net].filter(([item, amount]) => amount > 0n && given.has(item)))
 }
 
+/** Whether the range of a rollback has operations that are still to be planned. */
+export function needsSupplement(
+  { isPartial = false }: Plan,
+  { isSupplemented, isUndone }: PlanState,
+): boolean {
+  return isPartial && !isSupplemented && !isUndone
+}
+
+export type Progress = 'unfinished' | 'short' | 'done'
+
 /** How far a rollback has got in all of its worlds. */
-export function progressOf({ worlds }: Plan, { ended }: PlanState): 'unfinished' | 'short' | 'done' {
-  const how = new Map(ended)
-  if (worlds.some((world) => !how.has(world))) return 'unfinished'
+export function progressOf(plan: Plan, state: PlanState): Progress {
+  const { worlds } = plan
+  const how = new Map(state.ended)
+  if (needsSupplement(plan, state) || worlds.some((world) => !how.has(world))) return 'unfinished'
   return worlds.some((world) => how.get(world) === 'short') ? 'short' : 'done'
 }
 
@@ -119,14 +136,15 @@ export function effectOf(plan: Plan, state: PlanState): EarlierPlan['effect'] {
 
 /**
  * Whether a command repeats the one that made a plan. A relative time has moved on by then, so an unfinished plan is
- * recognised by its names alone. Items that were gone are tried again only while the time ranges overlap.
+ * recognised by its names alone. Items that were gone are tried again only if the time ranges are close.
  */
 export function isResumedBy(asked: Selection, plan: Plan, state: PlanState): boolean {
   const { by, item, sinceMs, storage, untilMs } = plan.selection
   if (state.isUndone || by !== asked.by || item !== asked.item || storage !== asked.storage) return false
   const progress = progressOf(plan, state)
   return (
-    progress === 'unfinished' || (progress === 'short' && asked.sinceMs < untilMs && sinceMs < asked.untilMs)
+    progress === 'unfinished' ||
+    (progress === 'short' && asked.sinceMs < untilMs + REPEATED_WITHIN_MS && sinceMs < asked.untilMs)
   )
 }
 

@@ -1,7 +1,10 @@
 import type { Unsettled } from '../../../audit/core/unsettled.js'
 import { ConflictError, InvalidArgumentError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
+import { Reversals } from '../../../durable/ledger/core/reversals.js'
 import { type LedgerLine, passes } from '../../../durable/ledger/entry.js'
+import type { ItemHistory } from './item-history.js'
+import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
 
 /** The most pairs of storage and item in one rollback. Its plan is held in memory and recorded on every server. */
 export const MAX_ROLLBACK_ROWS = 200_000
@@ -39,6 +42,10 @@ export interface Reach {
   readonly yieldsTo?: readonly string[]
   /** For a selection by item: the ids in the lines that it matched, which depended on the renames of that time. */
   readonly itemIds?: readonly string[]
+  /** See `ItemHistory.asOfMs`. The plan's item keys are those of that time. */
+  readonly namesAsOfMs?: number
+  /** The restores that had already reversed some of its lines. Those lines are free once a restore is rolled back. */
+  readonly restores?: readonly Restore[]
 }
 
 /** A recorded plan, and how much of its effect remains. */
@@ -62,7 +69,15 @@ export interface SkippedRow extends Row {
   readonly reason: Unsettled['reason']
 }
 
-type PresentKey = (item: string) => string
+/** Takes the lines of one server's ledger. */
+export interface LedgerIntake {
+  /** Takes the lines from the newest to the oldest, so that a compensation precedes its withdrawal. */
+  add(line: LedgerLine): void
+  /** The undos, which are passed to `addUndo` once all lines were added. */
+  undos(): Iterable<LedgerLine>
+  addUndo(line: LedgerLine): void
+  cover(): Cover
+}
 
 /**
  * Turns ledger lines into the changes that reverse them. Every line counts in at most one standing plan, so plans that
@@ -71,6 +86,8 @@ type PresentKey = (item: string) => string
 export class Planner {
   /** The actors whose lines count, which a loose name may make several. They go with the draft. */
   readonly actors = new Set<string>()
+  /** Whether the selection has matched any operation. */
+  hasMatched = false
   /** Beyond `MAX_ROLLBACK_ROWS`, the rollback is refused. They go with the draft. */
   private readonly rows = new Map<string, Row>()
   /** What the plan leaves out. It goes with the draft. */
@@ -79,36 +96,59 @@ export class Planner {
   private readonly yieldsTo = new Set<string>()
   /** See `Reach.itemIds`. They go with the draft. */
   private readonly itemIds = new Set<string>()
+  private readonly restores = new Restores()
+  /** See `Reach.restores`. They go with the draft. */
+  private readonly restoresMet = new Set<Restore>()
 
   constructor(
     private readonly selection: Selection,
     private readonly earlier: readonly EarlierPlan[],
-    private readonly presentKey: PresentKey,
+    readonly history: ItemHistory,
   ) {}
 
+  /** Takes the lines of `restore-storage` in one server's ledger, before any ledger is begun. */
+  addRestores(serverId: string, lines: readonly LedgerLine[]): void {
+    const { history, selection } = this
+    const own = new CoveredLines(selection, { serverId, untilMs: selection.untilMs, skipped: [] }, history)
+    const earlier = new EarlierLines(this.earlier, serverId, history)
+    for (const written of lines) {
+      const line = asOriginal(written, history)
+      const restore = restoreOf(line)
+      // A restore that is rolled back brings back the operations which it had reversed.
+      if (restore && !own.selects(line) && !earlier.ownerOf(line, written)) this.restores.add(restore)
+    }
+  }
+
   /**
-   * Begins one server's ledger. `add` takes its lines from the newest to the oldest, so that a compensation precedes its
-   * withdrawal. `takenBack` holds the lines that have reversed its duplicate deposits.
-   * `add` throws a ConflictError for a line whose rollback is partly undone, since no plan could tell what remains of it.
+   * Begins one server's ledger. `takenBack` holds the lines that have reversed its duplicate deposits.
+   * The intake throws a ConflictError for a line whose rollback is partly undone, since no plan could tell what remains of it.
    */
-  server(offered: Cover, takenBack: readonly LedgerLine[]): { add(line: LedgerLine): void; cover(): Cover } {
+  server(offered: Cover, takenBack: readonly LedgerLine[]): LedgerIntake {
+    const { history } = this
     const { serverId } = offered
-    const own = new CoveredLines(this.selection, offered, this.presentKey)
-    const earlier = new EarlierLines(this.earlier, serverId, this.presentKey)
+    const own = new CoveredLines(this.selection, offered, history)
+    const earlier = new EarlierLines(this.earlier, serverId, history)
+    const reversals = new Reversals()
     const compensated = new Set<string | undefined>()
     const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
     const allowedFor = new Set<string>()
     const skipped = new Set<Unsettled>()
-    const add = (written: LedgerLine) => {
-      if (written.outcome === 'compensated') compensated.add(written.withdrawalId)
+    const count = (written: LedgerLine) => {
       if (written.outcome !== 'durable' || written.by?.startsWith(ROLLBACK_BY)) return
       if (written.kind === 'provisional' && compensated.delete(written.withdrawalId)) return
       if (written.by === 'duplicate' && duplicates.has(operationKey(written))) return
-      const line = asOriginal(written, this.presentKey)
+      const line = asOriginal(written, history)
       if (!own.selects(line)) return
-      if (this.selection.item !== undefined) this.itemIds.add(idOfKey(written.item))
-      const owner = earlier.ownerOf(line, written.item)
+      this.hasMatched = true
+      if (this.selection.item !== undefined)
+        this.itemIds.add(idOfKey(history.throughEnded(written.item, written.timeMs, history.asOfMs)))
+      const owner = earlier.ownerOf(line, written)
       if (owner) this.yieldTo(owner)
+      const restore = owner ? undefined : this.restores.covering(line, line.timeMs)
+      if (restore) {
+        this.restoresMet.add(restore)
+        return
+      }
       // The mesh may take a duplicate back after its rollback, and this plan then returns what was taken twice.
       const key = operationKey(line)
       const isDue = line.type === 'deposit' && !allowedFor.has(key) && !earlier.allowedFor.has(key)
@@ -129,13 +169,26 @@ export class Planner {
         if (line.by !== undefined && this.selection.by !== undefined) this.actors.add(line.by)
       }
     }
-    return { add, cover: () => ({ ...offered, skipped: [...skipped], takenBack: [...allowedFor] }) }
+    return {
+      add: (written) => {
+        if (written.outcome === 'compensated') compensated.add(written.withdrawalId)
+        if (!reversals.holds(written)) count(written)
+      },
+      undos: () => reversals.paired(),
+      addUndo: count,
+      cover: () => ({ ...offered, skipped: [...skipped], takenBack: [...allowedFor] }),
+    }
   }
 
   /** What a later plan needs, besides the selection and the covers, to tell which lines this one accounts for. */
-  bounds(): Pick<Reach, 'yieldsTo' | 'itemIds'> {
-    const { itemIds, selection, yieldsTo } = this
-    return { yieldsTo: [...yieldsTo], ...(selection.item !== undefined && { itemIds: [...itemIds] }) }
+  bounds() {
+    const { history, itemIds, restoresMet, selection, yieldsTo } = this
+    return {
+      yieldsTo: [...yieldsTo],
+      namesAsOfMs: history.asOfMs,
+      restores: [...restoresMet],
+      ...(selection.item !== undefined && { itemIds: [...itemIds] }),
+    }
   }
 
   changes(): Row[] {
@@ -161,20 +214,28 @@ class EarlierLines {
   readonly allowedFor = new Set<string>()
   private readonly plans: { readonly plan: EarlierPlan; readonly lines: CoveredLines }[] = []
 
-  constructor(plans: readonly EarlierPlan[], serverId: string, presentKey: PresentKey) {
+  constructor(
+    plans: readonly EarlierPlan[],
+    serverId: string,
+    private readonly history: ItemHistory,
+  ) {
     for (const plan of plans) {
       const cover = plan.covers.find((each) => each.serverId === serverId)
       if (!cover) continue
       const selection = plan.itemIds ? { ...plan.selection, item: undefined } : plan.selection
-      this.plans.push({ plan, lines: new CoveredLines(selection, cover, presentKey) })
+      this.plans.push({ plan, lines: new CoveredLines(selection, cover, history, plan) })
       if (plan.effect !== 'undone') for (const key of cover.takenBack ?? []) this.allowedFor.add(key)
     }
   }
 
-  /** Returns the plan that has reversed the line and is still in effect. `item` is the key as the ledger has it. */
-  ownerOf(line: LedgerLine, item: string): EarlierPlan | undefined {
+  /** Returns the plan that has reversed the line and is still in effect. `written` is the line as the ledger has it. */
+  ownerOf(line: LedgerLine, written: LedgerLine): EarlierPlan | undefined {
+    const keyFor = ({ namesAsOfMs = 0 }: Reach) =>
+      this.history.throughEnded(written.item, written.timeMs, namesAsOfMs)
     const matching = this.plans
-      .filter(({ lines, plan }) => lines.includes(line) && selectedItem(plan, { ...line, item }))
+      .filter(
+        ({ lines, plan }) => lines.includes(line) && selectedItem(plan, { ...line, item: keyFor(plan) }),
+      )
       .map(({ plan }) => plan)
     if (matching.length === 0) return undefined
     const answers = new Map<EarlierPlan, boolean>()
@@ -201,8 +262,16 @@ class CoveredLines {
   private readonly filter: Selection
   /** The earliest unsettled operation of each actor or id that one plan has skipped. */
   private readonly skipped = new Map<string, Unsettled>()
+  private readonly restores = new Restores()
 
-  constructor(selection: Selection, { skipped, untilMs }: Cover, presentKey: PresentKey) {
+  constructor(
+    selection: Selection,
+    { skipped, untilMs }: Cover,
+    history: ItemHistory,
+    { namesAsOfMs, restores = [] }: Pick<Reach, 'namesAsOfMs' | 'restores'> = {},
+  ) {
+    const presentKey = (item: string) => history.present(item, namesAsOfMs)
+    for (const restore of restores) this.restores.add({ ...restore, item: presentKey(restore.item) })
     this.filter = { ...selection, untilMs, item: selection.item && presentKey(selection.item) }
     for (const each of skipped) {
       const key = each.operationId ? operationKey(each) : actorKey({ ...each, item: presentKey(each.item) })
@@ -224,13 +293,13 @@ class CoveredLines {
   }
 
   includes(line: LedgerLine): boolean {
-    return this.selects(line) && !this.unsettled(line)
+    return this.selects(line) && !this.unsettled(line) && !this.restores.covering(line, line.timeMs)
   }
 }
 
-/** An undo takes the actor and time of its operation, so the two are selected together and cancel out. */
-function asOriginal({ undoes, ...line }: LedgerLine, presentKey: PresentKey): LedgerLine {
-  return { ...line, ...undoes, item: presentKey(line.item) }
+/** An undo takes the actor of its operation, as it has its time, so the two are selected together and cancel out. */
+function asOriginal({ undoes, ...line }: LedgerLine, history: ItemHistory): LedgerLine {
+  return { ...line, by: (undoes ?? line).by, item: history.present(line.item, line.timeMs) }
 }
 
 function addRow<Kind extends Row>(rows: Map<string, Kind>, key: string, row: Kind): void {
@@ -252,10 +321,6 @@ export function compareRows(left: Row, right: Row): number {
     order(left.storage, right.storage) ||
     order(left.item, right.item)
   )
-}
-
-export function placeKey({ storage, world = '', item }: Pick<Row, 'storage' | 'world' | 'item'>): string {
-  return `${world}\n${storage}\n${item}`
 }
 
 function actorKey(place: Pick<LedgerLine, 'storage' | 'world' | 'item' | 'by'>): string {

@@ -1,0 +1,74 @@
+import type { LedgerLine } from '../entry.js'
+
+/** How much later than its entry in the undo log an operation's line may be dated. */
+export const LINE_LAG_MS = 1_000
+
+const UNDO_BY = 'undo:'
+
+/**
+ * Pairs the undos and compensations in one ledger with the lines that they reverse, so that a time range selects both or
+ * neither. One whose original line is missing does not count, since it would stand for an operation that never happened.
+ */
+export class Reversals {
+  /** At most the lines of one ledger. They go with the search. */
+  private readonly held: LedgerLine[] = []
+  /** The time of each withdrawal that a held line may name, once it is found. They go with the search. */
+  private readonly withdrawals = new Map<string | undefined, number | undefined>()
+  /** For each actor, storage and direction with an undo, the times of its operations. They go with the search. */
+  private readonly times = new Map<string, number[]>()
+
+  /** Takes lines from the newest to the oldest, and returns whether it has kept this one for `paired`. */
+  holds(line: LedgerLine): boolean {
+    const { outcome, timeMs, undoes, withdrawalId } = line
+    if (undoes || outcome === 'compensated') {
+      this.held.push(line)
+      this.withdrawals.set(withdrawalOf(line), undefined)
+      if (undoes && !this.times.has(originalKey(line))) this.times.set(originalKey(line), [])
+      return true
+    }
+    if (outcome !== 'durable' || this.held.length === 0) return false
+    if (withdrawalId !== undefined && this.withdrawals.has(withdrawalId))
+      this.withdrawals.set(withdrawalId, timeMs)
+    this.times.get(originalKey(line))?.push(timeMs)
+    return false
+  }
+
+  /** The held lines whose originals were found, each with the time of its original. */
+  *paired(): IterableIterator<LedgerLine> {
+    // A clock may have stepped back.
+    for (const times of this.times.values()) times.sort((left, right) => left - right)
+    for (const line of this.held) {
+      const timeMs = this.withdrawals.get(withdrawalOf(line)) ?? this.timeOfUndone(line)
+      if (timeMs !== undefined) yield { ...line, timeMs }
+    }
+  }
+
+  private timeOfUndone(line: LedgerLine): number | undefined {
+    if (!line.undoes) return undefined
+    const { timeMs } = line.undoes
+    const found = firstFrom(this.times.get(originalKey(line))!, timeMs)
+    return found !== undefined && found - timeMs <= LINE_LAG_MS ? found : undefined
+  }
+}
+
+/** The undo of a withdrawal, or of its compensation, bears the withdrawal's id in its actor. */
+function withdrawalOf({ by, undoes, withdrawalId }: LedgerLine): string | undefined {
+  return undoes ? by?.slice(UNDO_BY.length) : withdrawalId
+}
+
+/** Equal for an operation and its undo. It lacks the item, which a rename may have changed between them. */
+function originalKey(line: LedgerLine): string {
+  const { storage, type, undoes, world = '' } = line
+  const isDeposit = type === (undoes ? 'withdraw' : 'deposit')
+  return `${(undoes ?? line).by ?? ''}\n${world}\n${storage}\n${isDeposit}`
+}
+
+function firstFrom(ascending: readonly number[], least: number): number | undefined {
+  let [low, high] = [0, ascending.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (ascending[middle]! < least) low = middle + 1
+    else high = middle
+  }
+  return ascending[low]
+}

@@ -1,0 +1,143 @@
+import { contentHash } from '../../base/util/content-hash.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { sortInSlices } from '../../base/util/slices.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import {
+  batchesOf,
+  effectOf,
+  needsSupplement,
+  type Plan,
+  type PlanState,
+  type Progress,
+  progressOf,
+  SHARED,
+} from './core/plan.js'
+import { compareRows, type EarlierPlan, Planner, type Selection, type SkippedRow } from './core/planner.js'
+import { placeKey, type Restore } from './core/restores.js'
+import { itemHistoryOf } from './item-history-of.js'
+import { ROLLBACK_REACH_MS } from './plan-index.js'
+import { PlanWork } from './plan-work.js'
+import { type Doubt, isLeftForLater, readLedgers, readRestores } from './read-ledgers.js'
+
+export interface RecordedPlan {
+  readonly plan: Plan
+  readonly state: PlanState
+}
+
+/** What the ledgers have shown besides the changes to make. */
+export interface Findings {
+  /** Whether any operation was selected, even if nothing remains to be done about it. */
+  readonly hasMatched: boolean
+  readonly actors: readonly string[]
+  readonly skipped: readonly SkippedRow[]
+  readonly doubts: readonly Doubt[]
+  /** The rollbacks outside this draft that account for some of the selected operations. */
+  readonly earlier: readonly { readonly id: string; readonly progress: Progress }[]
+  /** The restores that have already set back what the draft would otherwise change. */
+  readonly restores: readonly Restore[]
+}
+
+/** Gathers the work for one request: the rest of recorded plans, and new plans for operations that none of them has. */
+export class Drafting {
+  /** The new plans, oldest first, since one may yield lines to those before it. They go with the draft. */
+  private readonly planned: PlanWork[] = []
+  /** The recorded plans, newest first. They go with the draft. */
+  private readonly resumed: PlanWork[] = []
+  private readonly core
+  /** The recorded plans and the new ones. They go with the draft. */
+  private readonly plans: EarlierPlan[]
+  /** One for each range that was read. They go with the draft. */
+  private readonly planners: Planner[] = []
+  /** Those of all ranges. They go with the draft. */
+  private readonly doubts: Doubt[] = []
+
+  constructor(
+    private readonly node: MeshNode,
+    private readonly recorded: readonly RecordedPlan[],
+    private readonly limit: Limit,
+  ) {
+    this.core = coreOf(node)
+    this.plans = recorded.map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
+  }
+
+  /** In the order in which they run. New plans come first, since they may give back what an older one has yet to take. */
+  get works(): PlanWork[] {
+    return [...this.planned, ...this.resumed]
+  }
+
+  /** Adds the rest of a plan or of its undo. Whatever a partial plan has left out of its own range gets a new plan. */
+  async resume({ plan, state }: RecordedPlan, isUndone: boolean): Promise<void> {
+    const work = new PlanWork(this.node, plan, isUndone)
+    work.allowFor(await readRestores(this.core, plan.madeAtMs, this.limit))
+    this.resumed.unshift(work)
+    if (isUndone || !needsSupplement(plan, state)) return
+    const { item, sinceMs } = plan.selection
+    const reachMs = Math.floor(this.core.environment.clock.wallMs()) - ROLLBACK_REACH_MS
+    const selection = {
+      ...plan.selection,
+      sinceMs: Math.max(sinceMs, reachMs),
+      item: item && itemHistoryOf(this.core).present(item, plan.namesAsOfMs),
+    }
+    work.isSupplemented = await this.select(selection, true)
+  }
+
+  /** Adds a plan for the selected operations, if they need one. Returns whether it has left none of them for later. */
+  async select(asked: Selection, isSupplement = false): Promise<boolean> {
+    const { core } = this
+    const { clock, random } = core.environment
+    const earlier = this.plans.filter(({ selection }) => selection.untilMs > asked.sinceMs)
+    const planner = new Planner(asked, earlier, itemHistoryOf(core))
+    const { covers, doubts } = await readLedgers(core, asked, planner, this.limit)
+    this.planners.push(planner)
+    this.doubts.push(...doubts)
+    const isWhole = planner.skippedChanges().length === 0 && !doubts.some(isLeftForLater)
+    const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
+    if (batches.length === 0) return isWhole
+    const madeAtMs = Math.floor(clock.wallMs())
+    const plan = {
+      id: contentHash(`${core.config.serverId} ${madeAtMs} ${random.uniform()}`).slice(0, 12),
+      madeAtMs,
+      selection: { ...asked, untilMs: Math.max(...covers.map(({ untilMs }) => untilMs)) },
+      covers,
+      worlds: batches.map(([first]) => first!.world ?? SHARED),
+      // The plan that is being supplemented stays unfinished instead.
+      isPartial: !isWhole && !isSupplement,
+      ...planner.bounds(),
+    }
+    this.plans.push({ ...plan, effect: 'standing' })
+    this.planned.push(new PlanWork(this.node, plan, false, batches))
+    return isWhole
+  }
+
+  /** Complete once every work has been foreseen. The ranges that were read may overlap, so each finding is kept once. */
+  findings(): Findings {
+    const { planners, works } = this
+    const bounds = planners.map((planner) => planner.bounds())
+    const yielded = new Set(bounds.flatMap(({ yieldsTo }) => yieldsTo))
+    for (const { plan } of works) yielded.delete(plan.id)
+    return {
+      hasMatched: planners.some(({ hasMatched }) => hasMatched),
+      actors: [...new Set(planners.flatMap(({ actors }) => [...actors]))],
+      skipped: distinct(
+        planners.flatMap((planner) => planner.skippedChanges()),
+        (row) => `${row.serverId}\n${row.reason}\n${placeKey(row)}`,
+      ),
+      doubts: distinct(this.doubts, ({ cause, serverId }) => `${serverId}\n${cause}`),
+      earlier: this.recorded
+        .filter(({ plan }) => yielded.has(plan.id))
+        .map(({ plan, state }) => ({ id: plan.id, progress: progressOf(plan, state) })),
+      restores: distinct(
+        [
+          ...bounds.flatMap(({ restores }) => restores),
+          ...works.flatMap(({ restoresMet }) => [...restoresMet]),
+        ],
+        (restore) => `${restore.timeMs}\n${placeKey(restore)}`,
+      ),
+    }
+  }
+}
+
+function distinct<Value>(values: readonly Value[], keyOf: (value: Value) => string): Value[] {
+  return [...new Map(values.map((value) => [keyOf(value), value])).values()]
+}

@@ -1,0 +1,8 @@
+import { readEndedRenames } from '../../structure/registry/ended-renames.js'
+import type { NodeCore } from '../node-core.js'
+import { ItemHistory } from './core/item-history.js'
+
+/** The renames, present and ended, in this server's copy of the strong store. */
+export function itemHistoryOf({ itemNames, registry }: NodeCore): ItemHistory {
+  return new ItemHistory(itemNames, readEndedRenames(registry.parts.store))
+}
