@@ -111,6 +111,24 @@ t.test('a save that returns to its server is ready at once, and can return again
   t.equal((await atA.load(saved)).ready, false, 'a save that was handed over needs a first save again')
 })
 
+t.test('a save that is opened from memory leaves the one on disk valid', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const player = playerAt(mesh, node)
+  const reload = async ({ mark, position }: Json) => player.load({ mark, position })
+  const unsaved = await reload(await reload(await player.load()))
+  t.equal(unsaved.ready, false, 'opening it again does not replace the first save')
+  await player.confirm(unsaved)
+  const onDisk = await player.insert(unsaved, 1)
+  const second = await reload(await player.insert(onDisk, 2))
+  const third = await reload(await player.insert(second, 4))
+  await player.insert(third, 8)
+  mesh.crash('a', { losePower: true })
+  const restarted = await mesh.start('a')
+  t.match(await playerAt(mesh, restarted).load(onDisk), { ready: true })
+  t.equal(gems(restarted), 1n)
+})
+
 t.test('a closed save needs no owner, and an open one waits for it', async (t) => {
   await using mesh = new TestMesh()
   const { a, atA, atB } = await twoServers(mesh)

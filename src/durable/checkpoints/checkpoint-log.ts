@@ -266,25 +266,45 @@ export class CheckpointLog {
   /**
    * The record that commits a mark whose save also contains the operations numbered below `position`. The mark moves
    * there, and its session gets the given stage.
-   * @throws CheckpointUnknownError, CheckpointTooOldError unless the storages still contain exactly those operations
+   * @throws as `requirePosition`
    */
   advancing(facts: MarkFacts, position: number, stage?: RemoteStage): ScopeMarks {
+    const mark = this.requirePosition(facts, position)
+    const { marks, scope } = this.committing(facts)
+    return { scope, marks: marks.with(0, { ...mark, at: position, stage }) }
+  }
+
+  /**
+   * Finds a mark whose save also contains the operations numbered below `position`.
+   * @throws CheckpointUnknownError, CheckpointTooOldError unless the storages still contain exactly those operations
+   */
+  requirePosition(facts: MarkFacts, position: number): Mark {
     const mark = this.require(facts)
     if (position < mark.at)
-      throw new CheckpointTooOldError('a later save of that session has been confirmed or loaded')
+      throw new CheckpointTooOldError('a later save of that session has been confirmed or handed over')
     if (position > this.next)
       throw new CheckpointUnknownError('the save contains operations that this data directory does not know')
     const isTakenBack = ({ number, undone }: ScopedOperation) => number < position && undone !== 0
     if (position > mark.at && (mark.kind === 'sealed' || this.since(facts.scope, mark).some(isTakenBack)))
       throw new CheckpointTooOldError('an earlier save of that session has been loaded since')
-    const { marks, scope } = this.committing(facts)
-    return { scope, marks: marks.with(0, { ...mark, at: position, stage }) }
+    return mark
   }
 
   /** The record for loading a save. It also drops later marks, whose saves belong to an abandoned history. */
   loading(facts: MarkFacts): ScopeMarks {
     const { marks, scope } = this.committing(facts)
     return { scope, marks: marks.slice(0, 1) }
+  }
+
+  /**
+   * The record for loading a save of a game in another process, which ends its session. The earlier marks stay, because an
+   * engine also loads a save that it has yet to write. For the same reason, a mark whose first save is unconfirmed stays so.
+   */
+  returning(facts: MarkFacts): ScopeMarks {
+    const mark = this.require(facts)
+    const { marks } = this.scopes.get(facts.scope)!
+    const ended = mark.stage === 'open' ? { ...mark, stage: undefined } : mark
+    return { scope: facts.scope, marks: [...marks.slice(0, marks.indexOf(mark)), ended] }
   }
 
   /** The record that ends the reconciliation of a managed mark. */
@@ -362,7 +382,7 @@ export class CheckpointLog {
   }
 
   /** The operations since a mark, oldest first. */
-  since(scope: string, { at }: Mark): ScopedOperation[] {
+  since(scope: string, { at }: Pick<Mark, 'at'>): ScopedOperation[] {
     const operations = [...(this.scopes.get(scope)?.operations.values() ?? [])].map(
       ({ operation }) => operation,
     )

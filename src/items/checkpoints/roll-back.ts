@@ -14,7 +14,8 @@ export interface RolledBack extends Pick<Decided, 'outcomeOf'> {
 
 /**
  * Takes the storages back to a mark as far as the decisions and the available rights allow, and resolves when that is
- * durable. It can be repeated after any failure, because the log records what has been undone.
+ * durable. It can be repeated after any failure, because the log records what has been undone. The save of a game in
+ * another process has a `position` beyond its mark, and may not be on disk yet.
  * @throws CheckpointUnknownError, CheckpointTooOldError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError
  */
 export async function rollBack(
@@ -22,12 +23,13 @@ export async function rollBack(
   facts: MarkFacts,
   decisions: Decisions,
   untilMs: number,
+  position?: number,
 ): Promise<RolledBack> {
   const { host, journal, log, openGroups, partition, runningTime, whenDurable, withdrawals } = parts
   const { scope } = facts
-  const operations = withoutCancelledCompensations(
-    log.since(scope, log.requireKept(facts, runningTime.nowMs())),
-  )
+  const { at } = log.requireKept(facts, runningTime.nowMs())
+  const operations = withoutCancelledCompensations(log.since(scope, { at: position ?? at }))
+  const loading = () => (position === undefined ? log.loading(facts) : log.returning(facts))
   const decided = await decisions.of(operations.listed, {
     ...parts,
     scope,
@@ -37,7 +39,7 @@ export async function rollBack(
   host.requireWritable()
   // The marks are dropped if it turned out in the meantime that this server has lost writes.
   log.require(facts)
-  changeMarks(journal, [log.loading(facts)])
+  changeMarks(journal, [loading()])
   // The loaded save never had these items. An acknowledgement after the next save would be logged as taking them back.
   for (const operation of decided.compensated) {
     const home = partition(operation.partition)
@@ -52,7 +54,7 @@ export async function rollBack(
   // An earlier attempt may have left reversals that are not durable yet, so the wait covers every write so far.
   await Promise.all(openGroups().map((group) => group.durable.wait()))
   log.require(facts)
-  await whenDurable(changeMarks(journal, [log.loading(facts)]))
+  await whenDurable(changeMarks(journal, [loading()]))
   return { operations: operations.listed, outcomeOf: decided.outcomeOf }
 }
 

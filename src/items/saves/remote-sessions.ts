@@ -173,7 +173,9 @@ export class RemoteSessions {
 
   private begin(scope: string, { corrections, handedOver, resumed }: Loaded): RemoteSession {
     const { log, serverId } = this.parts
-    const { facts } = beginMark(this.parts, scope, 'managed', resumed ? 'open' : 'opening')
+    // A stamp that no confirmed save has led to may exist only in the game's memory.
+    const isReady = resumed !== undefined && resumed.stage !== 'opening'
+    const { facts } = beginMark(this.parts, scope, 'managed', isReady ? 'open' : 'opening')
     const mark = log.require(facts)
     if (handedOver) this.replaced.set(mark, handedOver)
     const { text } = makeSaveMark({
@@ -183,7 +185,7 @@ export class RemoteSessions {
       checkpoint: facts,
       position: mark.at,
     })
-    return { mark: text, position: mark.at, isReady: resumed !== undefined, corrections }
+    return { mark: text, position: mark.at, isReady, corrections }
   }
 
   private startOpening(scope: string, mark: SaveMark | MarkFacts, options: RemoteOpenOptions): void {
@@ -245,7 +247,8 @@ export class RemoteSessions {
     const isTaken = this.owner.isReconciling(facts.scope) || this.neighbours.isEmbedded(facts.scope)
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
     const corrections = await this.owner.goBack(facts, position)
-    return { corrections, resumed: log.require(facts) }
+    const resumed = log.require(facts)
+    return { corrections, resumed, handedOver: this.replaced.get(resumed) }
   }
 
   private parse(session: string): SaveMark {

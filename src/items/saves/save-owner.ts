@@ -66,17 +66,18 @@ export class SaveOwner {
   /**
    * Undoes the operations since a save that returns to this server, and leaves its mark unsealed. The next session can then
    * begin before it has saved, since the same save would undo its operations too.
-   * @throws as `rollBack`
+   * @throws as `rollBack` and `requirePosition`
    */
   async goBack(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
-    const { host, journal, log } = this.parts
+    const { host, log } = this.parts
     const { scope } = checkpoint
     this.running.add(scope)
     try {
-      if (position !== undefined) changeMarks(journal, [log.advancing(checkpoint, position)])
+      if (position !== undefined) log.requirePosition(checkpoint, position)
       const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
-      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
-      return netChanges(log.since(scope, log.require(checkpoint))).map((change) => this.describe(change))
+      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
+      const at = position ?? log.require(checkpoint).at
+      return netChanges(log.since(scope, { at })).map((change) => this.describe(change))
     } finally {
       this.running.delete(scope)
     }
