@@ -30,6 +30,7 @@ final class SessionTest {
         mesh = client;
         savesAtAnyTick();
         firstSave();
+        unloadedChest();
         fullInventory();
         failingInventory();
         trades();
@@ -72,6 +73,19 @@ final class SessionTest {
         pocket.nextSave.complete(null);
         ClientTest.await(session.ready());
         ClientTest.check("and then begin", ClientTest.await(session.storage("first").insert(GOLD, 1)), 1L);
+    }
+
+    private static void unloadedChest() throws Exception {
+        Pocket chest = new Pocket(Map.of(GOLD_KEY, 5L));
+        Scope scope = Scope.world("unloaded");
+        InventorySession session = InventorySession.open(mesh, scope, null, chest);
+        ClientTest.await(session.ready());
+        Pocket older = chest.saved();
+        ClientTest.await(session.storage("unloaded").insert(GOLD, 5));
+        session.close();
+        ClientTest.await(mesh.storage("unloaded").totals());
+        ClientTest.check("the node need not keep the moves of an unloaded chest",
+                ClientTest.codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()), "SAVE_UNVERIFIABLE");
     }
 
     private static void fullInventory() throws Exception {

@@ -139,6 +139,9 @@ public final class InventorySession implements AutoCloseable {
             } catch (RuntimeException | Error failure) {
                 Workers.LOG.log(Level.ERROR, "the last stamp of " + scope + " was not kept", failure);
             }
+        } else if (unsavedMoves > 0 && keptBookings == bookings && !account.isMoving() && client.isConnected()) {
+            // The node would keep these moves until the chunk is loaded again, and it has room for only so many.
+            save();
         }
         end(null);
     }
