@@ -22,10 +22,24 @@ local function keep(meta, name, value)
 	meta:mark_as_private(name)
 end
 
+-- A removal leaves the place out, because a tool reads the metadata before the removal brings that up to date.
+local function contents_of(meta)
+	return table.concat({ meta:get_string("mark"), meta:get_string("position"), meta:get_string("account") }, "\n")
+end
+
 -- Changes with everything that a copy could bring back.
 function scopes.fingerprint(meta)
-	local place = meta:get_string("place")
-	return table.concat({ place, meta:get_string("mark"), meta:get_string("position"), meta:get_string("account") }, "\n")
+	return meta:get_string("place") .. "\n" .. contents_of(meta)
+end
+
+-- Whether the place that a node's metadata names holds no node of its scope.
+local function has_left_its_place(meta)
+	local place = minetest.string_to_pos(meta:get_string("place"))
+	if not place then
+		return false
+	end
+	minetest.load_area(place)
+	return minetest.get_meta(place):get("scope") ~= meta:get("scope")
 end
 
 function scopes.begin_anew(pos, meta)
@@ -50,9 +64,11 @@ function scopes.identify(pos, meta, known)
 	local removal = scope and removals:get(scope)
 	local is_home = scope and not constructed[here] and meta:get("place") == here
 		and (known(scope) or fingerprint) == fingerprint
+	-- The engine saves the removals apart from the map, so after a crash a move may be known only to the map.
+	local was_moved_earlier = scope and not constructed[here] and not known(scope) and has_left_its_place(meta)
 	constructed[here] = nil
-	if is_home or removal and removal:match(" (.+)") == minetest.sha1(fingerprint) then
-		if removal then
+	if is_home or was_moved_earlier or removal and removal:match(" (.+)") == minetest.sha1(contents_of(meta)) then
+		if removal or was_moved_earlier then
 			scopes.forget(scope)
 			keep(meta, "place", here)
 		end
@@ -70,7 +86,7 @@ function scopes.note_construction(pos)
 end
 
 function scopes.note_removal(scope, meta)
-	removals:set_string(scope, ("%d %s"):format(os.time(), minetest.sha1(scopes.fingerprint(meta))))
+	removals:set_string(scope, ("%d %s"):format(os.time(), minetest.sha1(contents_of(meta))))
 end
 
 function scopes.forget(scope)

@@ -89,8 +89,12 @@ local function personal_chest(pos)
 	place(copy, "silo_mesh:personal_chest", saved)
 	tick(copy)
 	minetest.remove_node(pos)
+	-- A fast piston pushes it again before it has been visited.
+	place(second_copy, "silo_mesh:personal_chest", saved)
+	minetest.remove_node(second_copy)
 	place(moved, "silo_mesh:personal_chest", saved)
 	tick(moved)
+	assert(minetest.get_meta(moved):get("scope") == saved.fields.scope, "a moved chest has lost its session")
 	place(second_copy, "silo_mesh:personal_chest", saved)
 	tick(second_copy)
 	-- An editor brings back a chest at its old place, long after this run has forgotten its scope.
@@ -102,6 +106,24 @@ local function personal_chest(pos)
 	end
 	await("a moved chest finishes its exchange", function() return chest.can_dig(moved) end)
 	return moved
+end
+
+-- After a crash, the map may hold a move of which the mod's storage knows nothing.
+local function moved_before_a_crash(origin)
+	local function load_at(pos)
+		minetest.swap_node(pos, { name = "silo_mesh:personal_chest" })
+		local fields = { scope = "before the crash", place = minetest.pos_to_string(origin), is_personal = "1" }
+		minetest.get_meta(pos):from_table({ fields = fields })
+	end
+	local function keeps_scope(pos)
+		load_at(pos)
+		tick(pos)
+		return minetest.get_meta(pos):get("scope") == "before the crash"
+	end
+	load_at(origin)
+	assert(not keeps_scope(origin:offset(0, 1, 0)), "a copy has the session of its original")
+	minetest.get_meta(origin):from_table(nil)
+	assert(keeps_scope(origin:offset(0, 2, 0)), "a chest that was moved before a crash has lost its session")
 end
 
 local function refill(pos)
@@ -120,6 +142,7 @@ local function scenario()
 	local former, personal = CHEST:offset(2, 0, 0), CHEST:offset(4, 0, 0)
 	place(personal, "silo_mesh:personal_chest")
 	minetest.registered_nodes["silo_mesh:personal_chest"].after_place_node(personal, player)
+	moved_before_a_crash(CHEST:offset(6, 0, 0))
 	place(former, "silo_mesh:chest")
 	for name, value in pairs(dofile(minetest.get_worldpath() .. "/former.lua")) do
 		minetest.get_meta(former):set_string(name, value)
