@@ -321,7 +321,7 @@ t.test('a voter that is left alone recovers, and says what was given up', async 
   const recovered = await silo(['raft', 'recover', '--accept-data-loss', '--data-dir', home])
   t.match(recovered, {
     exitCode: 0,
-    stdout: /only voter, epoch 2.*Given up as voters: three, two.*silo-mesh join/s,
+    stdout: /only voter, epoch 2.*Given up as voters: three, two.*silo-mesh up/s,
   })
   const again = await MeshNode.start({ ...config, raft: RAFT })
   t.teardown(() => again.stop())
