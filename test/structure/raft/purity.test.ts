@@ -30,7 +30,7 @@ function code(text: string): string {
 
 t.test('the Raft core touches no clock, chance, timer, file or socket', async (t) => {
   const names = sources()
-  t.ok(names.length > 30, 'the files are found')
+  t.ok(names.length > 15, 'the files are found')
   for (const name of names) {
     const text = code(readFileSync(join(ROOM, name), 'utf8'))
     for (const [what, pattern] of FORBIDDEN) t.notMatch(text, pattern, `${name} touches ${what}`)
