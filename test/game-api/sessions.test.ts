@@ -111,6 +111,34 @@ t.test('a save that returns to its server is ready at once, and can return again
   t.equal((await atA.load(saved)).ready, false, 'a save that was handed over needs a first save again')
 })
 
+t.test('a login that was given up undoes nothing of a later session', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const saved = await atA.insert(await atA.logIn(), 1)
+  const second = await atA.load(saved)
+  await atA.insert(second, 2)
+  t.match(
+    await atB.call({ op: 'saves.open', scope, ...saved }),
+    { pending: true },
+    'its only request is late',
+  )
+  await mesh.pass(5_000)
+  t.equal(gems(a), 3n)
+
+  // This time the login at b gets past the fence, and its request to undo is late.
+  await atB.call({ op: 'saves.open', scope, ...saved })
+  mesh.cut('a', 'b')
+  await atB.call({ op: 'saves.open', scope, ...saved })
+  const third = await atA.load(saved)
+  await atA.insert(third, 4)
+  mesh.heal()
+  await mesh.pass(90_000)
+  t.equal(gems(a), 5n)
+  const last = await atA.insert(third, 8)
+  await atB.logIn(last)
+  t.equal(gems(a), 13n)
+})
+
 t.test('a save that is opened from memory leaves the one on disk valid', async (t) => {
   await using mesh = new TestMesh()
   const node = await mesh.start('a')

@@ -1,5 +1,6 @@
 import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import silomesh.Inventory;
 import silomesh.InventorySession;
@@ -14,6 +15,14 @@ public final class SharedChest implements Inventory {
     public static class Player {
         public final Map<String, Long> items = new HashMap<>();
         public String stamp;
+
+        /**
+         * Stands for making the engine's stack. The node spells items in its own way, so this goes by their parts. The
+         * game makes its items from ids without the default namespace, and from components.
+         */
+        public String kindOf(Item item) {
+            return item.shortId() + (item.components().isEmpty() ? "" : new TreeMap<>(item.components()));
+        }
 
         /** Writes the player to disk. */
         public void save() {}
@@ -32,18 +41,18 @@ public final class SharedChest implements Inventory {
 
     @Override
     public long count(Item item) {
-        return player.items.getOrDefault(item.text(), 0L);
+        return player.items.getOrDefault(player.kindOf(item), 0L);
     }
 
     @Override
     public long extract(Item item, long most) {
-        player.items.merge(item.text(), -most, Long::sum);
+        player.items.merge(player.kindOf(item), -most, Long::sum);
         return most;
     }
 
     @Override
     public long insert(Item item, long most) {
-        player.items.merge(item.text(), most, Long::sum);
+        player.items.merge(player.kindOf(item), most, Long::sum);
         return most;
     }
 

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
+import silomesh.Item;
 
 /** A player in a folder that all games share. One file has the save, and another names the game that has the player. */
 final class SavedPlayer extends SharedChest.Player {
@@ -28,6 +29,12 @@ final class SavedPlayer extends SharedChest.Player {
             String[] amountAndKey = line.split(" ", 2);
             items.put(amountAndKey[1], Long.parseLong(amountAndKey[0]));
         }
+    }
+
+    /** The play names every item by its key. */
+    @Override
+    public String kindOf(Item item) {
+        return item.text();
     }
 
     @Override

@@ -351,7 +351,10 @@ export class CheckpointLog {
    */
   requireKept(facts: MarkFacts, nowMs: number): Mark {
     const mark = this.require(facts)
-    if (!mark.isKept) throw new CheckpointTooOldError('too many operations have followed that checkpoint')
+    if (!mark.isKept)
+      throw new CheckpointTooOldError(
+        'a newer save has replaced that one, or too many operations have followed it',
+      )
     // Age alone is harmless: a player who returns after months has no operations to undo.
     // Managed marks never age, since their withdrawals always have their compensations logged.
     if (

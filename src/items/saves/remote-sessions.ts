@@ -1,4 +1,5 @@
 import {
+  AbortedError,
   CheckpointTooOldError,
   CheckpointUnknownError,
   ConflictError,
@@ -8,6 +9,7 @@ import {
   SaveUnverifiableError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
+import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
@@ -65,6 +67,8 @@ interface Opening {
   readonly text: string
   /** Returns or throws the outcome, once there is one. */
   outcome?: () => Loaded
+  /** Set while the handover waits for the game to ask again. It learns whether the game has asked for the same save. */
+  onAsked?: ((isSame: boolean) => void) | undefined
 }
 
 interface Neighbours {
@@ -120,6 +124,7 @@ export class RemoteSessions {
     if ('isClean' in mark && mark.isClean) return this.begin(key, { corrections: [], handedOver: mark })
     const opening = this.openings.get(key)
     if (!opening) this.startOpening(key, mark, options)
+    opening?.onAsked?.(opening.text === mark.text)
     if (!opening?.outcome) return undefined
     this.openings.delete(key)
     if (opening.text !== mark.text) return undefined
@@ -198,7 +203,7 @@ export class RemoteSessions {
       await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
       if (this.openings.get(scope) === opening) this.openings.delete(scope)
     }
-    const loading = 'checkpoint' in mark ? this.load(mark, options) : this.loadManual(mark, options)
+    const loading = 'checkpoint' in mark ? this.load(mark, options, opening) : this.loadManual(mark, options)
     loading.then(
       (loaded) => finish(() => loaded),
       (error: unknown) =>
@@ -208,7 +213,11 @@ export class RemoteSessions {
     )
   }
 
-  private async load(mark: SaveMark, { accept, timeoutMs }: RemoteOpenOptions): Promise<Loaded> {
+  private async load(
+    mark: SaveMark,
+    { accept, timeoutMs }: RemoteOpenOptions,
+    opening: Opening,
+  ): Promise<Loaded> {
     const { host, serverId } = this.parts
     const { checkpoint, owner, position } = mark
     const untilMs = host.environment.clock.monotonicMs() + timeoutMs
@@ -217,10 +226,34 @@ export class RemoteSessions {
       const resumed = await this.resume(checkpoint, position, untilMs).catch(ignoreUnverifiable)
       if (resumed) return resumed
     }
-    const game = { read: async () => ({ state: null, mark: mark.text }), stopped: this.neighbours.stopped }
+    const game = {
+      read: async () => ({ state: null, mark: mark.text }),
+      stopped: this.neighbours.stopped,
+      confirmWanted: () => this.confirmWanted(checkpoint.scope, opening),
+    }
     const options = { accept: accept ? mark.text : undefined, timeoutMs }
     const loader = new SaveLoader(this.parts, this.channel, checkpoint.scope, game, options, untilMs)
     return { corrections: (await loader.load()).corrections, handedOver: mark }
+  }
+
+  /**
+   * Waits for a request that the game has sent after this call, which only the second to arrive is sure to be. The player
+   * was then still here after the fence, so the owner can tell any session of theirs that began later, and spares it.
+   * @throws AbortedError if the game has given the login up
+   */
+  private async confirmWanted(scope: string, opening: Opening): Promise<void> {
+    const answered = new AbortController()
+    let asks = 0
+    opening.onAsked = (isSame) => {
+      if (!isSame || ++asks === 2) answered.abort()
+    }
+    const unlisten = onAbort(this.neighbours.stopped, () => answered.abort())
+    await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, answered.signal)
+    unlisten()
+    opening.onAsked = undefined
+    if (asks >= 2) return
+    this.openings.delete(scope)
+    throw new AbortedError(`the game no longer asks for the save of ${scope}`)
   }
 
   /** Loads a save that the game made with `checkpoints.begin`, before it used sessions. */

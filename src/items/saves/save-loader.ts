@@ -25,6 +25,11 @@ export interface ClaimedSave {
   readonly corrections: readonly SaveCorrection[]
 }
 
+interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
+  /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
+  confirmWanted?(): Promise<void>
+}
+
 /** How far the handover of one stored save has come. It starts over whenever the stored mark changes. */
 interface Handover {
   readonly mark: SaveMark
@@ -49,7 +54,7 @@ export class SaveLoader {
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly scope: string,
-    private readonly game: Pick<GameCallbacks, 'read' | 'stopped'>,
+    private readonly game: LoadingGame,
     private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'timeoutMs'>,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
@@ -104,6 +109,7 @@ export class SaveLoader {
       corrections.push(...answer.corrections)
       if (!answer.hasMore) handover.stage = step === 'fence' ? 'reconcile' : 'done'
       this.pauseMs = FIRST_PAUSE_MS
+      if (step === 'fence' && mark.owner !== this.parts.serverId) await this.game.confirmWanted?.()
     } else if (answer?.status === 'unverifiable')
       handover.refusal = new SaveUnverifiableError(facts, answer.detail)
     else if (answer) await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', answer.detail))

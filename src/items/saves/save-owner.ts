@@ -29,7 +29,7 @@ export interface HeldScope {
 
 /**
  * The side of a handover that runs on the server which wrote a save. It answers every request at once and works in the
- * background, so it keeps no state about askers, and a lost message or a restart only causes another request.
+ * background, so a lost message or a restart only causes another request, or another login.
  *
  * A reconciliation ends by sealing the mark in the journal. No corrections leave the server before the seal is durable,
  * and nothing is undone after it, so everybody who loads that save gets the same corrections (invariant U2).
@@ -39,6 +39,8 @@ export class SaveOwner {
   private readonly running = new Set<string>()
   /** The sealed marks that are known to be durable, and whose freed ids are being tracked. */
   private readonly settled = new WeakSet<Mark>()
+  /** The servers that have fenced a scope since a game in another process began this session. They go with its mark. */
+  private readonly fencedBy = new WeakMap<Mark, Set<string>>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -84,6 +86,8 @@ export class SaveOwner {
   }
 
   private fence({ checkpoint, session: id }: SaveMark, asker: string): HandoverAnswer {
+    const remote = this.parts.log.remoteMark(checkpoint.scope)
+    if (remote) this.fencedBy.set(remote, (this.fencedBy.get(remote) ?? new Set<string>()).add(asker))
     const session = this.sessionOf(checkpoint.scope)
     if (session?.id !== id) return DONE
     session.surrender(asker)
@@ -104,8 +108,12 @@ export class SaveOwner {
       return busy('it has just started and has yet to hear from its peers')
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     const advance = position === undefined ? undefined : log.advancing(checkpoint, position)
+    // The asker's player may have left it and come back here, and this game would keep the moves that are undone.
+    const later = log.remoteMark(scope)
+    if (later && later !== mark && !this.fencedBy.get(later)?.has(asker))
+      return busy('the save has been opened there since this login began')
     // A game in another process may be opening the same save here. Sealing once more ends its session.
-    if (this.settled.has(mark) && !log.remoteMark(scope)) return this.page(scope, mark, offset, asker)
+    if (this.settled.has(mark) && !later) return this.page(scope, mark, offset, asker)
     const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
     if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
     // This ends the session of a game in another process, in the journal and so ahead of any undo.

@@ -113,7 +113,7 @@ final class Follower<K> {
         boolean mayPass = cause instanceof SiloMeshException known && (known.isRetryable() || known.isIndeterminate());
         synchronized (this) {
             if (failure != null && !isFailing && !isClosed) {
-                Workers.LOG.log(Level.WARNING, "a copy of the node''s data is out of date: {0}", cause);
+                Workers.LOG.log(Level.WARNING, "a copy of the node's data is out of date: " + cause);
             }
             isFailing = failure != null;
             isReading = false;

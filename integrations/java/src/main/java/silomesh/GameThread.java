@@ -85,7 +85,7 @@ final class GameThread implements Executor {
         } catch (RuntimeException | Error refusal) {
             if (!hasWarned) {
                 hasWarned = true;
-                Workers.LOG.log(Level.WARNING, "results wait for the game''s executor or for close(): {0}", refusal);
+                Workers.LOG.log(Level.WARNING, "results wait for the game's executor or for close(): " + refusal);
             }
             return false;
         }

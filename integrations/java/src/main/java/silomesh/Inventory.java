@@ -4,7 +4,9 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The items of a player or a chest, and the save that holds them. An {@link InventorySession} calls these methods on
- * the game's thread. They get the items that the game has passed to the session, and also items from the node.
+ * the game's thread. They get the items that the game has passed to the session, and also items from the node, which spells
+ * them in its own way: go by {@link Item#shortId} and {@link Item#components}. The stamp follows a change only after
+ * {@link #insert} or {@link #extract} has returned, so neither may save the inventory or end the session.
  */
 public interface Inventory {
     /** How many of an item it holds. A method that throws or returns an impossible amount is checked against this. */
