@@ -34,7 +34,13 @@ function mod.random_id()
 end
 
 local function load_part(name, ...)
-	return assert(loadfile(minetest.get_modpath("silo_mesh") .. "/" .. name .. ".lua"))(mod, ...)
+	local part = assert(loadfile(minetest.get_modpath("silo_mesh") .. "/" .. name .. ".lua"))
+	-- Code that LuaJIT 2.1.0-beta3 compiled for this mod has crashed the server, and the mod mostly calls the engine.
+	local jit = rawget(_G, "jit")
+	if jit then
+		jit.off(part, true)
+	end
+	return part(mod, ...)
 end
 
 mod.client = load_part("client", http, read_token)
