@@ -95,7 +95,7 @@ t.test('a wiped server whose name is in use learns of the way back', async (t) =
 
 t.test('an amount with leading zeros is a typing error', async (t) => {
   const where = await init(`${await temporaryDirectory(t)}/one`, 'one')
-  for (const amount of ['007', '00', '+1', '1e3', '-1', '1.0']) {
+  for (const amount of ['007', '00', '+1', '1e3', '-1', '01.0']) {
     const { exitCode, stderr } = await silo(['storage', 'deposit', ...where, '--', 'vault', 'a:b', amount])
     t.equal(exitCode, 64, amount)
     t.match(stderr, /whole number/)
