@@ -79,7 +79,7 @@ export class ChecksumExchange {
         const isEqual = this.repairs.unalteredSum(name, row.replica, state.checksum) === row.second
         if (isEqual && !this.repairs.isAltered(name, row.replica)) continue
         if (!isEqual) this.ports.mismatch(peer.server, name, row.replica)
-        this.repair(peer, partition, row.replica, isEqual)
+        this.repair(peer, partition, row.replica, isEqual, (row.second - state.checksum) | 0)
       }
     }
   }
@@ -111,7 +111,13 @@ export class ChecksumExchange {
     peer.link.sendControl(encodeMessage(repairRequestToTuple({ partition, replica })))
   }
 
-  private repair(peer: Peer, partition: Partition, replica: ReplicaId, isEqual: boolean): void {
+  private repair(
+    peer: Peer,
+    partition: Partition,
+    replica: ReplicaId,
+    isEqual: boolean,
+    difference: number,
+  ): void {
     const { name } = partition
     const isOwn = replica === partition.ownReplica.replica
     const writer = this.writerOf(partition, replica)
@@ -122,6 +128,7 @@ export class ChecksumExchange {
       isOwn,
       writer,
       peer: peer.server,
+      ...(this.ports.tiers?.place().tier === 'edge' && { difference }),
     })
     if (verdict.type === 'undecided') this.ports.undecidedMismatch(peer.server, name, replica)
     if (verdict.type !== 'request') return

@@ -13,6 +13,8 @@ export interface Mismatch {
   readonly isOwn: boolean
   /** The linked server that writes as the replica now; undefined when there is none. */
   readonly writer: string | undefined
+  /** Set on an edge: the peer's checksum minus the local one, which later writes leave unchanged. */
+  readonly difference?: number | undefined
 }
 
 interface AwaitedRepair {
@@ -31,7 +33,8 @@ export type RepairVerdict =
 /**
  * Decides which of two unequal copies of a replica's cells is correct (invariant S1). The copy on the server that
  * writes the replica wins. Without that server, a copy that does not match its own running checksum is wrong. If
- * both match theirs, the mismatch is undecidable and nothing is merged. A repair is accepted only from the server
+ * both match theirs, the mismatch is undecidable and nothing is merged. An edge may never be linked with the writer, so
+ * it yields to two hubs that agree. A repair is accepted only from the server
  * that was asked for it.
  */
 export class Repairs {
@@ -45,6 +48,8 @@ export class Repairs {
    * entries.
    */
   private readonly awaited = new Map<string, AwaitedRepair>()
+  /** For each topic, the last hub whose checksum differed from this edge's. A repair or the end of its link removes it. */
+  private readonly dissents = new Map<string, { readonly peer: string; readonly difference: number }>()
 
   /** Records corrupted cells. `difference` is the running checksum minus the recomputed one. */
   found(partition: string, replica: ReplicaId, difference: number): void {
@@ -61,13 +66,19 @@ export class Repairs {
     return (sum + (this.altered.get(topicKey(partition, replica)) ?? 0)) | 0
   }
 
-  judge({ partition, replica, isEqual, peer, isOwn, writer }: Mismatch): RepairVerdict {
+  judge({ partition, replica, isEqual, peer, isOwn, writer, difference }: Mismatch): RepairVerdict {
     // Equal checksums show that the peer holds the cells as they were before the local corruption.
     if (this.isAltered(partition, replica)) {
       return isEqual || writer === peer ? { type: 'request', from: peer } : { type: 'undecided' }
     }
     if (isOwn) return { type: 'keep' }
-    return writer === undefined ? { type: 'undecided' } : { type: 'request', from: writer }
+    if (writer !== undefined) return { type: 'request', from: writer }
+    if (difference === undefined) return { type: 'undecided' }
+    const topic = topicKey(partition, replica)
+    const earlier = this.dissents.get(topic)
+    this.dissents.set(topic, { peer, difference })
+    const isOutvoted = earlier?.difference === difference && earlier.peer !== peer
+    return isOutvoted ? { type: 'request', from: peer } : { type: 'undecided' }
   }
 
   /**
@@ -100,10 +111,12 @@ export class Repairs {
     if (awaited === undefined || to < awaited.upTo) return false
     this.awaited.delete(topic)
     this.altered.delete(topic)
+    this.dissents.delete(topic)
     return true
   }
 
   linkDown(server: string): void {
     for (const [topic, awaited] of this.awaited) if (awaited.server === server) this.awaited.delete(topic)
+    for (const [topic, { peer }] of this.dissents) if (peer === server) this.dissents.delete(topic)
   }
 }
