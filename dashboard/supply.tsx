@@ -159,7 +159,8 @@ function Supply({ period, query }: { readonly query: Query; readonly period: Per
   )
 }
 
-const isOfLedgers = ({ code }: { readonly code: string }) => code.startsWith('ledger')
+const isOfLedgers = ({ code }: { readonly code: string }) =>
+  code.startsWith('ledger') || code === 'rolled-back'
 
 function Total({ item }: { readonly item: Item }): JSX.Element {
   return (
