@@ -94,4 +94,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [7, 'backends', 'a state that is put back at a lower index gives a live session to another server'],
   [41892008780895, 'lock-hunt', 'an edge that is cut off after its first entry gives the group up for good'],
   [98742668296192, 'altered-cells', "an edge's copy of another edge's cell is never repaired"],
+  [70212414498349, 'chests', 'a capacity is changed while the outcome of its creation is unknown'],
 ]

@@ -51,9 +51,11 @@ export const chests: Workload = {
       perKind: random.pick([12, 1_000]),
     })
     const [first, second] = [limits(), limits()]
-    inTurn(run, [(node) => node.storages.create({ id: CHEST.storage, capacity: first })])
-    run.cluster.after(safetyMs / 2, () =>
-      inTurn(run, [(node) => node.storages.update(CHEST.storage, { capacity: second })]),
+    const changeAtUs = run.nowUs + (safetyMs / 2) * 1_000
+    const change = () => inTurn(run, [(node) => node.storages.update(CHEST.storage, { capacity: second })])
+    // The change waits until the creation is confirmed: repeated after the change, a creation conflicts for ever.
+    inTurn(run, [(node) => node.storages.create({ id: CHEST.storage, capacity: first })], () =>
+      run.cluster.after(Math.max(0, changeAtUs - run.nowUs) / 1_000, change),
     )
     const count = Math.ceil((operationsPerSecond * safetyMs) / 1000)
     for (let number = 0; number < count; number++) {
