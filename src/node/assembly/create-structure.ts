@@ -142,6 +142,7 @@ export function createStructure(options: StructureOptions): Structure {
     unlinkedPeers: () => links.unlinked([...overlay.unheardPeers(), ...options.awaitedPeers()]),
     servers: () => view.serverViews(strong.members, overlay.seats()),
     otherServers: () => view.otherServers(),
+    isHeard: (server) => view.isHeard(server),
     isMemoryOnly: (server) => options.directory.get(server)?.memoryOnly === true,
     advertisementChanged: options.advertisementChanged,
     exports,

@@ -11,7 +11,7 @@ import type { BackendsSign, GroupAdvertisement } from './core/group-advertisemen
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
-import { LostVoters } from './lost-voters.js'
+import { type LastMember, LostVoters } from './lost-voters.js'
 import { MemberCount } from './member-count.js'
 import type { ServerView } from './membership-manager.js'
 import type { RaftDisk } from './raft-disk.js'
@@ -42,6 +42,8 @@ export interface GroupGuardOptions {
   readonly servers: () => readonly ServerView[]
   /** All other servers of the mesh. */
   readonly otherServers: () => readonly string[]
+  /** Whether the server's heartbeats arrive, over a link or by way of others. */
+  readonly isHeard: (server: string) => boolean
   readonly isMemoryOnly: (server: string) => boolean
   /** Sends a heartbeat at once, because the advertisement has changed. */
   readonly advertisementChanged: () => void
@@ -260,13 +262,15 @@ export class GroupGuard {
     if (this.lost.isLost(voters, servers, this.isLastMember(), nowMs)) this.end.leave('', 'lost-voters')
   }
 
-  /** Any server may lead the group, including one that has no seat in it, so all of them must have said that they are outside. */
-  private isLastMember(): boolean {
-    const { backends, disk, otherServers, unlinkedPeers } = this.options
+  /** Any server may lead the group, including one that has no seat in it, so none of them may be out of reach. */
+  private isLastMember(): LastMember {
+    const { backends, disk, isHeard, otherServers, unlinkedPeers } = this.options
     // Keys in a backend have no voters.
     if (backends || unlinkedPeers().length > 0) return false
-    const groups = [...otherServers(), ...this.signs.keys()].map((server) => this.signs.get(server)?.groupId)
-    return groups.length > 0 && groups.every((groupId) => groupId !== undefined && groupId !== disk.belongsTo)
+    const groups = [...this.signs.values()].map(({ groupId }) => groupId)
+    if (groups.length === 0 || groups.includes(disk.belongsTo)) return false
+    const unlinked = otherServers().filter((server) => !this.signs.has(server))
+    return unlinked.length === 0 || (unlinked.every(isHeard) && 'presumed')
   }
 
   /** Ends this group when a linked server belongs to another group that goes on instead (`outlives`). */

@@ -10,6 +10,7 @@ const LOOK_MS = 250
 /** The guard of a member whose group has counted one member with a disk. */
 function guarding(
   raft: object = { leader: 'a@1', configuration: { voters: ['a@1'], learners: [] }, members: [] },
+  isHeard = (_: string) => false,
 ) {
   let nowMs = 0
   let look = () => {}
@@ -47,6 +48,7 @@ function guarding(
     isFounder: false,
     servers: () => [{ serverId: 'hub' }],
     otherServers: () => ['hub', 'leader'],
+    isHeard,
     unlinkedPeers: () => [],
     onEnded: () => undefined,
     advertisementChanged: () => undefined,
@@ -108,3 +110,19 @@ t.test(
     t.throws(() => pass(5_000), /given up/)
   },
 )
+
+t.test('with tiers, such a follower gives its group up once all have been heard for a minute', async (t) => {
+  let isHeard = false
+  const { guard, pass } = guarding(
+    { configuration: { voters: [], learners: [] }, members: [] },
+    () => isHeard,
+  )
+  guard.heard('hub', sign('', 0))
+  t.doesNotThrow(() => pass(120_000), 'the leader may be on the other side of a split')
+  isHeard = true
+  guard.heard('hub', sign('small', 65_536))
+  t.doesNotThrow(() => pass(120_000), 'its hub is in the group')
+  guard.heard('hub', sign('', 0))
+  t.doesNotThrow(() => pass(55_000), 'a leader may yet add the hub')
+  t.throws(() => pass(10_000), /given up/)
+})
