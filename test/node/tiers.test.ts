@@ -4,6 +4,7 @@ import { judge } from '../../src/node/health/verdict.js'
 import { coreOf } from '../../src/node/internals.js'
 import { hubsWithEdges } from '../../src/node/status/hubs.js'
 import { Monitor } from '../../src/node/status/monitor.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
 const SIZE = 10
@@ -233,3 +234,36 @@ t.test('a take outlasts the moment in which a frozen hub hides the holder of its
     [5n, 5n, 5n, 5n, 5n],
   )
 })
+
+t.test(
+  "every server's altered copy of an edge's cell is repaired, and no other server takes it",
+  async (t) => {
+    const { mesh, nodes } = await meshOf(t, () => ({ checksumIntervalMs: 500 }))
+    const writer = nodes.at(-1)!
+    const { replica } = coreOf(writer).partition('')!.ownReplica
+    writer.storage('vault').deposit('diamond', 5)
+    await mesh.pass(3_000)
+    const cellOf = (node: MeshNode) => {
+      const partition = coreOf(node).partition('')!
+      const { table } = partition
+      const entry = table.findNamespace(CellKind.counter, 'vault')!.entries.get('minecraft:diamond')!
+      return { table, state: partition.replica(replica)!, row: table.cellsOf(entry)[0]! }
+    }
+    const isWrong = (node: MeshNode) => {
+      const { row, table } = cellOf(node)
+      return table.counterValue(row).deposited !== 5
+    }
+    for (const node of nodes.slice(0, -1)) {
+      const { row, state, table } = cellOf(node)
+      const before = table.hashOf(row)
+      table.setCounter(row, table.numberOf(row), { ...table.counterValue(row), deposited: 1_005 })
+      state.checksum = (state.checksum - before + table.hashOf(row)) | 0
+      const wrong = new Set<MeshNode>()
+      for (let step = 0; step < 200 && nodes.some(isWrong); step++) {
+        for (const each of nodes.filter(isWrong)) wrong.add(each)
+        await mesh.pass(100)
+      }
+      t.same([namesOf([...wrong]), namesOf(nodes.filter(isWrong))], [namesOf([node]), []])
+    }
+  },
+)

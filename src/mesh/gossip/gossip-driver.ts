@@ -44,7 +44,7 @@ import {
   heartbeatFromTuple,
   repairRequestFromTuple,
 } from './core/messages.js'
-import type { Contact, Peer, PeerLink } from './core/peer.js'
+import type { Contact, Peer, PeerLink, Topic } from './core/peer.js'
 import { positionsFromTuple, positionsRequestFromTuple } from './core/position-messages.js'
 import { Replicator, type ReplicatorPorts } from './core/replicator.js'
 import { Router } from './core/router.js'
@@ -150,7 +150,8 @@ export class GossipDriver {
       after: (delayMs: number, task: () => void) => this.after(Symbol(), delayMs, task),
       loaded: options.onStance,
     }
-    this.replicator = new Replicator({ ...ports, tiers }, (peer, delta) =>
+    const signedSumAt = (topic: Topic, number: number) => this.signedSums.sumAt(topic, number)
+    this.replicator = new Replicator({ ...ports, tiers, signedSumAt }, (peer, delta) =>
       this.signedSums.merged(peer, delta),
     )
     const { acknowledgements, checksums, peers } = this.replicator

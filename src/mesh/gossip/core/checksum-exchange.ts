@@ -14,6 +14,7 @@ import {
   checksumsToTuple,
   type PartitionRows,
   type RepairRequest,
+  type ReplicaRow,
   repairRequestToTuple,
   rowsInParts,
 } from './messages.js'
@@ -35,6 +36,11 @@ export class ChecksumExchange {
     /** Sends a peer what it lacks or has requested. */
     private readonly pump: (peer: Peer) => void,
   ) {}
+
+  /** Begins a round of comparisons. Returns whether this edge must ask all its hubs, because one has differed. */
+  nextRound(): boolean {
+    return this.repairs.nextRound()
+  }
 
   /** Sends the checksums of this server to a peer. */
   send(peer: Peer): void {
@@ -79,7 +85,7 @@ export class ChecksumExchange {
         const isEqual = this.repairs.unalteredSum(name, row.replica, state.checksum) === row.second
         if (isEqual && !this.repairs.isAltered(name, row.replica)) continue
         if (!isEqual) this.ports.mismatch(peer.server, name, row.replica)
-        this.repair(peer, partition, row.replica, isEqual, (row.second - state.checksum) | 0)
+        this.repair(peer, partition, row, isEqual, (row.second - state.checksum) | 0)
       }
     }
   }
@@ -114,7 +120,7 @@ export class ChecksumExchange {
   private repair(
     peer: Peer,
     partition: Partition,
-    replica: ReplicaId,
+    { replica, first: number, second: checksum }: ReplicaRow,
     isEqual: boolean,
     difference: number,
   ): void {
@@ -128,6 +134,7 @@ export class ChecksumExchange {
       isOwn,
       writer,
       peer: peer.server,
+      isSigned: this.ports.signedSumAt?.({ partition: name, replica }, number) === checksum >>> 0,
       ...(this.ports.tiers?.place().tier === 'edge' && { difference }),
     })
     if (verdict.type === 'undecided') this.ports.undecidedMismatch(peer.server, name, replica)

@@ -4,6 +4,7 @@ import type { Definitions } from '../../../state/partition/definitions.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { AcknowledgementRelayPorts } from './acknowledgement-relay.js'
 import type { DigestMessage } from './messages.js'
+import type { Topic } from './peer.js'
 import type { Place } from './tier.js'
 
 /** What replication asks of the node around it. */
@@ -41,6 +42,8 @@ export interface ReplicatorPorts {
   mismatch(server: string, partition: string, replica: ReplicaId): void
   /** Reports a mismatch in which the correct copy cannot be determined, so nothing is merged. */
   undecidedMismatch(server: string, partition: string, replica: ReplicaId): void
+  /** The checksum that a replica's writer has signed for that number, unsigned, if this server has it. */
+  signedSumAt?(topic: Topic, number: number): number | undefined
   /** Continues on a later turn of the event loop. */
   soon(task: () => void): void
   /** How this server takes part in a mesh with tiers. Undefined means that the mesh is flat. */

@@ -13,6 +13,8 @@ export interface Mismatch {
   readonly isOwn: boolean
   /** The linked server that writes as the replica now; undefined when there is none. */
   readonly writer: string | undefined
+  /** The peer's checksum is the one that the writer has signed. */
+  readonly isSigned?: boolean
   /** Set on an edge: the peer's checksum minus the local one, which later writes leave unchanged. */
   readonly difference?: number | undefined
 }
@@ -33,9 +35,9 @@ export type RepairVerdict =
 /**
  * Decides which of two unequal copies of a replica's cells is correct (invariant S1). The copy on the server that
  * writes the replica wins. Without that server, a copy that does not match its own running checksum is wrong. If
- * both match theirs, the mismatch is undecidable and nothing is merged. An edge may never be linked with the writer, so
- * it yields to two hubs that agree. A repair is accepted only from the server
- * that was asked for it.
+ * both match theirs, the copy whose checksum the writer has signed wins. An edge gets no signatures and may never be
+ * linked with the writer, so it yields to two hubs that agree in one round. Otherwise the mismatch is undecidable and
+ * nothing is merged. A repair is accepted only from the server that was asked for it.
  */
 export class Repairs {
   /**
@@ -48,7 +50,7 @@ export class Repairs {
    * entries.
    */
   private readonly awaited = new Map<string, AwaitedRepair>()
-  /** For each topic, the last hub whose checksum differed from this edge's. A repair or the end of its link removes it. */
+  /** For each topic, the last hub whose checksum differed from this edge's. A repair, the end of its link or the next round removes it. */
   private readonly dissents = new Map<string, { readonly peer: string; readonly difference: number }>()
 
   /** Records corrupted cells. `difference` is the running checksum minus the recomputed one. */
@@ -66,19 +68,27 @@ export class Repairs {
     return (sum + (this.altered.get(topicKey(partition, replica)) ?? 0)) | 0
   }
 
-  judge({ partition, replica, isEqual, peer, isOwn, writer, difference }: Mismatch): RepairVerdict {
+  judge({ partition, replica, isEqual, peer, isOwn, writer, isSigned, difference }: Mismatch): RepairVerdict {
     // Equal checksums show that the peer holds the cells as they were before the local corruption.
     if (this.isAltered(partition, replica)) {
       return isEqual || writer === peer ? { type: 'request', from: peer } : { type: 'undecided' }
     }
     if (isOwn) return { type: 'keep' }
     if (writer !== undefined) return { type: 'request', from: writer }
+    if (isSigned) return { type: 'request', from: peer }
     if (difference === undefined) return { type: 'undecided' }
     const topic = topicKey(partition, replica)
     const earlier = this.dissents.get(topic)
     this.dissents.set(topic, { peer, difference })
     const isOutvoted = earlier?.difference === difference && earlier.peer !== peer
     return isOutvoted ? { type: 'request', from: peer } : { type: 'undecided' }
+  }
+
+  /** Forgets what hubs have said, since they may have been repaired meanwhile. Returns whether any had differed. */
+  nextRound(): boolean {
+    const wasDisputed = this.dissents.size > 0
+    this.dissents.clear()
+    return wasDisputed
   }
 
   /**

@@ -220,14 +220,15 @@ export class Replicator {
     this.acknowledger.remind(peer)
   }
 
-  /** Compares checksums with a random peer. */
+  /** Compares checksums with a random peer, or with all hubs of an edge that one of them has contradicted. */
   exchangeChecksums(): void {
     this.acknowledger.prune()
     this.definitions.forgetLacks()
-    const peer = this.randomPeer()
-    if (!peer?.ready) return
-    if (peer.takesBuckets && this.place.tier !== 'flat') this.checksums.sendHash(peer)
-    else this.checksums.send(peer)
+    for (const peer of this.checksums.nextRound() ? this.peers.values() : [this.randomPeer()]) {
+      if (!peer?.ready) continue
+      if (peer.takesBuckets && this.place.tier !== 'flat') this.checksums.sendHash(peer)
+      else this.checksums.send(peer)
+    }
   }
 
   /** @throws FrameError */

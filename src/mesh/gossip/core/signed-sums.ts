@@ -72,6 +72,12 @@ export class SignedSums {
     return [...this.found.values()]
   }
 
+  /** The checksum that the writer has signed, if its latest signature is for that number. */
+  sumAt({ partition, replica }: Topic, number: number): number | undefined {
+    const latest = this.watched.get(topicKey(partition, replica))?.latest
+    return latest?.number === number ? latest.checksum : undefined
+  }
+
   /** Every SIGN_EVERY_MS. */
   tick(): void {
     const { aliveAs, partitions } = this.ports

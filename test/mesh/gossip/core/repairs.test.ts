@@ -12,3 +12,12 @@ t.test('without the writer, an edge yields only to two hubs that agree', async (
   repairs.linkDown('a')
   t.same(judge('b', 6), undecided)
 })
+
+t.test('a hub that differed in an earlier round has no say, since it may have been repaired', async (t) => {
+  const repairs = new Repairs()
+  const mismatch = { partition: '', replica: 'w@1', isEqual: false, isOwn: false, writer: undefined }
+  const judge = (peer: string) => repairs.judge({ ...mismatch, peer, difference: 5 }).type
+  judge('a')
+  t.same([repairs.nextRound(), repairs.nextRound()], [true, false], 'all hubs are asked once')
+  t.same([judge('b'), judge('a')], ['undecided', 'request'])
+})
