@@ -91,7 +91,7 @@ t.test('the same rows are the same import, however the file was saved', async (t
 })
 
 t.test('every bad line is named, and nothing is imported', async (t) => {
-  const a = await servedAlone(t)
+  const a = await servedAlone(t, { worlds: ['nether'] })
   const lines = [
     'Title',
     'storage,item,quantity,world',
@@ -111,12 +111,23 @@ t.test('every bad line is named, and nothing is imported', async (t) => {
   )
   for (const [content, stderr] of [
     ['a,dirt,1\n', /no header/],
+    ['\n', /the file is empty/],
+    [
+      '# chests\n{"storage":"a","item":"dirt","quantity":1}',
+      /line 1: it is not one JSON object: .* comments/,
+    ],
+    ['item,quantity\ndirt,1', /line 1: the storage is missing: add a column/],
+    ['storage,item,quantity\na,dirt,1\nTotal,,1', /line 3: the item is empty: .* a total/],
+    ['storage,item,quantity,world\na,dirt,1,NETHER', /write "nether" if you mean that one/],
+    ['storage,item,quantity,note\na,dirt,1,500\nb,dirt,1,500,', /line 3: .* put quotes[\s\S]* 1 bad line/],
     ['storage,item,quantity,wrold\na,dirt,1,end', /Did you mean world/],
     ['storage,item,count,quantity\n', /two columns give the quantity/],
     ['{"storage":"a","item":"dirt","quantity":9007199254740993}', /line 1: .* write it in quotes/],
   ] as const)
     t.match(await a.run(['storage', 'import', await saved(t, content)]), { exitCode: 64, stderr })
   t.same(contentsOf(a.node), [])
+  const trailing = await saved(t, 'storage,item,quantity,slot\na,dirt,1,500,\nb,dirt,2,7,')
+  t.match(await a.json(['storage', 'import', trailing]), { items: '3' }, 'every row may end with a comma')
 })
 
 t.test('importing an export gives the same items, and a spreadsheet sees only text', async (t) => {

@@ -1,4 +1,5 @@
 import type { Given } from '../../admin/routes.js'
+import { closestName } from '../../admin/similar.js'
 import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { prepareItem } from '../../base/model/items/item-key.js'
@@ -8,7 +9,7 @@ import { contentHash } from '../../base/util/content-hash.js'
 import { MAX_IMPORTED_AT_ONCE } from '../../node/imports.js'
 import { CellReader } from './cell-reader.js'
 import { type DecimalMark, readQuantity } from './quantity-text.js'
-import { openRows, type RawRow } from './read-rows.js'
+import { COLUMNS, openRows, type RawRow } from './read-rows.js'
 
 /** A batch ends before this many characters, so that its request fits whatever needs escaping. It is part of the record. */
 const BATCH_CHARACTERS = 128 * 1024
@@ -146,7 +147,6 @@ function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, deli
   }
   const checked = new Map<string, { readonly text: string; readonly scale: number | undefined }>()
   const checkItem = (text: string) => {
-    if (text === '') throw new InvalidArgumentError('the item is empty')
     // The canonical text makes the import's id independent of the spelling, and spares the server from parsing plain ids.
     const { key, text: canonical } = prepareItem(text, server.item_namespace)
     const item = { text: canonical, scale: scales.get(key.slice(0, endOfItemId(key))) }
@@ -154,12 +154,20 @@ function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, deli
     return item
   }
   return (raw: RawRow): { world: string; row: Row } => {
+    const empty = COLUMNS.find((column) => column !== 'world' && raw[column] === '')
+    if (empty)
+      throw new InvalidArgumentError(
+        `the ${empty} is empty: fill it in, or remove the line if it is a total or a note`,
+      )
     const storage = checkStorageId(raw.storage)
     const world = raw.world === '' ? '' : checkWorldId(raw.world)
-    if (world !== '' && !hosted.has(world))
+    if (world !== '' && !hosted.has(world)) {
+      const meant = closestName(world, server.worlds)
+      const remedy = meant ? `write ${JSON.stringify(meant)} if you mean that one, or see` : 'see'
       throw new InvalidArgumentError(
-        `this server does not host the world ${JSON.stringify(world)}: see \`silo-mesh world add\``,
+        `this server does not host the world ${JSON.stringify(world)}: ${remedy} \`silo-mesh world add\``,
       )
+    }
     const { scale, text } = checked.get(raw.item) ?? checkItem(raw.item)
     const quantity = readQuantity(raw.quantity, raw.hasPoint ? { ...rules, mark: '.' } : rules, scale)
     return { world, row: [storage, text, quantity] }

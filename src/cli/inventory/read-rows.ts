@@ -25,12 +25,23 @@ export interface RowSource {
   read(sink: RowSink): void
 }
 
+interface Header {
+  readonly line: number
+  /** Where the rows begin in the text. */
+  readonly end: number
+  readonly delimiter: string
+  readonly headings: readonly string[]
+}
+
 const DELIMITERS = [',', ';', '\t', '|']
 /** How many lines of titles and notes may stand above the header. */
 const HEADER_WITHIN = 50
 const ALIASES: Readonly<Record<string, Column>> = { amount: 'quantity', count: 'quantity', qty: 'quantity' }
+const NO_OBJECT =
+  'it is not one JSON object: write each on one line, without comments, trailing commas or NaN, as jq -c does'
 /** The rules and the row count that psql and `mysql --table` print around a table. */
 const TABLE_DECORATION = /^(?:[-+]+|\(\d+ rows?\))$/
+const SPLIT_NUMBER = /^[1-9]\d{0,2},\d{3}(?:\.\d+)?$/
 /** Quotes inside an unquoted field are part of an item's data. */
 const CSV: Options = {
   relax_quotes: true,
@@ -41,11 +52,18 @@ const CSV: Options = {
 
 /** Recognises the format by the content. @throws UsageError if the file has no usable header */
 export function openRows(text: string, isEscaped: boolean): RowSource {
+  if (!/\S/.test(text)) throw new UsageError('the file is empty: check the command that wrote it')
   if (/^\s*\[\s*[{\]]/.test(text))
     throw new UsageError(
       "this is a JSON array, and one object on each line is expected: convert it with jq -c '.[]'",
     )
-  return /^\s*\{/.test(text) ? jsonLines(text, isEscaped) : csv(text)
+  const header = /^\s*\{/.test(text) ? undefined : findHeader(text)
+  if (header) return csv(text, header)
+  // This includes JSON lines below a comment or a heading, which is then named as a bad line.
+  if (/^[^\S\r\n]*\{/m.test(text)) return jsonLines(text, isEscaped)
+  throw new UsageError(
+    `there is no header within the first ${HEADER_WITHIN} lines: one line must name the columns storage, item and quantity, and optionally world`,
+  )
 }
 
 function columnOf(heading: string): Column | undefined {
@@ -64,21 +82,26 @@ function objectTo(headings: readonly string[]): string | undefined {
   const twice = columns.find((column, index) => column && columns.indexOf(column) !== index)
   if (twice) return `two columns give the ${twice}: remove one`
   const missing = COLUMNS.find((column) => column !== 'world' && !columns.includes(column))
-  if (missing) return `the ${missing} is missing`
+  if (missing) return `the ${missing} is missing: add a column of that name, or rename the one that has it`
   // Ignoring this column would put every item into the shared storages.
   const misspelt = !columns.includes('world') && headings.find((heading) => isSimilar('world', heading))
   return misspelt ? `the column ${JSON.stringify(misspelt)} is unknown. Did you mean world?` : undefined
 }
 
-function csv(text: string): RowSource {
-  const { delimiter, end, headings, line: headerLine } = findHeader(text)
+function csv(text: string, { delimiter, end, headings, line: headerLine }: Header): RowSource {
   const objection = objectTo(headings)
   if (objection) throw new UsageError(`line ${headerLine}: ${objection}`)
   const at = COLUMNS.map((column) => headings.map(columnOf).indexOf(column))
   const ignored = new Set(headings.filter((heading) => heading !== '' && !columnOf(heading)))
   const width = headings.findLastIndex((heading) => heading !== '') + 1
+  const tooWide = `it has more columns than the header: put quotes around a value that contains ${JSON.stringify(delimiter)}`
+  const maySplit = delimiter === ',' && !at.includes(at[2]! + 1)
   const read = (sink: RowSink) => {
     let line = headerLine + 1
+    // The lines on which an empty last cell hides that 1,500 has spilled into an ignored column. They prove nothing in a
+    // file that ends every row with a delimiter.
+    const split: number[] = []
+    let hasNarrowRow = false
     const take = (cells: string[]) => {
       const [storage, item, quantity, world] = at.map((index) => cells[index] ?? '') as [
         string,
@@ -88,13 +111,13 @@ function csv(text: string): RowSource {
       ]
       const isHeader = storage === headings[at[0]!] && quantity === headings[at[2]!]
       const isDecoration = delimiter === '|' && TABLE_DECORATION.test(cells.join('|'))
-      if (cells.findLastIndex((cell) => cell !== '') >= width)
-        sink.problem(
-          line,
-          `it has more columns than the header: put quotes around a value that contains ${JSON.stringify(delimiter)}`,
-        )
-      else if (!isHeader && !isDecoration && cells.some((cell) => cell !== ''))
+      const isRow = !isHeader && !isDecoration && cells.some((cell) => cell !== '')
+      if (cells.findLastIndex((cell) => cell !== '') >= width) sink.problem(line, tooWide)
+      else if (isRow) {
+        if (cells.length <= headings.length) hasNarrowRow = true
+        else if (maySplit && SPLIT_NUMBER.test(`${quantity},${cells[at[2]! + 1]}`)) split.push(line)
         sink.row(line, { storage, item, quantity, world })
+      }
       line += 1
       for (const cell of cells) line += cell.match(/\r\n?|\n/g)?.length ?? 0
       return null
@@ -105,12 +128,13 @@ function csv(text: string): RowSource {
       if (!(error instanceof CsvError)) throw error
       sink.problem(line, 'a quoted value is not closed properly, so the rest of the file cannot be read')
     }
+    if (hasNarrowRow) for (const each of split) sink.problem(each, tooWide)
   }
   return { delimiter, ignored, read }
 }
 
-/** Finds the first line that names at least two columns, with whichever delimiter. @throws UsageError */
-function findHeader(text: string): { line: number; end: number; delimiter: string; headings: string[] } {
+/** Finds the first line that names at least two columns, with whichever delimiter. */
+function findHeader(text: string): Header | undefined {
   let line = 0
   for (const { 0: content, index } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
     if (++line > HEADER_WITHIN) break
@@ -120,9 +144,7 @@ function findHeader(text: string): { line: number; end: number; delimiter: strin
         return { line, end: index + content.length, delimiter, headings }
     }
   }
-  throw new UsageError(
-    `there is no header within the first ${HEADER_WITHIN} lines: one line must name the columns storage, item and quantity, and optionally world`,
-  )
+  return undefined
 }
 
 function cellsOf(line: string, delimiter: string): string[] {
@@ -149,7 +171,7 @@ function jsonLines(text: string, isEscaped: boolean): RowSource {
         for (const key of keys) if (!columnOf(key)) ignored.add(key)
       }
       const values = known.names.map((name) => (name === undefined ? '' : (object?.[name] ?? '')))
-      const problem = object ? (known.objection ?? objectToValues(values)) : 'it is not one JSON object'
+      const problem = object ? (known.objection ?? objectToValues(values)) : NO_OBJECT
       const [storage, item, quantity, world] = values.map(String) as [string, string, string, string]
       const decimal = !problem && typeof values[2] === 'number' && decimalText(json, known.names[2]!)
       if (problem) sink.problem(index + 1, problem)
