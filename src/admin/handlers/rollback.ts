@@ -16,6 +16,10 @@ type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
 
 export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
   const rollbacks = new Rollbacks(node)
+  /**
+   * One for each open response of `rollback_draft`, so at most MAX_STREAMS. The end of that response removes a draft, and
+   * so does its run, even one that fails: the run may have recorded the plan, and only a new draft resumes that.
+   */
   const drafts = new Map<string, Draft>()
   return {
     rollbacks: async ({ timeout_ms: timeoutMs }, send, signal) => {
@@ -33,9 +37,12 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       for (const row of draft.skipped) await send({ type: 'skipped', ...toWire(row) })
       const id = uuidV7(coreOf(node).environment)
       drafts.set(id, draft)
-      await send({ type: 'ready', draft: id, has_matched: draft.hasMatched })
-      await whenAborted(signal)
-      drafts.delete(id)
+      try {
+        await send({ type: 'ready', draft: id, has_matched: draft.hasMatched })
+        await whenAborted(signal)
+      } finally {
+        drafts.delete(id)
+      }
     },
     rollback_run: async ({ draft: id, timeout_ms: timeoutMs }, send, signal) => {
       const draft = drafts.get(id)
