@@ -234,7 +234,7 @@ class Attempt {
     journal: JournalledRequest,
   ): Promise<string> {
     await journal.writesDurable()
-    const outcome = JSON.stringify(operation.run(input, this.services))
+    const outcome = JSON.stringify(operation.run(input, this.services, this.request))
     journal.record(index, outcome)
     journal.append()
     return outcome

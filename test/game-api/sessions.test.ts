@@ -6,7 +6,7 @@ import { gameOf, type Json, move } from './virtual-game.js'
 const scope = { player: 'ann' }
 
 function playerAt(mesh: TestMesh, node: MeshNode) {
-  const { call } = gameOf(mesh, node)
+  const { call, runner, send } = gameOf(mesh, node)
   const load = async (save: object = {}): Promise<Json> => {
     for (;;) {
       const result = await call({ op: 'saves.open', scope, ...save })
@@ -20,6 +20,12 @@ function playerAt(mesh: TestMesh, node: MeshNode) {
     call,
     load,
     confirm,
+    /** Sends one request that asks for a save this many times, and returns the last result. */
+    async ask(save: object, times = 1) {
+      const operations = Array.from({ length: times }, () => ({ op: 'saves.open', scope, ...save }))
+      const sequence = (await runner.lastSequence('game')) + 1
+      return (await send({ client: 'game', sequence, operations })).at(-1)
+    },
     /** Opens a session and confirms its first save, which it returns. */
     async logIn(save?: object) {
       const { mark, position } = await load(save)
@@ -39,6 +45,14 @@ async function twoServers(mesh: TestMesh) {
   const [a, b] = [await mesh.start('a'), await mesh.start('b')]
   await mesh.pass(5_000)
   return { a, b, atA: playerAt(mesh, a), atB: playerAt(mesh, b) }
+}
+
+/** Has a login at b fence the save of a, and cuts the two before b has asked for the undo. */
+async function fenceAndCut(mesh: TestMesh, atB: ReturnType<typeof playerAt>, save: object) {
+  await atB.ask(save)
+  await mesh.pass(500)
+  mesh.cut('a', 'b')
+  for (let count = 0; count < 3; count++) await atB.ask(save)
 }
 
 const gems = (node: MeshNode) => node.storage('vault').quantity('gem')
@@ -126,9 +140,8 @@ t.test('a login that was given up undoes nothing of a later session', async (t) 
   t.equal(gems(a), 3n)
 
   // This time the login at b gets past the fence, and its request to undo is late.
-  await atB.call({ op: 'saves.open', scope, ...saved })
-  mesh.cut('a', 'b')
-  await atB.call({ op: 'saves.open', scope, ...saved })
+  await mesh.pass(60_000)
+  await fenceAndCut(mesh, atB, saved)
   const third = await atA.load(saved)
   await atA.insert(third, 4)
   mesh.heal()
@@ -137,6 +150,70 @@ t.test('a login that was given up undoes nothing of a later session', async (t) 
   const last = await atA.insert(third, 8)
   await atB.logIn(last)
   t.equal(gems(a), 13n)
+})
+
+t.test('nor do several logins whose requests have waited in the queue of the game', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const saved = await atA.insert(await atA.logIn(), 1)
+  const second = await atA.insert(await atA.load(saved), 2)
+  await atB.ask(saved)
+  await mesh.pass(500)
+  await atB.ask(saved)
+  await atB.ask(saved, 3)
+  await mesh.pass(5_000)
+  t.equal(gems(a), 3n)
+  await t.resolves(atA.insert(second, 4))
+})
+
+t.test('nor while the later session is being opened again', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const saved = await atA.insert(await atA.logIn(), 1)
+  await fenceAndCut(mesh, atB, { ...saved, timeoutMs: 30_000 })
+  const second = await atA.insert(await atA.load(saved), 2)
+  await atA.ask(second)
+  mesh.heal()
+  await mesh.pass(20_000)
+  t.match(await atA.load(second), { ready: true })
+  t.equal(gems(a), 3n)
+})
+
+t.test('nor a late login of another game on the same node', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const player = playerAt(mesh, node)
+  const saved = await player.insert(await player.logIn(), 1)
+  const second = await player.insert(await player.load(saved), 2)
+  await player.ask(saved)
+  await mesh.pass(5_000)
+  t.equal(gems(node), 3n)
+  await t.resolves(player.insert(second, 4))
+})
+
+t.test('a login outlasts a restart of the owner, which forgets the fence', async (t) => {
+  await using mesh = new TestMesh()
+  const { atA, atB } = await twoServers(mesh)
+  const saved = { ...(await atA.insert(await atA.logIn(), 1)), timeoutMs: 30_000 }
+  await atA.insert(await atA.load(saved), 2)
+  await fenceAndCut(mesh, atB, saved)
+  mesh.crash('a')
+  mesh.heal()
+  const a = await mesh.start('a')
+  t.match(await atB.load(saved), { ready: false, corrections: [] })
+  t.equal(gems(a), 1n)
+})
+
+t.test('the time that a game takes to ask again is not counted against the owner', async (t) => {
+  await using mesh = new TestMesh()
+  const { atA, atB } = await twoServers(mesh)
+  const saved = { ...(await atA.insert(await atA.logIn(), 1)), timeoutMs: 2_000 }
+  let result: Json
+  do {
+    result = await atB.ask(saved)
+    await mesh.pass(3_000)
+  } while (result.pending)
+  t.match(result, { ready: false, corrections: [] })
 })
 
 t.test('a save that is opened from memory leaves the one on disk valid', async (t) => {

@@ -45,9 +45,9 @@ export const saveOperations = {
       ready: v.optional(described(v.boolean(), 'If false, moves are refused until the first saves.confirm.')),
       corrections: v.optional(v.array(correctionOutput)),
     },
-    run({ accept, closed, mark, position, scope, timeoutMs }, { node }) {
+    run({ accept, closed, mark, position, scope, timeoutMs }, { node }, request) {
       const save = mark === undefined ? undefined : { mark, position, closed }
-      const session = node.saves.remote.open(scope, save, { accept, timeoutMs })
+      const session = node.saves.remote.open(scope, save, { accept, timeoutMs, request })
       if (!session) return { pending: true as const }
       const corrections = session.corrections.map(({ amount, by, item, storage, text, world }) => ({
         by,

@@ -30,6 +30,11 @@ import { Trade, type TradeStep } from './trade.js'
 export const MAX_REMOTE_OPENINGS = 65_536
 /** How long the outcome of an opening waits for a game that has stopped asking for it. */
 const OUTCOME_KEPT_MS = 60_000
+/**
+ * The requests of a game that show that it still wants a save. The first to arrive may have been on its way already, and
+ * the second may carry calls that were queued behind the first.
+ */
+const CONFIRMING_REQUESTS = 3
 
 /** What a game has stored beside its state. */
 export interface RemoteSave {
@@ -44,6 +49,8 @@ export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
   readonly accept?: boolean | undefined
   readonly timeoutMs: number
+  /** Stands for the request of the game, and is the same for all calls in it. */
+  readonly request: object
 }
 
 export interface RemoteSession {
@@ -68,7 +75,7 @@ interface Opening {
   /** Returns or throws the outcome, once there is one. */
   outcome?: () => Loaded
   /** Set while the handover waits for the game to ask again. It learns whether the game has asked for the same save. */
-  onAsked?: ((isSame: boolean) => void) | undefined
+  onAsked?: ((isSame: boolean, request: object) => void) | undefined
 }
 
 interface Neighbours {
@@ -124,7 +131,7 @@ export class RemoteSessions {
     if ('isClean' in mark && mark.isClean) return this.begin(key, { corrections: [], handedOver: mark })
     const opening = this.openings.get(key)
     if (!opening) this.startOpening(key, mark, options)
-    opening?.onAsked?.(opening.text === mark.text)
+    opening?.onAsked?.(opening.text === mark.text, options.request)
     if (!opening?.outcome) return undefined
     this.openings.delete(key)
     if (opening.text !== mark.text) return undefined
@@ -203,7 +210,8 @@ export class RemoteSessions {
       await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
       if (this.openings.get(scope) === opening) this.openings.delete(scope)
     }
-    const loading = 'checkpoint' in mark ? this.load(mark, options, opening) : this.loadManual(mark, options)
+    const loading =
+      'checkpoint' in mark ? this.load(mark, options, opening) : this.loadManual(mark, options, opening)
     loading.then(
       (loaded) => finish(() => loaded),
       (error: unknown) =>
@@ -223,7 +231,7 @@ export class RemoteSessions {
     const untilMs = host.environment.clock.monotonicMs() + timeoutMs
     if (owner === serverId && position !== undefined) {
       // The handover refuses, or accepts, a save that this server cannot go back to.
-      const resumed = await this.resume(checkpoint, position, untilMs).catch(ignoreUnverifiable)
+      const resumed = await this.resume(checkpoint, position, untilMs, opening).catch(ignoreUnverifiable)
       if (resumed) return resumed
     }
     const game = {
@@ -237,29 +245,33 @@ export class RemoteSessions {
   }
 
   /**
-   * Waits for a request that the game has sent after this call, which only the second to arrive is sure to be. The player
-   * was then still here after the fence, so the owner can tell any session of theirs that began later, and spares it.
+   * Waits until the game has asked for the save after this call. The player was then still here after the fence, so the
+   * owner can tell any session of theirs that began later, and spares it.
    * @throws AbortedError if the game has given the login up
    */
   private async confirmWanted(scope: string, opening: Opening): Promise<void> {
     const answered = new AbortController()
-    let asks = 0
-    opening.onAsked = (isSame) => {
-      if (!isSame || ++asks === 2) answered.abort()
+    const requests = new Set<object>()
+    opening.onAsked = (isSame, request) => {
+      if (!isSame || requests.add(request).size === CONFIRMING_REQUESTS) answered.abort()
     }
     const unlisten = onAbort(this.neighbours.stopped, () => answered.abort())
     await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, answered.signal)
     unlisten()
     opening.onAsked = undefined
-    if (asks >= 2) return
+    if (requests.size >= CONFIRMING_REQUESTS) return
     this.openings.delete(scope)
     throw new AbortedError(`the game no longer asks for the save of ${scope}`)
   }
 
   /** Loads a save that the game made with `checkpoints.begin`, before it used sessions. */
-  private async loadManual(facts: MarkFacts, { accept, timeoutMs }: RemoteOpenOptions): Promise<Loaded> {
+  private async loadManual(
+    facts: MarkFacts,
+    { accept, timeoutMs }: RemoteOpenOptions,
+    opening: Opening,
+  ): Promise<Loaded> {
     const untilMs = this.parts.host.environment.clock.monotonicMs() + timeoutMs
-    const resumed = await this.resume(facts, undefined, untilMs).catch(ignoreUnverifiable)
+    const resumed = await this.resume(facts, undefined, untilMs, opening).catch(ignoreUnverifiable)
     if (resumed) return resumed
     const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
     if (!accept)
@@ -273,10 +285,13 @@ export class RemoteSessions {
     facts: MarkFacts,
     position: number | undefined,
     untilMs: number,
+    opening: Opening,
   ): Promise<Loaded | undefined> {
     const { log, runningTime } = this.parts
     log.require(facts)
     await awaitStartupCheck(this.parts, untilMs)
+    // The later session may be that of another game on this node, to which the player has gone since this request was sent.
+    if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, opening)
     const isTaken = this.owner.isReconciling(facts.scope) || this.neighbours.isEmbedded(facts.scope)
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
     const corrections = await this.owner.goBack(facts, position)

@@ -11,7 +11,7 @@ import type { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { markOfStored, type SaveMark } from './save-mark.js'
 import type { CheckedSaveOptions, SaveCorrection, StoredSave } from './save-options.js'
-import { BORROW_TIMEOUT_MS } from './save-owner.js'
+import { BORROW_TIMEOUT_MS, NOT_FENCED } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
@@ -109,11 +109,13 @@ export class SaveLoader {
       corrections.push(...answer.corrections)
       if (!answer.hasMore) handover.stage = step === 'fence' ? 'reconcile' : 'done'
       this.pauseMs = FIRST_PAUSE_MS
-      if (step === 'fence' && mark.owner !== this.parts.serverId) await this.game.confirmWanted?.()
+      if (step === 'fence') await this.confirmWanted()
     } else if (answer?.status === 'unverifiable')
       handover.refusal = new SaveUnverifiableError(facts, answer.detail)
-    else if (answer) await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', answer.detail))
-    else {
+    else if (answer) {
+      if (answer.detail === NOT_FENCED) handover.stage = 'fence'
+      await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', answer.detail))
+    } else {
       const standing = this.parts.standingOf(mark.owner)
       if (standing === 'departed') handover.refusal = new SaveOwnerRetiredError(facts)
       else if (standing === 'member')
@@ -125,6 +127,15 @@ export class SaveLoader {
         else await this.wait(() => error)
       }
     }
+  }
+
+  /** The timeout is for the owner, so it stands still while the game is awaited. */
+  private async confirmWanted(): Promise<void> {
+    if (!this.game.confirmWanted) return
+    const { clock } = this.parts.host.environment
+    const sinceMs = clock.monotonicMs()
+    await this.game.confirmWanted()
+    this.untilMs += clock.monotonicMs() - sinceMs
   }
 
   /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */

@@ -18,6 +18,9 @@ export const BORROW_TIMEOUT_MS = 3_000
 const PAGE_CHARACTERS = 32_768
 const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [] }
 
+/** The detail of the one busy answer that waiting does not resolve. The asker has to send its fence again. */
+export const NOT_FENCED = 'the save has been opened there since this login began'
+
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
   readonly id: string
@@ -29,7 +32,7 @@ export interface HeldScope {
 
 /**
  * The side of a handover that runs on the server which wrote a save. It answers every request at once and works in the
- * background, so a lost message or a restart only causes another request, or another login.
+ * background, so a lost message or a restart only causes another request.
  *
  * A reconciliation ends by sealing the mark in the journal. No corrections leave the server before the seal is durable,
  * and nothing is undone after it, so everybody who loads that save gets the same corrections (invariant U2).
@@ -39,7 +42,7 @@ export class SaveOwner {
   private readonly running = new Set<string>()
   /** The sealed marks that are known to be durable, and whose freed ids are being tracked. */
   private readonly settled = new WeakSet<Mark>()
-  /** The servers that have fenced a scope since a game in another process began this session. They go with its mark. */
+  /** The servers that have fenced a scope while this was its newest mark. They go with the mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
 
   constructor(
@@ -86,8 +89,8 @@ export class SaveOwner {
   }
 
   private fence({ checkpoint, session: id }: SaveMark, asker: string): HandoverAnswer {
-    const remote = this.parts.log.remoteMark(checkpoint.scope)
-    if (remote) this.fencedBy.set(remote, (this.fencedBy.get(remote) ?? new Set<string>()).add(asker))
+    const newest = this.parts.log.newestMark(checkpoint.scope)
+    if (newest) this.fencedBy.set(newest, (this.fencedBy.get(newest) ?? new Set<string>()).add(asker))
     const session = this.sessionOf(checkpoint.scope)
     if (session?.id !== id) return DONE
     session.surrender(asker)
@@ -109,11 +112,12 @@ export class SaveOwner {
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     const advance = position === undefined ? undefined : log.advancing(checkpoint, position)
     // The asker's player may have left it and come back here, and this game would keep the moves that are undone.
-    const later = log.remoteMark(scope)
-    if (later && later !== mark && !this.fencedBy.get(later)?.has(asker))
-      return busy('the save has been opened there since this login began')
+    // That holds for a session that has ended, too. Only an embedded session makes later marks by itself.
+    const live = log.remoteMark(scope)
+    const later = position === undefined ? live : log.newestMark(scope)
+    if (later && later !== mark && !this.fencedBy.get(later)?.has(asker)) return busy(NOT_FENCED)
     // A game in another process may be opening the same save here. Sealing once more ends its session.
-    if (this.settled.has(mark) && !later) return this.page(scope, mark, offset, asker)
+    if (this.settled.has(mark) && !live) return this.page(scope, mark, offset, asker)
     const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
     if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
