@@ -91,7 +91,8 @@ export class EventFeed {
     this.listen({})
     core.on('compensated', this.onCompensated)
     this.unlistenContainers = core.registry.containerFeed.listen((change) => {
-      for (const event of syncEventsOf(change)) this.add({ ...event, entityType: CONTAINER_TRANSFER })
+      for (const event of syncEventsOf(change))
+        this.add({ ...event, entityType: CONTAINER_TRANSFER, isOfContainer: true })
     })
   }
 
@@ -226,7 +227,10 @@ function select({ types, ...entity }: FeedQuery['filter']): Selection {
   const wide = { ...filter, ...(types && { types: types as SyncEventType[] }) }
   return {
     filter,
-    passes: (event) => event.type === 'STORAGE_SYNC_FULL' || passesFilter(wide, event as SyncEvent),
+    passes(event) {
+      if (event.isOfContainer && filter.entityType === undefined) return false
+      return event.type === 'STORAGE_SYNC_FULL' || passesFilter(wide, event as SyncEvent)
+    },
   }
 }
 

@@ -14,13 +14,18 @@ import { compensationOutput, describeCompensation } from './operations/storage.j
 /** The type of the event that reports a compensation. An embedded game gets `compensated` from the node instead. */
 export const COMPENSATED = 'WITHDRAWAL_COMPENSATED'
 
-/** The entity type in the events of container transfers. Only games get them, since they have to run those transfers. */
+/**
+ * The entity type in the events of container transfers. Only games get them, since they have to run those transfers, and
+ * only if they name this type, since other readers of TRANSFER_* events expect a transfer between two anchors.
+ */
 export const CONTAINER_TRANSFER = 'containerTransfer'
 
 /** An event of the mesh, or a compensation in the same form. */
 export interface FeedEvent extends Omit<SyncEvent, 'type'> {
   readonly type: SyncEvent['type'] | typeof COMPENSATED
   readonly withdrawal?: WithdrawalCase
+  /** The entity type cannot tell this, because an application may publish events with any. */
+  readonly isOfContainer?: true
 }
 
 export const eventOutput = v.object({
@@ -43,18 +48,17 @@ export const eventOutput = v.object({
 type EventOutput = v.InferOutput<typeof eventOutput>
 
 /** Describes an event with its payload decoded, so that a game needs no parser for the node's own payloads. */
-export function describeEvent({ withdrawal, ...event }: FeedEvent, node: MeshNode): EventOutput {
-  const details = withdrawal ? { withdrawal: describeCompensation(withdrawal, node) } : decode(event, node)
+export function describeEvent(given: FeedEvent, node: MeshNode): EventOutput {
+  const { isOfContainer: _isOfContainer, withdrawal, ...event } = given
+  const details = withdrawal ? { withdrawal: describeCompensation(withdrawal, node) } : decode(given, node)
   return { ...event, payload: toBase64(event.payload), ...details }
 }
 
-function decode({ entityType, payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
+function decode({ isOfContainer, payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
   try {
     if (type.startsWith('ANCHOR_')) return { entity: decodeAnchor(payload) }
     if (type.startsWith('TRANSFER_'))
-      return {
-        entity: (entityType === CONTAINER_TRANSFER ? decodeContainerTransfer : decodeTransfer)(payload),
-      }
+      return { entity: (isOfContainer ? decodeContainerTransfer : decodeTransfer)(payload) }
     if (type !== 'STORAGE_DEPOSIT' && type !== 'STORAGE_WITHDRAW') return {}
     const { amount, item, quantity } = readStorageEvent({ payload })
     return { change: { item: writeItem(item, node), amount: String(amount), quantity: String(quantity) } }

@@ -307,11 +307,12 @@ t.test('anchors and both kinds of transfers', async (t) => {
   }
 })
 
-t.test('the changes of a container transfer are events', async (t) => {
+t.test('the changes of a container transfer are events for those who ask for them', async (t) => {
   const place = { world: 'events', position: { x: 0, y: 0, z: 0 } }
   const [anchor] = await run({ op: 'anchors.create', storage: 'mine', ...place })
   const path = '/v1/events?entityType=containerTransfer'
   let { cursor } = (await call(path)).body
+  const first = cursor
   const [
     {
       entity: { id },
@@ -334,6 +335,13 @@ t.test('the changes of a container transfer are events', async (t) => {
     ['TRANSFER_UPDATED', 3],
     ['TRANSFER_DELETED', 3],
   ])
+  for (const filter of ['', '&types=TRANSFER_CREATED,TRANSFER_UPDATED,TRANSFER_DELETED']) {
+    const { events } = (await call(`/v1/events?waitMs=0&cursor=${first}${filter}`)).body
+    t.same(
+      events.filter(({ entityId }: Json) => entityId === id),
+      [],
+    )
+  }
 })
 
 t.test('an item is described with its id as a game without namespaces writes it', async (t) => {

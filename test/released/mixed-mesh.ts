@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
-import type { Container } from '../../src/index.js'
+import type { Container, MeshNode } from '../../src/index.js'
+import type { RemoteSave, RemoteSession } from '../../src/items/saves/remote-sessions.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import type { Build } from './releases.js'
 import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers, until } from './servers.js'
@@ -114,6 +115,47 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
   )
   t.equal(upgraded.storage('quarry').quantity(DIRT), 5n, 'the excluded item stays')
   t.same(await upgraded.transfers.get(leaving.id, STRONGLY), leaving)
+}
+
+/** A save travels from the old server to a game in another process, and a downgrade of its next owner breaks no link. */
+export async function checkSaves(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const { old, current } = await pair(servers, release, today, 'new')
+  const scope = { player: 'ann' }
+  const open = async (node: MeshNode, save: RemoteSave, timeoutMs: number) => {
+    let session: RemoteSession | undefined
+    await until('the save is open', () => {
+      session = node.saves.remote.open(scope, save, { timeoutMs, request: {} })
+      return session
+    })
+    node.saves.remote.confirm(session!.mark, session!.position, false)
+    return session!
+  }
+  const ignore = () => undefined
+  const marks: string[] = []
+  const write = ({ mark }: { mark: string }) => {
+    // The store fails after the first save, which therefore lacks the deposit.
+    if (marks.push(mark) > 1) throw new Error('the store is down')
+  }
+  const callbacks = { read: ignore, write, apply: ignore, correct: ignore, snapshot: () => 0 }
+  const first = await old.saves.open(scope, callbacks)
+  old.storage('vault').deposit(ORE, 5, { scope: first.scope })
+  const second = await open(current, { mark: marks[0]! }, PATIENT.timeoutMs)
+  t.equal(old.storage('vault').quantity(ORE), 0n, 'the old server has undone the deposit')
+  await old.stop()
+
+  const upgraded = await servers.start(today, 'old', { peers: [current.address] })
+  const third = await open(upgraded, second, PATIENT.timeoutMs)
+  await upgraded.stop()
+  const downgraded = await servers.start(release, 'old', { peers: [current.address] })
+  await downgraded.ready
+  await until('the downgrade is known', () =>
+    current.members.list().some(({ version }) => version === '0.2.0'),
+  )
+  await t.rejects(open(current, third, 2_000), {
+    code: 'SAVE_OWNER_UNAVAILABLE',
+    message: /upgrade it again/,
+  })
 }
 
 function chestOf(item: string, amount: number): Container {

@@ -10,7 +10,7 @@ import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
 import { checkExamples } from './examples.js'
 import { checkJava } from './java.js'
-import { checkMixedMesh, checkNewerKeys } from './mixed-mesh.js'
+import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { buildRelease, FIRST, SECOND, THIRD, today } from './releases.js'
 import { surfaceOf } from './surface.js'
 
@@ -57,6 +57,9 @@ t.test('programs and data', async (t) => {
     )
   t.test(`a server of ${THIRD} works in one mesh with today's, and leads it`, (t) =>
     checkMixedMesh(t, third, current, 'old'),
+  )
+  t.test(`a server of ${THIRD} hands a save over, and is sent no mark that it cannot read`, (t) =>
+    checkSaves(t, third, current),
   )
   t.test(`a Java program of ${THIRD} runs with its client and with today's`, (t) =>
     checkJava(t, third, current),

@@ -29,10 +29,12 @@ export class HandoverChannel {
 
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, signal?: AbortSignal): Promise<HandoverAnswer | undefined> {
-    const { host, linkTo, serverId } = this.parts
+    const { host, linkTo, refusesPositions, serverId } = this.parts
     if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
     const link = linkTo(request.mark.owner)
     if (!link) return undefined
+    if (request.mark.position !== undefined && refusesPositions(request.mark.owner))
+      return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
     link.sendControl(encodeRequest(request))
     if (request.step === 'release') return undefined
     const key = keyOf(request)

@@ -30,6 +30,8 @@ export interface SaveParts extends CheckpointParts {
   readonly freedIds: FreedIds
   readonly storeTurns: StoreTurns
   readonly linkTo: (server: string) => PeerLink | undefined
+  /** Whether a server runs a version that takes a mark with a position for a broken message, and closes the link. */
+  readonly refusesPositions: (server: string) => boolean
   /** 'departed': it was retired or has left for good. 'unknown': this server has never heard of it. */
   readonly standingOf: (server: string) => 'member' | 'departed' | 'unknown'
 }

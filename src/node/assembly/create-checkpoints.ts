@@ -10,6 +10,7 @@ import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
 import type { ItemSettings } from '../../items/storage/amounts.js'
 import { RENAMES_KEY } from '../../structure/registry/keys.js'
+import { isBefore, VERSION } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
@@ -95,6 +96,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     },
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
+    refusesPositions: (server) => isBefore(directory.get(server)?.version ?? VERSION, '0.3.0'),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'

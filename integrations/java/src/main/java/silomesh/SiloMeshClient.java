@@ -268,8 +268,16 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      * @param listener runs on the game's executor
      */
     public Subscription listen(List<String> types, String cursor, Consumer<MeshEvent> listener) {
+        return listen(types, null, cursor, listener);
+    }
+
+    /**
+     * The same for the events of one entity type, or of any if it is null. Those of container transfers are delivered
+     * only if it is {@code containerTransfer}.
+     */
+    public Subscription listen(List<String> types, String entityType, String cursor, Consumer<MeshEvent> listener) {
         Connection current = connected();
-        Subscription subscription = new Subscription(transport, game, types, cursor, listener);
+        Subscription subscription = new Subscription(transport, game, types, entityType, cursor, listener);
         subscriptions.removeIf(Subscription::isClosed);
         subscriptions.add(subscription);
         CompletableFuture<Void> started = subscription.start(workers);

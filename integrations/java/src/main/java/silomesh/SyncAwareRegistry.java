@@ -54,7 +54,7 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
         this.delegate = delegate;
         this.follower = new Follower<>(client.game(), this::readAll, this::read);
         List<String> types = entities.name().equals("anchor") ? ANCHOR_EVENTS : TRANSFER_EVENTS;
-        this.subscription = client.listen(types, null, this::onEvent);
+        this.subscription = client.listen(types, entities.name(), null, this::onEvent);
         follower.changedAll();
         this.ready = follower.caughtUp();
     }
@@ -119,7 +119,7 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
     private void onEvent(MeshEvent event) {
         if (event.type().equals("STORAGE_SYNC_FULL")) {
             follower.changedAll();
-        } else if (entities.name().equals(event.fields().get("entityType")) && event.fields().containsKey("entity")) {
+        } else if (event.fields().containsKey("entity")) {
             follower.changed(UUID.fromString(event.entityId()));
         }
     }
