@@ -1,6 +1,7 @@
 import type { Operation } from './operation.js'
 import { checkpointOperations } from './operations/checkpoints.js'
 import { containerOperations } from './operations/containers.js'
+import { ledgerOperations } from './operations/ledger.js'
 import { providerOperations } from './operations/provider.js'
 import { saveOperations } from './operations/saves.js'
 import { storageOperations } from './operations/storage.js'
@@ -15,5 +16,6 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...providerOperations,
     ...structureOperations,
     ...containerOperations,
+    ...ledgerOperations,
   }),
 )

@@ -37,6 +37,7 @@ const ROWS: readonly Row[] = [
     ['storage show'],
   ],
   ['watch a storage', ['vault.watch'], ['/v1/events'], ['Storage.view'], ['watch']],
+  ['ask who moved items', ['node.ledger.search'], ['ledger.search'], ['Storage.history'], ['ledger']],
   [
     'run a container',
     ['node.containers.attach'],

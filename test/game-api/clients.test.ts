@@ -22,6 +22,7 @@ async function startNode(t: Test) {
     secret: new Uint8Array(32),
     found: true,
     ephemeral: true,
+    ledger: {},
   })
   const tokenFile = join(directory, 'game-api.token')
   let api = await serveGameApi(node, { port: 0, tokenFile })

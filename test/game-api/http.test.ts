@@ -344,6 +344,10 @@ t.test('the changes of a container transfer are events for those who ask for the
   }
 })
 
+t.test('a search says that a server keeps no ledger', async (t) => {
+  t.match(await run({ op: 'ledger.search', storage: 'vault' }), [{ servers: [{ state: 'no-ledger' }] }])
+})
+
 t.test('an item is described with its id as a game without namespaces writes it', async (t) => {
   t.strictSame(await run({ op: 'describe', item: 'Ore_Iron' }, { op: 'describe', item: 'mod:gem' }), [
     { item: { key: 'minecraft:"Ore_Iron"', id: 'minecraft:Ore_Iron', shortId: 'Ore_Iron' } },

@@ -318,3 +318,32 @@ t.test('a lock passes on when its lease runs out, with a higher token', async (t
   t.same(await send(lock('release', 'one')), [{ held: false }])
   t.same(await send(lock('release', 'two')), [{ held: true }])
 })
+
+t.test('a search of the ledgers says who has moved items, and which servers it lacks', async (t) => {
+  await using mesh = new TestMesh()
+  const { call } = gameOf(mesh, await mesh.start('a', { ledger: {} }))
+  const b = await mesh.start('b', { ledger: {} })
+  await mesh.pass(5_000)
+  b.storage('vault').deposit('coal', 9, { by: 'player:bob' })
+  b.storage('other').deposit('coal', 1)
+  await mesh.pass(1_000)
+  await call(move('take', 'coal', 4, { by: 'player:ann' }))
+  const search = { op: 'ledger.search', storage: 'vault', item: { id: 'coal' } }
+  const newest = await call({ ...search, limit: 1 })
+  const older = await call({ ...search, before: newest.next })
+  t.same(
+    [...older.entries, ...newest.entries].map(({ amount, by, serverId, type }) => [
+      serverId,
+      by,
+      type,
+      amount,
+    ]),
+    [
+      ['b', 'player:bob', 'deposit', '9'],
+      ['a', 'player:ann', 'withdraw', '4'],
+    ],
+  )
+  mesh.cut('a', 'b')
+  await mesh.pass(30_000)
+  t.same((await call(search)).servers[1], { serverId: 'b', state: 'unreachable' })
+})

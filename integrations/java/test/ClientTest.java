@@ -41,6 +41,7 @@ public final class ClientTest {
         connecting();
         callsOfOneTick();
         items();
+        history();
         provider();
         cursors();
         SessionTest.run(mesh);
@@ -87,6 +88,18 @@ public final class ClientTest {
         check("opaque bytes", Arrays.toString(box.bytes()), "[0, -1]");
         chest.batch(List.of(new Storage.Change(box, -2), new Storage.Change(COAL, 1)));
         check("a batch", await(chest.totals()), new Storage.Totals(Long.MAX_VALUE - 1, 2, Long.MAX_VALUE));
+    }
+
+    private static void history() throws Exception {
+        Storage chest = mesh.storage("history");
+        chest.by("ann").deposit(COAL, 5);
+        chest.by("eve").batch(List.of(new Storage.Change(COAL, -9)));
+        await(chest.by("bob").take(COAL, 2));
+        Storage.History history = await(chest.history(10, null));
+        check("who moved what",
+                List.of(history.moves().stream().map(move -> move.by() + " " + move.amount()).toList(),
+                        history.isComplete()),
+                List.of(List.of("ann 5", "bob -2"), true));
     }
 
     private static void provider() throws Exception {

@@ -49,9 +49,9 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(5);
     private static final int MOST_LOGGED = 20;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
-    /** These wait for a majority of servers, so they have a lane of their own and never delay the items. */
+    /** These wait for other servers, so they have a lane of their own and never delay the items. */
     private static final Pattern STRONG = Pattern.compile(
-            "flush|strongCounters\\..*"
+            "flush|ledger\\.search|strongCounters\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
     private record Connection(ServerIdentity node, Lane main, Lane strong) {}
@@ -198,7 +198,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /**
      * Makes any operation of the game API, such as {@code storages.get}, and returns its result. The fields may hold
      * maps, lists, strings, numbers, booleans, byte arrays, items and scopes. Operations on anchors, transfers, storage
-     * definitions and strong counters are ordered among themselves, but not relative to the others.
+     * definitions, strong counters and the ledger are ordered among themselves, but not relative to the others.
      */
     public CompletableFuture<Map<String, Object>> call(String operation, Map<String, ?> fields) {
         Connection current = connection;

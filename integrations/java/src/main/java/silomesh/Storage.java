@@ -1,7 +1,9 @@
 package silomesh;
 
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -51,6 +53,27 @@ public final class Storage {
      * @param amount how many to deposit, or to withdraw if it is negative
      */
     public record Change(Item item, long amount) {}
+
+    /**
+     * A move in the ledger of a server.
+     *
+     * @param time when it was made, by the clock of that server
+     * @param serverId the server
+     * @param by the actor, or null if the move named none
+     * @param item the kind
+     * @param amount how many came in, or went out if it is negative
+     * @param isReversal whether it takes back an earlier move of that actor, after a crash or a compensation
+     */
+    public record Move(Instant time, String serverId, String by, Item item, long amount, boolean isReversal) {}
+
+    /**
+     * A page of a storage's history.
+     *
+     * @param moves the moves, oldest first
+     * @param isComplete false if a server did not answer, keeps no ledger, or has a gap in it
+     * @param next the cursor of the older moves, or null if there are none
+     */
+    public record History(List<Move> moves, boolean isComplete, String next) {}
 
     private final SiloMeshClient client;
     private final String id;
@@ -152,6 +175,18 @@ public final class Storage {
         return client.enqueue(operation, Storage::pageOf);
     }
 
+    /**
+     * Asks the ledgers of all servers who has moved items, which storage events cannot say. The answer includes the
+     * moves whose futures have completed.
+     *
+     * @param limit how many of the newest lines to read, at most 256; those that moved nothing here are left out
+     * @param before the {@code next} of the previous page, or null for the newest
+     */
+    public CompletableFuture<History> history(int limit, String before) {
+        return client.call("ledger.search", Json.fields("storage", id, "limit", limit, "before", before))
+                .thenApply(this::historyOf);
+    }
+
     /** Opens a copy of this storage that can be read without waiting. Close it when nothing shows it any more. */
     public StorageView view() {
         return client.views().open(this, id, world);
@@ -160,6 +195,30 @@ public final class Storage {
     /** One page in the order of the keys, which changes of quantities do not disturb. */
     CompletableFuture<Page> listByKey(String after) {
         return client.enqueue(read("list", "limit", LARGEST_PAGE, "after", after), Storage::pageOf);
+    }
+
+    private History historyOf(Map<String, Object> result) {
+        List<Map<String, Object>> entries = Json.objects(result.get("entries"));
+        List<Move> moves = entries.stream()
+                .filter(line -> Objects.equals(line.get("world"), world))
+                .filter(line -> "durable".equals(line.get("outcome")) || "compensated".equals(line.get("outcome")))
+                .map(Storage::moveOf)
+                .toList();
+        boolean isComplete = entries.stream().noneMatch(entry -> entry.get("type").equals("gap"))
+                && Json.objects(result.get("servers")).stream()
+                        .allMatch(server -> List.of("answered", "truncated").contains(server.get("state")));
+        return new History(moves, isComplete, (String) result.get("next"));
+    }
+
+    private static Move moveOf(Map<String, Object> line) {
+        long amount = Json.quantity(line, "amount");
+        return new Move(
+                Instant.ofEpochMilli(((Number) line.get("timeMs")).longValue()),
+                (String) line.get("serverId"),
+                (String) Json.object(line.getOrDefault("undoes", line)).get("by"),
+                Item.fromJson(line.get("item")),
+                line.get("type").equals("withdraw") ? -amount : amount,
+                line.containsKey("undoes") || line.get("type").equals("settlement"));
     }
 
     private static Page pageOf(Map<String, Object> result) {
