@@ -11,6 +11,7 @@ import { fileSchema, rowsInFile } from './config-keys.js'
 import { requireConfig } from './data-directory.js'
 
 const PREFIX = 'SILO_MESH_'
+const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
 
 /** The configuration with which a server runs: config.json, overridden by variables and then by flags. */
 export interface Settings {
@@ -31,9 +32,9 @@ const ROWS = rowsInFile(FILE_OPTIONS as Table).map(([name, row]) => ({
 export async function loadSettings(
   { environment, variables }: CommandContext,
   dataDir: string,
-  flags: { readonly http?: string | undefined } = {},
+  flags: { readonly http?: string | undefined; readonly supervised?: boolean | undefined } = {},
 ): Promise<Settings> {
-  const warnings = misspeltVariables(variables)
+  const warnings = idleVariables(variables, flags.supervised)
   const config: Record<string, unknown> = {
     ...(await requireConfig(environment.disk, dataDir, (warning) => warnings.push(warning))),
   }
@@ -67,23 +68,30 @@ function readVariable({ key, schema, variable }: (typeof ROWS)[number], text: st
   const value = readings.find((reading) => v.is(schema, reading))
   if (value !== undefined) return value
   // The text is not repeated, because a backend's settings may contain a password.
-  throw new ConfigError(`${variable} does not hold a value for ${key}: see \`silo-mesh init --help\``)
+  throw new ConfigError(`${variable} holds no valid value: see \`silo-mesh init --help\``)
 }
 
 function asJson(text: string): unknown[] {
   try {
-    return [JSON.parse(text)]
+    return [JSON.parse(/^(true|false)$/i.test(text) ? text.toLowerCase() : text)]
   } catch {
     return []
   }
 }
 
-/** Other unknown variables pass, since platforms set some of their own for a service of this name. */
-function misspeltVariables(variables: CommandContext['variables']): string[] {
+/**
+ * Variables that resemble no key pass, since platforms set some of their own for a service of this name. Those of a
+ * supervised node are the settings of its game, so all of them are reported.
+ */
+function idleVariables(variables: CommandContext['variables'], isSupervised = false): string[] {
   const known = ROWS.map(({ key }) => key.toUpperCase())
   return Object.keys(variables).flatMap((name) => {
     const typed = name.slice(PREFIX.length)
-    const meant = name.startsWith(PREFIX) && !known.includes(typed) && closestName(typed, known)
-    return meant ? [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`] : []
+    if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
+    const meant = closestName(typed, known)
+    if (meant) return [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`]
+    return isSupervised
+      ? [`the variable ${name} has no effect; \`silo-mesh init --help\` lists the keys`]
+      : []
   })
 }

@@ -68,14 +68,21 @@ t.test('the jar brings its node', { skip }, async (t) => {
   await t.test('a second game joins by invite, on a Node.js that its owner names', async (t) => {
     const invite = await lobby.ask('invite')
     t.match(await host(t, 'mine', '').next(), /^CONFIG_INVALID: .*give an invite/)
-    t.match(await host(t, 'mine', invite.slice(0, -3)).next(), /token is damaged/)
+    t.match(await host(t, 'mine', invite.slice(0, -3)).next(), /^CONFIG_INVALID: .*token is damaged/)
     const settings = join(root, 'mine', 'silo-mesh.properties')
     appendFileSync(settings, 'nodejs = "C:\\nowhere\\node.exe"\r\n')
     t.match(
       await host(t, 'mine', invite).next(),
       /Node.js does not start.*C:\\nowhere\\node.exe.*silo-mesh.properties/,
     )
-    writeFileSync(settings, `\uFEFFserver=mine\r\nnodejs=${process.execPath}\r\nworlds=nether\r\n`, 'utf16le')
+    const write = (...lines: string[]) =>
+      writeFileSync(settings, `\uFEFF${[`nodejs=${process.execPath}`, ...lines].join('\r\n')}`, 'utf16le')
+    write(
+      'server=mine # as on the panel',
+      'worlds: "nether" # the only one',
+      'Only-Copy = True',
+      'colour=red',
+    )
     const mine = host(t, 'mine', ` ${invite}\n`)
     t.equal(await mine.next(), 'started')
     await eventually(async () => (await mine.ask('quantity')) === '1')
@@ -83,6 +90,17 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.ok(commandLine.startsWith(`${process.execPath}\0`))
     t.notOk(commandLine.includes(invite))
     t.match(await mine.ask('status'), /"server_id":"mine".*world:nether/)
+    t.match(mine.log, /colour in silo-mesh.properties has no effect/)
+    t.notMatch(mine.log, /SILO_MESH_|Ctrl-C/)
+    process.kill(mine.processId, 'SIGKILL')
+    await mine.exit
+
+    write('server=other')
+    t.match(await host(t, 'mine', '').next(), /^CONFIG_INVALID: .*set server=mine in silo-mesh.properties/)
+    write('server=mine', 'cluster=other', 'listen=banana')
+    const refused = host(t, 'mine', '')
+    t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
+    await eventually(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
   })
 
   await t.test('a node that dies is restarted, and the calls wait for it', async (t) => {

@@ -132,7 +132,7 @@ async function join(
     const { serverId, clusterId } = node.identity
     logger.info(
       { serverId, clusterId, address: node.address, http: url, dataDir: home.dataDir },
-      'running; Ctrl-C stops',
+      options.supervised ? 'running' : 'running; Ctrl-C stops',
     )
     portKept = keepPort(context, home.dataDir, settings, node).catch((error: unknown) =>
       logger.warn({ error }, 'the port could not be written to the config file'),

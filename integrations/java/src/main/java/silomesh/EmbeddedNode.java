@@ -113,7 +113,11 @@ public final class EmbeddedNode implements AutoCloseable {
      * @throws SiloMeshException if the command fails without an output
      */
     public String command(String... words) throws IOException, InterruptedException {
-        NodeProcess command = spawn(List.of(words), Map.of());
+        return run(List.of(words), "INVALID_ARGUMENT");
+    }
+
+    private String run(List<String> words, String usageCode) throws IOException, InterruptedException {
+        NodeProcess command = spawn(words, Map.of());
         try {
             command.closeInput();
             StringBuilder output = new StringBuilder();
@@ -121,7 +125,7 @@ public final class EmbeddedNode implements AutoCloseable {
                 output.append(line).append('\n');
             }
             if (command.await() != 0 && output.isEmpty()) {
-                throw command.failure();
+                throw command.failure(usageCode);
             }
             if (!command.remarks().isEmpty()) {
                 Workers.LOG.log(Level.INFO, command.remarks());
@@ -152,11 +156,13 @@ public final class EmbeddedNode implements AutoCloseable {
 
     private void enter(String invite) throws IOException, InterruptedException {
         String server = settings.values().get("server");
-        if (Files.exists(folder.resolve(DATA).resolve("config.json"))) {
+        Path config = folder.resolve(DATA).resolve("config.json");
+        if (Files.exists(config)) {
+            settings.checkNames(config);
             launchOnceFree();
         } else if (invite.equalsIgnoreCase(FOUND)) {
             String cluster = settings.values().getOrDefault("cluster", "games");
-            command("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0");
+            run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0"), "CONFIG_INVALID");
             launchOnceFree();
         } else if (invite.isEmpty()) {
             throw SiloMeshException.refused(
@@ -199,7 +205,7 @@ public final class EmbeddedNode implements AutoCloseable {
             process = started;
         }
         if (started.readLine() == null) {
-            throw started.failure();
+            throw started.failure("CONFIG_INVALID");
         }
     }
 
@@ -228,7 +234,8 @@ public final class EmbeddedNode implements AutoCloseable {
                 }
                 boolean hadRun = System.nanoTime() - sinceNs > LONGEST_PAUSE_MS * 1_000_000;
                 pauseMs = hadRun ? FIRST_PAUSE_MS : Math.min(LONGEST_PAUSE_MS, 2 * pauseMs);
-                Workers.LOG.log(Level.ERROR, current().failure().getMessage() + " It restarts in " + pauseMs + " ms.");
+                String cause = current().failure("CONFIG_INVALID").getMessage();
+                Workers.LOG.log(Level.ERROR, cause + " It restarts in " + pauseMs + " ms.");
                 Thread.sleep(pauseMs);
                 try {
                     launch(List.of("up"), Map.of());

@@ -17,6 +17,7 @@ import java.util.regex.Pattern;
 final class NodeProcess {
     /** A failure is explained by the last lines that are not log entries. */
     private static final int LINES_KEPT = 8;
+    private static final int USAGE_EXIT_CODE = 64;
     private static final Pattern LOG_ENTRY = Pattern.compile("\\d\\d:\\d\\d:\\S+ (debug|info|warn|error) +(.*)");
     private static final Pattern ERROR_CODE = Pattern.compile("\\(([A-Z_]+), (not )?retryable\\)");
 
@@ -61,10 +62,13 @@ final class NodeProcess {
         }
     }
 
-    /** The error with which the process has ended. */
-    SiloMeshException failure() throws InterruptedException {
+    /** The error with which the process has ended. A wrong argument has no code of its own, and gets the given one. */
+    SiloMeshException failure(String usageCode) throws InterruptedException {
         int exitCode = await();
         String said = remarks();
+        if (exitCode == USAGE_EXIT_CODE) {
+            return SiloMeshException.refused(usageCode, said);
+        }
         Matcher code = ERROR_CODE.matcher(said);
         if (!code.find()) {
             return SiloMeshException.refused("NOT_RUNNING", "the node has ended with exit code " + exitCode + ". " + said);
@@ -95,7 +99,8 @@ final class NodeProcess {
 
     private void forwardLog() {
         try (BufferedReader log = process.errorReader(StandardCharsets.UTF_8)) {
-            for (String line = log.readLine(); line != null; line = log.readLine()) {
+            for (String raw = log.readLine(); raw != null; raw = log.readLine()) {
+                String line = NodeSettings.inOwnersTerms(raw);
                 Matcher entry = LOG_ENTRY.matcher(line);
                 if (entry.matches()) {
                     Workers.LOG.log(levelOf(entry.group(1)), entry.group(2));

@@ -1,6 +1,7 @@
 package silomesh;
 
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -19,7 +21,13 @@ record NodeSettings(Map<String, String> values) {
     /** The keys that the jar reads itself. All others are keys of the node's config.json. */
     private static final Set<String> OWN_KEYS = Set.of("server", "cluster", "nodejs");
     /** The file is not read by {@code Properties}, which would drop the backslashes of a path on Windows. */
-    private static final Pattern LINE = Pattern.compile("(\\w+)\\s*=\\s*([\"']?)(.*?)\\2");
+    private static final Pattern LINE = Pattern.compile("([\\w.-]+)\\s*[=:](.*)");
+    /** A comment begins with a space and a #, outside quotes. */
+    private static final Pattern QUOTE_OR_COMMENT = Pattern.compile("\"[^\"]*\"|(?<=^|\\s)'[^']*'|(\\s#)");
+    private static final Pattern QUOTED = Pattern.compile("([\"'])(.*)\\1");
+    /** The token and the data directory are set by the jar. */
+    private static final Pattern VARIABLE =
+            Pattern.compile("(?:the variable )?\\bSILO_MESH_(?!TOKEN\\b|DATA_DIR\\b)([A-Z0-9_]+)");
 
     private static final String TEMPLATE = """
             # Settings of the silo-mesh node, which are read when the game starts. Any key of its config.json works here.
@@ -68,10 +76,50 @@ record NodeSettings(Map<String, String> values) {
                 // The line is not repeated, because it may hold a password.
                 throw SiloMeshException.refused("CONFIG_INVALID", file + ", line " + number + ": key=value expected");
             }
-            if (!setting.group(3).isEmpty()) {
-                values.put(setting.group(1).toLowerCase(Locale.ROOT), setting.group(3));
+            String value = valueOf(setting.group(2));
+            if (!value.isEmpty()) {
+                values.put(setting.group(1).toLowerCase(Locale.ROOT).replaceAll("[.-]", "_"), value);
             }
         }
+    }
+
+    private static String valueOf(String text) {
+        int end = QUOTE_OR_COMMENT.matcher(text).results()
+                .filter(found -> found.group(1) != null)
+                .mapToInt(MatchResult::start)
+                .findFirst()
+                .orElse(text.length());
+        String value = text.substring(0, end).strip();
+        Matcher quoted = QUOTED.matcher(value);
+        return quoted.matches() ? quoted.group(2) : value;
+    }
+
+    /** Puts the keys of the owner's file in place of the variables that a message of the node names. */
+    static String inOwnersTerms(String message) {
+        return VARIABLE.matcher(message).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);
+    }
+
+    /**
+     * Holds the names against those that the node got at its first start. A new server name is refused, because it
+     * suggests a copy of another server's folder.
+     */
+    void checkNames(Path config) throws IOException {
+        String text = new String(Files.readAllBytes(config), StandardCharsets.UTF_8);
+        String server = nameIn(text, "server");
+        if (server != null && !server.equals(values.get("server"))) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "this folder belongs to the server " + server
+                    + ", which cannot be renamed: set server=" + server + " in " + FILE
+                    + ". If the folder is a copy for a new server, delete " + config.getParent() + " and give an invite");
+        }
+        String cluster = nameIn(text, "cluster");
+        if (cluster != null && !cluster.equals(values.getOrDefault("cluster", cluster))) {
+            Workers.LOG.log(Level.WARNING, "cluster in " + FILE + " has no effect: this server belongs to " + cluster);
+        }
+    }
+
+    private static String nameIn(String config, String key) {
+        Matcher name = Pattern.compile("(?m)^[\\s{]*\"" + key + "_id\"\\s*:\\s*\"([^\"]+)\"").matcher(config);
+        return name.find() ? name.group(1) : null;
     }
 
     /** The variables by which the node's own settings override its config.json. */
