@@ -95,6 +95,11 @@ final class HostTest {
                     List.of(ClientTest.codeOf(older.storage("twin").deposit(COAL, 1)),
                             ClientTest.await(newer.storage("twin").quantity(COAL))),
                     List.of("OUTCOME_UNKNOWN", 1L));
+            ClientTest.check("and then knows that it is not connected", older.isConnected(), false);
+            ClientTest.await(older.connect());
+            ClientTest.check("until it takes its name back",
+                    List.of(older.isConnected(), ClientTest.codeOf(older.storage("twin").deposit(COAL, 1))),
+                    List.of(true, "succeeded with 1"));
         }
     }
 

@@ -1,7 +1,9 @@
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -97,7 +99,36 @@ final class PlanTest {
         ClientTest.await(failing.exceptionally(failure -> null));
         ClientTest.check(name + ": a failed operation frees its lock",
                 ClientTest.await(sync.executeAtomic("plan", () -> "free", ClientTest.PATIENCE)), "free");
+        limits(name, sync);
         ClientTest.await(sync.disconnect());
+    }
+
+    private static void limits(String name, SyncProvider sync) throws Exception {
+        UUID entity = UUID.randomUUID();
+        List<String> codes = new ArrayList<>();
+        for (CompletableFuture<?> call : List.of(
+                sync.incrementCounter("", 1),
+                sync.incrementCounter("a\nb", 1),
+                sync.executeAtomic("k".repeat(129), () -> "", ClientTest.PATIENCE),
+                sync.getState(""),
+                sync.setState("k".repeat(1_025), new byte[1], null),
+                sync.setState("\ud800", new byte[1], null),
+                sync.setState("k", new byte[1], Duration.ofMillis(Long.MAX_VALUE)),
+                sync.publish(SyncEvent.draft(SyncEventType.SERVER_JOIN, null, "x", null)),
+                sync.publish(SyncEvent.draft(SyncEventType.SERVER_JOIN, entity, "", null)),
+                sync.publish(SyncEvent.draft(SyncEventType.SERVER_JOIN, entity, "x", new byte[32 * 1024 + 1])))) {
+            codes.add(ClientTest.codeOf(call));
+        }
+        ClientTest.check(name + ": bad input", codes, Collections.nCopies(codes.size(), "INVALID_ARGUMENT"));
+        ClientTest.check(name + ": a free lock needs no timeout",
+                ClientTest.codeOf(sync.executeAtomic("zero", () -> 0, Duration.ZERO)), "succeeded with 0");
+        sync.incrementCounter("caf\u00e9", Long.MAX_VALUE);
+        ClientTest.check(name + ": a counter beyond a long goes on counting, in either spelling of its key",
+                List.of(ClientTest.await(sync.incrementCounter("cafe\u0301", 5)),
+                        ClientTest.await(sync.incrementCounter("caf\u00e9", -6))),
+                List.of(Long.MAX_VALUE, Long.MAX_VALUE - 1));
+        ClientTest.check(name + ": an endless timeout",
+                ClientTest.await(sync.executeAtomic("endless", () -> 0, ChronoUnit.FOREVER.getDuration())), 0);
     }
 
     private static void registries(SiloMeshClient mesh) throws Exception {

@@ -11,6 +11,7 @@ final class Pocket implements Inventory {
     long size = Long.MAX_VALUE;
     boolean throwsAfterInsert;
     boolean refusesStamps;
+    Runnable afterInsert = () -> {};
     CompletableFuture<?> nextSave = CompletableFuture.completedFuture(null);
 
     Pocket(Map<String, Long> items) {
@@ -39,6 +40,7 @@ final class Pocket implements Inventory {
     public long insert(Item item, long most) {
         long added = Math.min(most, spaceFor(item));
         items.merge(item.text(), added, Long::sum);
+        afterInsert.run();
         if (throwsAfterInsert) {
             throw new AssertionError("a listener of the inventory fails on purpose");
         }

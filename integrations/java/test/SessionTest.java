@@ -1,3 +1,4 @@
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,7 +32,10 @@ final class SessionTest {
         savesAtAnyTick();
         firstSave();
         unloadedChest();
+        brokenChest();
         fullInventory();
+        sharedSpace();
+        saveWithinMove();
         failingInventory();
         trades();
         transfers();
@@ -88,6 +92,27 @@ final class SessionTest {
                 ClientTest.codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()), "SAVE_UNVERIFIABLE");
     }
 
+    private static void brokenChest() throws Exception {
+        Pocket chest = new Pocket(Map.of());
+        Scope scope = Scope.world("broken");
+        mesh.storage("broken").deposit(GOLD, 9);
+        InventorySession session = InventorySession.open(mesh, scope, null, chest);
+        ClientTest.await(session.ready());
+        Pocket older = chest.saved();
+        CompletableFuture<Long> inFlight = session.storage("broken").take(GOLD, 5);
+        chest.nextSave = new CompletableFuture<>();
+        CompletableFuture<Map<Item, Long>> dropped = new CompletableFuture<>();
+        CompletableFuture<Void> released = session.release(dropped::complete);
+        ClientTest.check("a broken chest drops what was in flight, and moves nothing more",
+                List.of(ClientTest.codeOf(session.storage("broken").take(GOLD, 1)), ClientTest.await(dropped),
+                        ClientTest.await(inFlight), both("broken", chest), released.isDone()),
+                List.of("SCOPE_CLOSED", Map.of(GOLD, 5L), 5L, List.of(0L, 4L), false));
+        chest.nextSave.complete(null);
+        ClientTest.await(released);
+        ClientTest.check("and after the save the node has released it",
+                ClientTest.codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()), "SAVE_UNVERIFIABLE");
+    }
+
     private static void fullInventory() throws Exception {
         Pocket pocket = new Pocket(Map.of());
         pocket.size = 10;
@@ -100,6 +125,41 @@ final class SessionTest {
         Pocket loaded = pocket.saved();
         open("full", loaded);
         ClientTest.check("and is part of the save", both("full", loaded), List.of(10L, 40L));
+    }
+
+    private static void sharedSpace() throws Exception {
+        Pocket pocket = new Pocket(Map.of());
+        pocket.size = 10;
+        mesh.storage("space").deposit(GOLD, 50);
+        mesh.storage("space").deposit(GEM, 50);
+        InventorySession session = open("space", pocket);
+        SessionStorage vault = session.storage("space");
+        ClientTest.check("the kinds of a trade share the space",
+                ClientTest.codeOf(vault.trade(Map.of(), Map.of(GOLD, 6L, GEM, 5L))), "TRADE_REFUSED");
+        CompletableFuture<Long> first = vault.take(GOLD, 4);
+        CompletableFuture<Long> second = vault.take(GEM, 3);
+        CompletableFuture<Long> third = vault.take(GOLD, 64);
+        ClientTest.check("and so do the takes in flight",
+                List.of(ClientTest.await(first), ClientTest.await(second), ClientTest.await(third), session.debts()),
+                List.of(4L, 3L, 3L, Map.of()));
+        pocket.size = 12;
+        ClientTest.await(vault.take(Item.of("minecraft:air"), 2));
+        ClientTest.check("a take that gets nothing frees its space",
+                ClientTest.codeOf(vault.trade(Map.of(), Map.of(GOLD, 1L, GEM, 1L))), "succeeded with null");
+    }
+
+    private static void saveWithinMove() throws Exception {
+        Pocket pocket = new Pocket(Map.of());
+        List<Pocket> saves = new ArrayList<>();
+        pocket.afterInsert = () -> saves.add(pocket.saved());
+        mesh.storage("within").deposit(GOLD, 5);
+        ClientTest.await(open("within", pocket).storage("within").take(GOLD, 5));
+        Pocket torn = saves.get(0);
+        ClientTest.check("a save from within a move is refused, and can be accepted",
+                List.of(ClientTest.codeOf(begin("within", torn).ready()),
+                        ClientTest.codeOf(
+                                InventorySession.accept(mesh, Scope.player("within"), torn.stamp, torn).ready())),
+                List.of("SAVE_UNVERIFIABLE", "succeeded with null"));
     }
 
     private static void failingInventory() throws Exception {

@@ -40,6 +40,10 @@ final class ViewTest {
         storage.deposit(ORE, 1);
         until(second, () -> second.quantity(ORE) == 1);
         ClientTest.check("a closed view keeps its values", view.quantity(ORE), 0L);
+        storage.deposit(ORE, Long.MAX_VALUE);
+        until(second, () -> second.quantity(ORE) > 1);
+        ClientTest.check("a quantity beyond a long reads as the largest",
+                List.of(second.quantity(ORE), second.totals().items()), List.of(Long.MAX_VALUE, Long.MAX_VALUE));
         second.close();
     }
 

@@ -9,13 +9,19 @@ import java.util.Map;
  * a storage. Every such move ends with a new stamp, or is reversed.
  */
 final class Account {
+    /** Several takes of everything into an inventory without a limit must not overflow their sum. */
+    private static final long MOST_EXPECTED = 1L << 46;
+
     private final Scope scope;
     private final Inventory inventory;
     private final Runnable stamp;
     private final Map<Item, Long> owed = new LinkedHashMap<>();
     /** Items that have left the inventory and whose move is unanswered. A save counts them as owed. */
     private final Map<Item, Long> offered = new LinkedHashMap<>();
+    /** What the takes in flight may bring. It holds space until they are answered. */
+    private final Map<Item, Long> expected = new LinkedHashMap<>();
     private boolean isMoving;
+    private boolean isChanging;
     private boolean isFrozen;
     private boolean hasWarned;
 
@@ -41,7 +47,12 @@ final class Account {
         return isMoving;
     }
 
-    /** Settles nothing more, because the session has ended. */
+    /** Whether the inventory may have changed in a way that this account does not know yet. */
+    boolean isChanging() {
+        return isChanging;
+    }
+
+    /** Settles nothing more, because the session has ended or the inventory is gone. */
     void freeze() {
         isFrozen = true;
     }
@@ -50,8 +61,17 @@ final class Account {
         Stamp.book(owed, item, amount);
     }
 
-    long spaceFor(Item item) {
-        return Math.max(0, inventory.spaceFor(item) - Math.max(0, owed.getOrDefault(item, 0L)));
+    /** How many of an item fit beside the takes in flight, the given items, and what is owed of that kind. */
+    long spaceFor(Item item, Map<Item, Long> beside) {
+        Map<Item, Long> arriving = new LinkedHashMap<>(expected);
+        beside.forEach((other, amount) -> Stamp.book(arriving, other, Math.min(amount, MOST_EXPECTED)));
+        long space = inventory.spaceFor(item, arriving);
+        return Math.max(0, space - Math.max(0, owed.getOrDefault(item, 0L)));
+    }
+
+    /** Holds space for the items of a take, or frees it if the sign is negative. */
+    void expect(Map<Item, Long> items, int sign) {
+        items.forEach((item, amount) -> Stamp.book(expected, item, sign * Math.min(amount, MOST_EXPECTED)));
     }
 
     /** Takes up to {@code most} out of the inventory for a move, and returns how many. */
@@ -89,29 +109,39 @@ final class Account {
     private long exchange(Map<Item, Long> book, Item item, long wanted) {
         isMoving = true;
         try {
-            long change = move(item, wanted);
-            if (change != 0) {
+            long change = move(item, wanted, stamp);
+            if (isChanging) {
                 Stamp.book(book, item, -change);
+                isChanging = false;
                 try {
                     stamp.run();
                 } catch (RuntimeException | Error failure) {
-                    Stamp.book(book, item, -move(item, -change));
+                    Stamp.book(book, item, -move(item, -change, () -> {}));
+                    // The game may have refused only the longer stamp, and must not be left with the announcement.
+                    isChanging = false;
+                    GameThread.run(stamp);
                     throw failure;
                 }
             }
             return change;
         } finally {
+            isChanging = false;
             isMoving = false;
         }
     }
 
-    /** A method that fails may still have changed some slots, so the inventory is then counted again. */
-    private long move(Item item, long wanted) {
+    /**
+     * A method that fails may still have changed some slots, so the inventory is then counted again. {@code announce}
+     * runs before any change, and stamps a save from within the method as such.
+     */
+    private long move(Item item, long wanted, Runnable announce) {
         long before = inventory.count(item);
         long most = wanted > 0 ? wanted : Math.min(-wanted, before);
         if (most <= 0) {
             return 0;
         }
+        isChanging = true;
+        announce.run();
         try {
             long moved = wanted > 0 ? inventory.insert(item, most) : inventory.extract(item, most);
             if (moved < 0 || moved > most) {

@@ -1,5 +1,7 @@
 package silomesh;
 
+import java.math.BigInteger;
+import java.text.Normalizer;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -10,13 +12,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /**
  * A provider without a node, for tests and for a single server. It keeps nothing when the process ends, and has no
  * storages. Subscribers and operations run on the calling thread, or after a wait on that of the lock's last holder.
+ * It refuses the input that a node would refuse.
  */
 public final class InMemorySyncProvider implements SyncProvider {
     private static final int LARGEST_VALUE = 64 * 1024;
+    private static final int LARGEST_PAYLOAD = 32 * 1024;
+    private static final int LONGEST_KEY = 128;
+    private static final int LONGEST_STATE_KEY = 1_024;
+    private static final int LONGEST_ENTITY_TYPE = 256;
+    private static final Duration LONGEST_TTL = Duration.ofMillis((1L << 53) - 1);
+    private static final Pattern CONTROL = Pattern.compile("\\p{Cc}");
+    private static final Pattern HALF_A_CHARACTER = Pattern.compile("\\p{Cs}");
 
     private record Value(byte[] bytes, Long expiresAtNanos) {
         boolean hasExpired() {
@@ -28,7 +39,7 @@ public final class InMemorySyncProvider implements SyncProvider {
     private final Set<SyncSubscriber> subscribers = new CopyOnWriteArraySet<>();
     /** Delivers one event at a time, and logs what a subscriber throws. */
     private final GameThread delivery = new GameThread(Runnable::run);
-    private final Map<String, Long> counters = new HashMap<>();
+    private final Map<String, BigInteger> counters = new HashMap<>();
     private final Map<String, Value> values = new HashMap<>();
     /** For each lock in use, completes when its holder and all who wait for it are done. */
     private final Map<String, CompletableFuture<Void>> locks = new HashMap<>();
@@ -92,10 +103,10 @@ public final class InMemorySyncProvider implements SyncProvider {
     @Override
     public <T> CompletableFuture<T> executeAtomic(String lockKey, Supplier<T> operation, Duration timeout) {
         CompletableFuture<Void> released = new CompletableFuture<>();
-        return attempt(() -> locks.put(lockKey, released)).thenCompose(before -> {
+        return attempt(() -> locks.put(checkKey(lockKey), released)).thenCompose(before -> {
             CompletableFuture<Void> free = before == null ? CompletableFuture.completedFuture(null) : before;
             CompletableFuture<T> result = free.thenApply(done -> true)
-                    .completeOnTimeout(false, timeout.toNanos(), TimeUnit.NANOSECONDS)
+                    .completeOnTimeout(false, TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS)
                     .thenApply(isFree -> {
                         if (!isFree) {
                             throw new SiloMeshException("LOCK_TIMEOUT", lockKey + " is held", true, false);
@@ -109,12 +120,16 @@ public final class InMemorySyncProvider implements SyncProvider {
 
     @Override
     public CompletableFuture<Long> incrementCounter(String key, long delta) {
-        return attempt(() -> counters.merge(key, delta, Math::addExact));
+        return attempt(() -> {
+            String name = Normalizer.normalize(checkKey(key), Normalizer.Form.NFC);
+            return Json.clamped(counters.merge(name, BigInteger.valueOf(delta), BigInteger::add));
+        });
     }
 
     @Override
     public CompletableFuture<byte[]> getState(String key) {
         return attempt(() -> {
+            requireText("state key", key, LONGEST_STATE_KEY);
             Value value = values.get(key);
             return value == null || value.hasExpired() ? null : value.bytes().clone();
         });
@@ -123,9 +138,10 @@ public final class InMemorySyncProvider implements SyncProvider {
     @Override
     public CompletableFuture<Void> setState(String key, byte[] value, Duration ttl) {
         return attempt(() -> {
-            if (value != null && value.length > LARGEST_VALUE || ttl != null && ttl.toMillis() <= 0) {
-                throw SiloMeshException.refused("INVALID_ARGUMENT", "at most 64 KiB and a ttl above 0 expected");
-            }
+            requireText("state key", key, LONGEST_STATE_KEY);
+            require(value == null || value.length <= LARGEST_VALUE, "value: at most 64 KiB expected");
+            require(ttl == null || ttl.compareTo(LONGEST_TTL) <= 0 && ttl.toMillis() > 0,
+                    "ttl: 1 to 2^53 milliseconds expected, or null for ever");
             Long expiresAtNanos = ttl == null ? null : System.nanoTime() + TimeUnit.NANOSECONDS.convert(ttl);
             values.compute(key, (same, before) -> value == null ? null : new Value(value.clone(), expiresAtNanos));
             if (values.size() >= sweepAtSize) {
@@ -150,11 +166,34 @@ public final class InMemorySyncProvider implements SyncProvider {
         if (drafts.size() > maxBatchSize) {
             throw SyncConfig.batchTooLarge(drafts.size(), maxBatchSize);
         }
+        for (SyncEvent draft : drafts) {
+            requireText("entityType", draft.entityType(), LONGEST_ENTITY_TYPE);
+            require(draft.entityId() != null, "entityId: this field is required");
+            require(draft.payload() == null || draft.payload().length <= LARGEST_PAYLOAD,
+                    "payload: at most 32 KiB expected");
+        }
         return drafts.stream()
                 .map(draft -> new SyncEvent(UUID.randomUUID(), draft.type(), draft.entityId(), draft.entityType(),
                         identity, System.currentTimeMillis(), ++clock,
                         draft.payload() == null ? new byte[0] : draft.payload().clone()))
                 .toList();
+    }
+
+    private static String checkKey(String key) {
+        requireText("key", key, LONGEST_KEY);
+        require(!CONTROL.matcher(key).find(), "key: it has a control character");
+        return key;
+    }
+
+    private static void requireText(String name, String text, int longest) {
+        require(text != null && !text.isEmpty() && text.length() <= longest && !HALF_A_CHARACTER.matcher(text).find(),
+                name + ": 1 to " + longest + " characters of well-formed text expected");
+    }
+
+    private static void require(boolean holds, String message) {
+        if (!holds) {
+            throw SiloMeshException.refused("INVALID_ARGUMENT", message);
+        }
     }
 
     private void deliver(SyncSubscriber subscriber, SyncEvent event) {

@@ -7,6 +7,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -49,6 +50,8 @@ public final class InventorySession implements AutoCloseable {
     /** Null until the node has opened the session. The stored stamp is left alone until then. */
     private String mark;
     private long position;
+    /** Set by {@link #release}, and completes when no move is in flight. */
+    private CompletableFuture<Void> idle;
     private boolean isClosed;
     private boolean hasEnded;
     private boolean isInDoubt;
@@ -93,7 +96,7 @@ public final class InventorySession implements AutoCloseable {
 
     /** Whether moves are possible now. */
     public boolean isReady() {
-        return ready.isDone() && !hasEnded;
+        return ready.isDone() && !hasEnded && idle == null;
     }
 
     /** Completes after {@link #close}, and fails if the session ends in any other way. The stamp stays valid. */
@@ -146,6 +149,43 @@ public final class InventorySession implements AutoCloseable {
         end(null);
     }
 
+    /**
+     * Ends the session of an inventory that is gone for good, such as a chest that was broken, so that the node keeps
+     * nothing for its scope. Call it in place of {@link #close}. The inventory's items are not touched again. The moves
+     * in flight end first, and then {@link Inventory#save} has to complete once the world without the chest is on disk.
+     *
+     * @param drop gets the {@linkplain #debts() debts} before that save, with the results of those moves, to drop them
+     * @return completes when the node has released the scope
+     */
+    public CompletableFuture<Void> release(Consumer<Map<Item, Long>> drop) {
+        if (hasEnded || idle != null) {
+            return CompletableFuture.failedFuture(closedError());
+        }
+        account.freeze();
+        idle = new CompletableFuture<>();
+        client.game().execute(this::noteIdle);
+        CompletableFuture<Void> released = CompletableFuture.allOf(ready, idle).thenCompose(done -> {
+            if (hasEnded) {
+                throw closedError();
+            }
+            drop.accept(debts());
+            debts().forEach((item, amount) -> account.owe(item, -amount));
+            isClosed = true;
+            keep();
+            CompletableFuture<?> saved = save();
+            end(null);
+            return saved.thenApply(confirmed -> null);
+        });
+        endIfFailed(released);
+        return released;
+    }
+
+    private void noteIdle() {
+        if (idle != null && (inFlight == 0 || hasEnded)) {
+            idle.complete(null);
+        }
+    }
+
     /** Ends the session and leaves the stamp as it is. */
     void end(Throwable reason) {
         if (hasEnded) {
@@ -160,18 +200,20 @@ public final class InventorySession implements AutoCloseable {
         } else {
             ended.completeExceptionally(reason);
         }
+        noteIdle();
     }
 
-    long spaceFor(Item item) {
-        return account.spaceFor(item);
+    long spaceFor(Item item, Map<Item, Long> beside) {
+        return account.spaceFor(item, beside);
     }
 
     /** Runs the first half of a move, and turns whatever it throws into a failed future. */
     <T> CompletableFuture<T> attempt(Supplier<CompletableFuture<T>> move) {
         if (!isReady() || account.isMoving()) {
             String message = ready.isDone() ? "an inventory must not move items itself" : "the session is not ready";
+            boolean isOver = hasEnded || idle != null;
             return CompletableFuture.failedFuture(
-                    hasEnded ? closedError() : new SiloMeshException("CONFLICT", message, !ready.isDone(), false));
+                    isOver ? closedError() : new SiloMeshException("CONFLICT", message, !ready.isDone(), false));
         }
         try {
             // A player must not store items that are owed.
@@ -199,15 +241,19 @@ public final class InventorySession implements AutoCloseable {
         settle();
     }
 
-    /** Sends a move, and completes once its result is in the inventory. */
+    /** Sends a move, holds space for the expected items, and completes once its result is in the inventory. */
     <T> CompletableFuture<T> send(
-            Map<String, Object> operation, Map<Item, Long> offered, Function<Map<String, Object>, Moved<T>> read) {
+            Map<String, Object> operation,
+            Map<Item, Long> offered,
+            Map<Item, Long> expected,
+            Function<Map<String, Object>, Moved<T>> read) {
         if (hasEnded) {
             return CompletableFuture.failedFuture(closedError());
         }
         operation.put("session", mark);
         operation.putIfAbsent("by", scope.actor());
-        Move<T> move = new Move<>(offered, read);
+        Move<T> move = new Move<>(offered, expected, read);
+        account.expect(expected, 1);
         inFlight++;
         client.enqueue(Json.write(operation), move);
         return move.future.copy();
@@ -215,13 +261,15 @@ public final class InventorySession implements AutoCloseable {
 
     private final class Move<T> implements Lane.Receiver {
         private final Map<Item, Long> offered;
+        private final Map<Item, Long> expected;
         private final Function<Map<String, Object>, Moved<T>> read;
         private final CompletableFuture<T> future = new CompletableFuture<>();
         private Moved<T> moved;
         /** The number of its booking. */
         private long booking = Long.MAX_VALUE;
 
-        Move(Map<Item, Long> offered, Function<Map<String, Object>, Moved<T>> read) {
+        Move(Map<Item, Long> offered, Map<Item, Long> expected, Function<Map<String, Object>, Moved<T>> read) {
+            this.expected = expected;
             this.offered = offered;
             this.read = read;
         }
@@ -238,6 +286,7 @@ public final class InventorySession implements AutoCloseable {
             }
             moved = failure == null ? read.apply(result) : null;
             account.takeBack(offered);
+            account.expect(expected, -1);
             if (moved != null) {
                 moved.gains().forEach(account::owe);
                 position = Math.max(position, (Long) result.getOrDefault("position", 0L));
@@ -265,6 +314,10 @@ public final class InventorySession implements AutoCloseable {
                     future.completeExceptionally(failure != null ? failure : closedError());
                 }
             }
+            if (idle != null) {
+                // The other results of this request have been booked, and complete first.
+                client.game().execute(InventorySession.this::noteIdle);
+            }
             boolean isOld = System.nanoTime() - savedAtNanos > NANOS_BETWEEN_SAVES;
             if ((isOld || unsavedMoves >= MOVES_BETWEEN_SAVES) && !isSaving && !hasEnded) {
                 save();
@@ -278,7 +331,12 @@ public final class InventorySession implements AutoCloseable {
             earlier.end(SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again"));
         }
         try {
-            ask(Stamp.parse(stamp), accepts);
+            Stamp loaded = Stamp.parse(stamp);
+            if (loaded.isTorn() && !accepts) {
+                throw SiloMeshException.refused("SAVE_UNVERIFIABLE", scope + " was saved from within Inventory.insert"
+                        + " or extract, so one stack may be doubled or lost; InventorySession.accept loads it as it is");
+            }
+            ask(loaded, accepts);
         } catch (SiloMeshException damaged) {
             end(damaged);
         }
@@ -308,7 +366,7 @@ public final class InventorySession implements AutoCloseable {
     private void opened(Stamp loaded, Map<String, Object> result) {
         loaded.account().forEach(account::owe);
         for (Map<String, Object> correction : Json.objects(result.get("corrections"))) {
-            account.owe(Item.fromJson(correction.get("item")), Json.quantity(correction, "amount"));
+            account.owe(Item.fromJson(correction.get("item")), Json.exactQuantity(correction, "amount"));
         }
         mark = (String) result.get("mark");
         position = (Long) result.get("position");
@@ -350,7 +408,7 @@ public final class InventorySession implements AutoCloseable {
     /** A stamp that was not kept leaves the previous one, which is right only while nothing more happens. */
     private void keep() {
         try {
-            inventory.keep(new Stamp(mark, position, isClosed, account.forStamp()).text());
+            inventory.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp()).text());
             keptBookings = bookings;
         } catch (RuntimeException | Error failure) {
             end(failure);

@@ -56,9 +56,19 @@ final class Json {
         return ((List<?>) value).stream().map(String.class::cast).toList();
     }
 
-    /** Reads a quantity, which the API writes as a string. One beyond the range of a long throws. */
+    /** Reads a quantity, which the API writes as a string. One beyond the range of a long is clamped. */
     static long quantity(Map<String, Object> object, String name) {
+        String digits = (String) object.get(name);
+        return digits.length() < 19 ? Long.parseLong(digits) : clamped(new BigInteger(digits));
+    }
+
+    /** Reads an amount that the game has to book in full. One beyond the range of a long throws. */
+    static long exactQuantity(Map<String, Object> object, String name) {
         return Long.parseLong((String) object.get(name));
+    }
+
+    static long clamped(BigInteger value) {
+        return value.bitLength() < Long.SIZE ? value.longValue() : value.signum() > 0 ? Long.MAX_VALUE : Long.MIN_VALUE;
     }
 
     /** Writes a quantity, as a string if a double could not hold it. */

@@ -53,6 +53,7 @@ final class Lane {
     /** Completes when the newest call has. */
     private CompletableFuture<Void> newest = CompletableFuture.completedFuture(null);
     private CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
+    private volatile boolean isFenced;
     private volatile CloseReport givenUp = new CloseReport(List.of(), List.of());
 
     /** The number of the last request. Only the lane's thread uses it. */
@@ -107,6 +108,11 @@ final class Lane {
     synchronized void end() {
         isEnding = true;
         flush();
+    }
+
+    /** Whether the node has said that a newer client has this name. */
+    boolean isFenced() {
+        return isFenced;
     }
 
     Thread thread() {
@@ -193,6 +199,7 @@ final class Lane {
                     warn(failures, refusal);
                     continue;
                 }
+                isFenced |= refusal.code().equals("INSTANCE_FENCED");
                 sequence = UNKNOWN;
                 // The node has forgotten this client. Calls that have certainly not been applied take the next number.
                 if (mayHaveArrived || !refusal.code().startsWith("SEQUENCE_")) {

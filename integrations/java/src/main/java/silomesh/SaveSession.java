@@ -181,7 +181,7 @@ public final class SaveSession<S> {
             handler.apply(save.state());
             for (Map<String, Object> each : Json.objects(result.get("corrections"))) {
                 Item item = Item.fromJson(each.get("item"));
-                handler.correct(new Correction((String) each.get("by"), item, Json.quantity(each, "amount")));
+                handler.correct(new Correction((String) each.get("by"), item, Json.exactQuantity(each, "amount")));
             }
         });
     }

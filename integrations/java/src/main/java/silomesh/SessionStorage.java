@@ -42,11 +42,11 @@ public final class SessionStorage {
 
     /**
      * Moves what the storage has and the inventory admits, up to a limit, and returns how many. It waits up to a second
-     * for rights from other servers.
+     * for rights from other servers, and holds its space meanwhile.
      */
     public CompletableFuture<Long> take(Item item, long most) {
         return session.attempt(
-                () -> move("take", item, Math.min(requireLimit(most), session.spaceFor(item)), Map.of(), 1));
+                () -> move("take", item, Math.min(requireLimit(most), session.spaceFor(item, Map.of())), Map.of(), 1));
     }
 
     /**
@@ -66,16 +66,20 @@ public final class SessionStorage {
                 Stamp.book(gains, item, amount);
             });
             Map<Item, Long> offered = session.offer(inserts);
+            Map<Item, Long> expected = new LinkedHashMap<>();
             try {
                 inserts.forEach((item, amount) -> require(offered.getOrDefault(item, 0L) >= amount, "lacks", item));
-                takes.forEach((item, amount) -> require(session.spaceFor(item) >= amount, "has no space for", item));
+                takes.forEach((item, amount) -> {
+                    require(session.spaceFor(item, expected) >= amount, "has no space for", item);
+                    Stamp.book(expected, item, amount);
+                });
             } catch (RuntimeException | Error refusal) {
                 session.giveBack(offered);
                 throw refusal;
             }
             Map<String, Object> operation = operation("trade");
             operation.put("steps", steps);
-            return session.send(operation, offered, result -> new Moved<Void>(gains, null));
+            return session.send(operation, offered, expected, result -> new Moved<Void>(gains, null));
         });
     }
 
@@ -92,7 +96,7 @@ public final class SessionStorage {
         }
         Map<String, Object> operation = operation(name);
         operation.putAll(Map.of("item", item, "amount", Long.toString(amount)));
-        return session.send(operation, offered, result -> {
+        return session.send(operation, offered, sign > 0 ? Map.of(item, amount) : Map.of(), result -> {
             long moved = Json.quantity(result, "amount");
             return new Moved<>(Map.of(item, sign * moved), moved);
         });

@@ -29,7 +29,7 @@ public final class SessionTransfer {
             }
             Map<String, Object> operation =
                     Json.fields("op", "containerTransfers.offer", "id", id, "stacks", stacksOf(offered));
-            return session.send(operation, offered, result -> {
+            return session.send(operation, offered, Map.of(), result -> {
                 Map<Item, Long> gains = new LinkedHashMap<>();
                 List<?> amounts = (List<?>) result.get("amounts");
                 offered.keySet().forEach(item -> gains.put(item, -Long.parseLong((String) amounts.get(gains.size()))));
@@ -47,7 +47,7 @@ public final class SessionTransfer {
     public CompletableFuture<Long> fetch(Map<Item, Long> contents, long freeSpace) {
         return session.attempt(() -> {
             Map<Item, Long> space = new LinkedHashMap<>();
-            contents.keySet().forEach(item -> Stamp.book(space, item, session.spaceFor(item)));
+            contents.keySet().forEach(item -> Stamp.book(space, item, session.spaceFor(item, Map.of())));
             boolean isAnyKind = SessionStorage.requireLimit(freeSpace) > 0;
             long most = isAnyKind ? freeSpace : space.values().stream().reduce(0L, Math::max);
             // An earlier delivery that did not fit must not be followed by more.
@@ -60,7 +60,7 @@ public final class SessionTransfer {
                     "amount", Long.toString(most),
                     "items", isAnyKind ? null : stacksOf(space),
                     "contents", stacksOf(contents));
-            return session.send(operation, Map.of(), result -> {
+            return session.send(operation, Map.of(), Map.of(), result -> {
                 long moved = Json.quantity(result, "amount");
                 return new Moved<>(moved == 0 ? Map.of() : Map.of(Item.fromJson(result.get("item")), moved), moved);
             });

@@ -46,6 +46,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
     /** Each lock that is awaited occupies one of the node's request slots. */
     private static final int MOST_LOCKS = 32;
+    /** Even a free lock takes a round trip to the leader. */
+    private static final long SHORTEST_LOCK_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(5);
     private static final int MOST_LOGGED = 20;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
@@ -54,7 +56,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             "flush|ledger\\.search|strongCounters\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
-    private record Connection(ServerIdentity node, Lane main, Lane strong) {}
+    private record Connection(ServerIdentity node, Lane main, Lane strong) {
+        boolean isFenced() {
+            return main.isFenced() || strong.isFenced();
+        }
+    }
 
     private final Transport transport;
     private final String name;
@@ -111,6 +117,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             try {
                 long endNanos = System.nanoTime() + CONNECT_TIMEOUT.toNanos();
                 ServerIdentity node = greet(identity, endNanos);
+                synchronized (this) {
+                    if (connection != null && connection.isFenced()) {
+                        endLanes();
+                    }
+                }
                 if (connection == null) {
                     openLanes(node, closingsBefore, endNanos);
                 }
@@ -158,7 +169,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     @Override
     public boolean isConnected() {
-        return connection != null;
+        Connection current = connection;
+        return current != null && !current.isFenced();
     }
 
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
@@ -301,9 +313,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         if (current == null) {
             return CompletableFuture.failedFuture(notConnected());
         }
-        long endNanos = System.nanoTime() + timeout.toNanos();
+        long waitNanos = Math.max(SHORTEST_LOCK_WAIT_NANOS, TimeUnit.NANOSECONDS.convert(timeout));
+        long endNanos = System.nanoTime() + waitNanos;
         return workers.submit("lock " + key, () -> {
-            if (!lockSlots.tryAcquire(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
+            if (!lockSlots.tryAcquire(waitNanos, TimeUnit.NANOSECONDS)) {
                 throw new SiloMeshException("LOCK_TIMEOUT", MOST_LOCKS + " other locks are in use", true, false);
             }
             try {
@@ -461,6 +474,18 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
     }
 
+    /** Refuses further calls, and returns the lanes, which still send those that are waiting. */
+    private synchronized List<Lane> endLanes() {
+        if (connection == null) {
+            return List.of();
+        }
+        List<Lane> lanes = List.of(connection.main(), connection.strong());
+        connection = null;
+        endingLanes = lanes.stream().map(Lane::thread).toList();
+        lanes.forEach(Lane::end);
+        return lanes;
+    }
+
     private long claim(String lane, String instance, long endNanos) throws Exception {
         byte[] body = Json.write(Map.of("name", lane, "instance", instance)).getBytes(StandardCharsets.UTF_8);
         return (Long) persist(endNanos, () -> transport.post("/v1/client", body)).get("sequence");
@@ -496,17 +521,12 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
         Closing() {
             synchronized (SiloMeshClient.this) {
-                lanes = connection == null ? List.of() : List.of(connection.main(), connection.strong());
                 threads = workers.running();
-                if (connection != null) {
-                    endingLanes = lanes.stream().map(Lane::thread).toList();
-                }
-                connection = null;
+                lanes = endLanes();
                 closings++;
                 subscriptions.forEach(Subscription::close);
                 subscriptions.clear();
                 subscribers.clear();
-                lanes.forEach(Lane::end);
             }
         }
 

@@ -10,15 +10,16 @@ import java.util.Map;
  * @param mark the node's name for the session, or null in a save that never had one
  * @param position how far the inventory and the account include the session's moves
  * @param isClosed whether the session ended there with no move in flight
+ * @param isTorn whether the inventory was being changed, so that the two may not match
  * @param account the items that the inventory is owed, or owes if negative; it includes those offered in flight
  */
-record Stamp(String mark, Long position, boolean isClosed, Map<Item, Long> account) {
+record Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account) {
     private static final long VERSION = 1;
 
     /** Reads a stamp, the mark of a {@link SaveSession}, or null. */
     static Stamp parse(String text) {
         if (text == null || text.isEmpty() || text.startsWith("mark1:")) {
-            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, Map.of());
+            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of());
         }
         long version;
         try {
@@ -42,6 +43,7 @@ record Stamp(String mark, Long position, boolean isClosed, Map<Item, Long> accou
                 "mark", mark,
                 "position", position,
                 "closed", isClosed ? true : null,
+                "torn", isTorn ? true : null,
                 "account", entries.isEmpty() ? null : entries));
     }
 
@@ -60,6 +62,7 @@ record Stamp(String mark, Long position, boolean isClosed, Map<Item, Long> accou
             book(account, Item.fromJson(entry.get(0)), (Long) entry.get(1));
         }
         String mark = fields.get("mark").toString();
-        return new Stamp(mark, (long) fields.get("position"), Boolean.TRUE.equals(fields.get("closed")), account);
+        boolean isClosed = Boolean.TRUE.equals(fields.get("closed"));
+        return new Stamp(mark, (long) fields.get("position"), isClosed, fields.containsKey("torn"), account);
     }
 }

@@ -13,7 +13,10 @@ public interface SyncProvider {
     /** Ends all subscriptions, and completes when the earlier calls have been answered. */
     CompletableFuture<Void> disconnect();
 
-    /** Whether calls are accepted. While the node restarts they still are, and wait for it. */
+    /**
+     * Whether calls are accepted. While the node restarts they still are, and wait for it. A client that has been
+     * fenced learns of it from its next call.
+     */
     boolean isConnected();
 
     /** Publishes an event to every server. The node assigns its id, origin, time and clock. */
@@ -31,11 +34,12 @@ public interface SyncProvider {
     /**
      * Runs an operation on the game's executor while this server holds a lock of the whole cluster. The calls that the
      * operation makes are answered before the lock is released. The future fails with {@code LOCK_TIMEOUT} if the
-     * operation has not run, and with {@code LOCK_LOST} if it ran and the lock was lost meanwhile.
+     * operation has not run, and with {@code LOCK_LOST} if it ran and the lock was lost meanwhile. Even a free lock
+     * takes a round trip between nodes, so the client waits half a second at least.
      */
     <T> CompletableFuture<T> executeAtomic(String lockKey, Supplier<T> operation, Duration timeout);
 
-    /** Adds to a counter without coordination, and returns the sum that this server sees. */
+    /** Adds to a counter without coordination, and returns the sum that this server sees, clamped to a long. */
     CompletableFuture<Long> incrementCounter(String key, long delta);
 
     /** Returns a shared value, or null if it is absent or has expired. */
