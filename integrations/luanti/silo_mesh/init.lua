@@ -36,6 +36,7 @@ end
 local function load_part(name, ...)
 	local part = assert(loadfile(minetest.get_modpath("silo_mesh") .. "/" .. name .. ".lua"))
 	-- Code that LuaJIT 2.1.0-beta3 compiled for this mod has crashed the server, and the mod mostly calls the engine.
+	-- This turns the compiler off only for the functions of that file, and leaves it on for other mods.
 	local jit = rawget(_G, "jit")
 	if jit then
 		jit.off(part, true)

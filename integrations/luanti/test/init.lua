@@ -5,6 +5,9 @@ local CHEST = vector.new(1, 1, 1)
 
 minetest.register_craftitem("silo_mesh_test:ticket", { description = "Ticket" })
 
+local jit = rawget(_G, "jit")
+assert(not jit or jit.status(), "the compiler must stay on for other mods")
+
 minetest.register_alias("former:ticket", "silo_mesh_test:ticket")
 
 local formspec = ""
