@@ -97,7 +97,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
 
     write('server=other')
     t.match(await host(t, 'mine', '').next(), /^CONFIG_INVALID: .*set server=mine in silo-mesh.properties/)
-    write('server=mine', 'cluster=other', 'listen=banana')
+    // Without a line for it, the server keeps its name.
+    write('cluster=other', 'listen=banana')
     const refused = host(t, 'mine', '')
     t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
     await eventually(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))

@@ -52,7 +52,7 @@ public final class EmbeddedNode implements AutoCloseable {
 
     private EmbeddedNode(Path folder, Map<String, String> defaults) throws IOException {
         this.folder = Files.createDirectories(folder).toAbsolutePath();
-        this.settings = NodeSettings.load(this.folder, defaults);
+        this.settings = NodeSettings.load(this.folder, config(), defaults);
         this.program = BundledRuntime.unpack(this.folder.resolve("runtime")).command(settings.values().get("nodejs"));
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             this.port = free.getLocalPort();
@@ -154,11 +154,13 @@ public final class EmbeddedNode implements AutoCloseable {
         }
     }
 
+    private Path config() {
+        return folder.resolve(DATA).resolve("config.json");
+    }
+
     private void enter(String invite) throws IOException, InterruptedException {
         String server = settings.values().get("server");
-        Path config = folder.resolve(DATA).resolve("config.json");
-        if (Files.exists(config)) {
-            settings.checkNames(config);
+        if (Files.exists(config())) {
             launchOnceFree();
         } else if (invite.equalsIgnoreCase(FOUND)) {
             String cluster = settings.values().getOrDefault("cluster", "games");

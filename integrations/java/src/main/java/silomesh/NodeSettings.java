@@ -47,17 +47,20 @@ record NodeSettings(Map<String, String> values) {
             """;
 
     /** Writes the file at the first start, so that a join which is interrupted is repeated under the same name. */
-    static NodeSettings load(Path folder, Map<String, String> defaults) throws IOException {
+    static NodeSettings load(Path folder, Path config, Map<String, String> defaults) throws IOException {
         Path file = folder.resolve(FILE);
+        String node = Files.exists(config) ? new String(Files.readAllBytes(config), StandardCharsets.UTF_8) : "";
         Map<String, String> values = new HashMap<>(defaults);
         if (Files.exists(file)) {
             read(file, values);
         }
         if (!Files.exists(file) || !values.containsKey("server")) {
+            values.computeIfAbsent("server", key -> nameIn(node, key));
             values.putIfAbsent("server", "server-" + UUID.randomUUID().toString().substring(0, 8));
             String text = (Files.exists(file) ? "\nserver=%s\n" : TEMPLATE).formatted(values.get("server"));
             Files.writeString(file, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         }
+        checkNames(values, node, config.getParent());
         return new NodeSettings(values);
     }
 
@@ -103,15 +106,14 @@ record NodeSettings(Map<String, String> values) {
      * Holds the names against those that the node got at its first start. A new server name is refused, because it
      * suggests a copy of another server's folder.
      */
-    void checkNames(Path config) throws IOException {
-        String text = new String(Files.readAllBytes(config), StandardCharsets.UTF_8);
-        String server = nameIn(text, "server");
+    private static void checkNames(Map<String, String> values, String config, Path data) {
+        String server = nameIn(config, "server");
         if (server != null && !server.equals(values.get("server"))) {
             throw SiloMeshException.refused("CONFIG_INVALID", "this folder belongs to the server " + server
                     + ", which cannot be renamed: set server=" + server + " in " + FILE
-                    + ". If the folder is a copy for a new server, delete " + config.getParent() + " and give an invite");
+                    + ". If the folder is a copy for a new server, delete " + data + " and give an invite");
         }
-        String cluster = nameIn(text, "cluster");
+        String cluster = nameIn(config, "cluster");
         if (cluster != null && !cluster.equals(values.getOrDefault("cluster", cluster))) {
             Workers.LOG.log(Level.WARNING, "cluster in " + FILE + " has no effect: this server belongs to " + cluster);
         }
