@@ -17,7 +17,7 @@ import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { NodeCore } from '../node/node-core.js'
 import { syncEventsOf } from '../structure/registry/sync-events.js'
-import { COMPENSATED, CONTAINER_TRANSFER, type FeedEvent } from './event-json.js'
+import { COMPENSATED, CONTAINER, type FeedEvent } from './event-json.js'
 import { check } from './fields.js'
 import { Refusal } from './problem.js'
 
@@ -92,7 +92,7 @@ export class EventFeed {
     core.on('compensated', this.onCompensated)
     this.unlistenContainers = core.registry.containerFeed.listen((change) => {
       for (const event of syncEventsOf(change))
-        this.add({ ...event, entityType: CONTAINER_TRANSFER, isOfContainer: true })
+        this.add({ ...event, type: `${CONTAINER}${event.type}`, entityType: 'containerTransfer' })
     })
   }
 
@@ -221,17 +221,20 @@ export class EventFeed {
 
 /** @throws InvalidArgumentError */
 function select({ types, ...entity }: FeedQuery['filter']): Selection {
-  // STORAGE_SYNC_FULL passes every filter, so naming it changes nothing and keeps the list from being empty.
-  const named = types?.map((type) => (type === COMPENSATED ? 'STORAGE_SYNC_FULL' : type) as SyncEventType)
+  const named = types?.map(libraryType)
   const filter = checkEventFilter('events', { ...entity, ...(named && { types: named }) })
   const wide = { ...filter, ...(types && { types: types as SyncEventType[] }) }
   return {
     filter,
-    passes(event) {
-      if (event.isOfContainer && filter.entityType === undefined) return false
-      return event.type === 'STORAGE_SYNC_FULL' || passesFilter(wide, event as SyncEvent)
-    },
+    passes: (event) => event.type === 'STORAGE_SYNC_FULL' || passesFilter(wide, event as SyncEvent),
   }
+}
+
+/** The type that stands for one of the game API in the library's checks of a filter. */
+function libraryType(type: string): SyncEventType {
+  // STORAGE_SYNC_FULL passes every filter, so naming it changes nothing and keeps the list from being empty.
+  if (type === COMPENSATED) return 'STORAGE_SYNC_FULL'
+  return (type.startsWith(`${CONTAINER}TRANSFER_`) ? type.slice(CONTAINER.length) : type) as SyncEventType
 }
 
 function compensationEvent(withdrawal: WithdrawalCase): FeedEvent {

@@ -15,17 +15,15 @@ import { compensationOutput, describeCompensation } from './operations/storage.j
 export const COMPENSATED = 'WITHDRAWAL_COMPENSATED'
 
 /**
- * The entity type in the events of container transfers. Only games get them, since they have to run those transfers, and
- * only if they name this type, since other readers of TRANSFER_* events expect a transfer between two anchors.
+ * Begins the types of the events of container transfers. Only games get them, since they have to run those transfers. They
+ * are types of their own, because the readers of TRANSFER_* events expect a transfer between two anchors.
  */
-export const CONTAINER_TRANSFER = 'containerTransfer'
+export const CONTAINER = 'CONTAINER_'
 
 /** An event of the mesh, or a compensation in the same form. */
 export interface FeedEvent extends Omit<SyncEvent, 'type'> {
-  readonly type: SyncEvent['type'] | typeof COMPENSATED
+  readonly type: SyncEvent['type'] | typeof COMPENSATED | `${typeof CONTAINER}${string}`
   readonly withdrawal?: WithdrawalCase
-  /** The entity type cannot tell this, because an application may publish events with any. */
-  readonly isOfContainer?: true
 }
 
 export const eventOutput = v.object({
@@ -48,17 +46,16 @@ export const eventOutput = v.object({
 type EventOutput = v.InferOutput<typeof eventOutput>
 
 /** Describes an event with its payload decoded, so that a game needs no parser for the node's own payloads. */
-export function describeEvent(given: FeedEvent, node: MeshNode): EventOutput {
-  const { isOfContainer: _isOfContainer, withdrawal, ...event } = given
-  const details = withdrawal ? { withdrawal: describeCompensation(withdrawal, node) } : decode(given, node)
+export function describeEvent({ withdrawal, ...event }: FeedEvent, node: MeshNode): EventOutput {
+  const details = withdrawal ? { withdrawal: describeCompensation(withdrawal, node) } : decode(event, node)
   return { ...event, payload: toBase64(event.payload), ...details }
 }
 
-function decode({ isOfContainer, payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
+function decode({ payload, type }: FeedEvent, node: MeshNode): Partial<EventOutput> {
   try {
     if (type.startsWith('ANCHOR_')) return { entity: decodeAnchor(payload) }
-    if (type.startsWith('TRANSFER_'))
-      return { entity: (isOfContainer ? decodeContainerTransfer : decodeTransfer)(payload) }
+    if (type.startsWith('TRANSFER_')) return { entity: decodeTransfer(payload) }
+    if (type.startsWith(CONTAINER)) return { entity: decodeContainerTransfer(payload) }
     if (type !== 'STORAGE_DEPOSIT' && type !== 'STORAGE_WITHDRAW') return {}
     const { amount, item, quantity } = readStorageEvent({ payload })
     return { change: { item: writeItem(item, node), amount: String(amount), quantity: String(quantity) } }

@@ -307,7 +307,7 @@ t.test('anchors and both kinds of transfers', async (t) => {
   }
 })
 
-t.test('the changes of a container transfer are events for those who ask for them', async (t) => {
+t.test('the changes of a container transfer are events, with types of their own', async (t) => {
   const place = { world: 'events', position: { x: 0, y: 0, z: 0 } }
   const [anchor] = await run({ op: 'anchors.create', storage: 'mine', ...place })
   const path = '/v1/events?entityType=containerTransfer'
@@ -331,17 +331,15 @@ t.test('the changes of a container transfer are events for those who ask for the
       if (entity?.id === id) seen.push([type, entity.keepInContainer])
   }
   t.same(seen, [
-    ['TRANSFER_CREATED', undefined],
-    ['TRANSFER_UPDATED', 3],
-    ['TRANSFER_DELETED', 3],
+    ['CONTAINER_TRANSFER_CREATED', undefined],
+    ['CONTAINER_TRANSFER_UPDATED', 3],
+    ['CONTAINER_TRANSFER_DELETED', 3],
   ])
-  for (const filter of ['', '&types=TRANSFER_CREATED,TRANSFER_UPDATED,TRANSFER_DELETED']) {
-    const { events } = (await call(`/v1/events?waitMs=0&cursor=${first}${filter}`)).body
-    t.same(
-      events.filter(({ entityId }: Json) => entityId === id),
-      [],
-    )
+  const count = async (type: string) => {
+    const { events } = (await call(`/v1/events?waitMs=0&cursor=${first}&entityId=${id}&types=${type}`)).body
+    return events.length
   }
+  t.same([await count('TRANSFER_CREATED'), await count('CONTAINER_TRANSFER_CREATED')], [0, 1])
 })
 
 t.test('a search says that a server keeps no ledger', async (t) => {

@@ -16,7 +16,7 @@ public record MeshEvent(Map<String, Object> fields) {
         return (String) fields.get("eventId");
     }
 
-    /** A name of {@link SyncEventType}, {@code WITHDRAWAL_COMPENSATED} or {@code custom:…}. */
+    /** One of the types that {@link SiloMeshClient#listen} takes. */
     public String type() {
         return (String) fields.get("type");
     }

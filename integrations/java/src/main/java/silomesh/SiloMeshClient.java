@@ -275,21 +275,14 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /**
      * Delivers events of these types at least once, and {@code STORAGE_SYNC_FULL} in place of any that were missed.
      *
-     * @param types names of {@link SyncEventType}, {@code WITHDRAWAL_COMPENSATED} or {@code custom:…}
+     * @param types names of {@link SyncEventType}, {@code WITHDRAWAL_COMPENSATED}, {@code CONTAINER_TRANSFER_…} or
+     *     {@code custom:…}
      * @param cursor a saved {@link Subscription#cursor}, or null to begin before the next call of this client
      * @param listener runs on the game's executor
      */
     public Subscription listen(List<String> types, String cursor, Consumer<MeshEvent> listener) {
-        return listen(types, null, cursor, listener);
-    }
-
-    /**
-     * The same for the events of one entity type, or of any if it is null. Those of container transfers are delivered
-     * only if it is {@code containerTransfer}.
-     */
-    public Subscription listen(List<String> types, String entityType, String cursor, Consumer<MeshEvent> listener) {
         Connection current = connected();
-        Subscription subscription = new Subscription(transport, game, types, entityType, cursor, listener);
+        Subscription subscription = new Subscription(transport, game, types, cursor, listener);
         subscriptions.removeIf(Subscription::isClosed);
         subscriptions.add(subscription);
         CompletableFuture<Void> started = subscription.start(workers);

@@ -17,23 +17,15 @@ public final class Subscription implements AutoCloseable {
     private final Transport transport;
     private final Executor game;
     private final String types;
-    private final String entityType;
     private final Consumer<MeshEvent> listener;
     private final CompletableFuture<Void> started = new CompletableFuture<>();
     private volatile String cursor;
     private volatile boolean isClosed;
 
-    Subscription(
-            Transport transport,
-            Executor game,
-            List<String> types,
-            String entityType,
-            String cursor,
-            Consumer<MeshEvent> listener) {
+    Subscription(Transport transport, Executor game, List<String> types, String cursor, Consumer<MeshEvent> listener) {
         this.transport = transport;
         this.game = game;
         this.types = String.join(",", types);
-        this.entityType = entityType;
         this.cursor = cursor;
         this.listener = listener;
     }
@@ -80,8 +72,7 @@ public final class Subscription implements AutoCloseable {
         boolean hasGap = false;
         for (int failures = 0; !isClosed; ) {
             try {
-                Map<String, Object> query = Json.fields(
-                        "types", types, "entityType", entityType, "limit", 256, "cursor", hasGap ? null : cursor);
+                Map<String, Object> query = Json.fields("types", types, "limit", 256, "cursor", hasGap ? null : cursor);
                 Map<String, Object> page = transport.get("/v1/events", query);
                 started.complete(null);
                 List<MeshEvent> events = new ArrayList<>(hasGap ? List.of(gap()) : List.of());

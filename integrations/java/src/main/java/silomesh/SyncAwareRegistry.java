@@ -17,9 +17,11 @@ import java.util.concurrent.CompletableFuture;
  * @param <T> the kind of entity
  */
 public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
-    private static final List<String> ANCHOR_EVENTS = List.of("ANCHOR_CREATED", "ANCHOR_DELETED");
-    private static final List<String> TRANSFER_EVENTS =
-            List.of("TRANSFER_CREATED", "TRANSFER_UPDATED", "TRANSFER_DELETED");
+    private static final Map<String, List<String>> EVENTS = Map.of(
+            "anchor", List.of("ANCHOR_CREATED", "ANCHOR_DELETED"),
+            "transfer", List.of("TRANSFER_CREATED", "TRANSFER_UPDATED", "TRANSFER_DELETED"),
+            "containerTransfer",
+                    List.of("CONTAINER_TRANSFER_CREATED", "CONTAINER_TRANSFER_UPDATED", "CONTAINER_TRANSFER_DELETED"));
 
     /**
      * The game's table. It is called on the game's executor, and what it throws is logged.
@@ -53,8 +55,7 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
         this.entities = entities;
         this.delegate = delegate;
         this.follower = new Follower<>(client.game(), this::readAll, this::read);
-        List<String> types = entities.name().equals("anchor") ? ANCHOR_EVENTS : TRANSFER_EVENTS;
-        this.subscription = client.listen(types, entities.name(), null, this::onEvent);
+        this.subscription = client.listen(EVENTS.get(entities.name()), null, this::onEvent);
         follower.changedAll();
         this.ready = follower.caughtUp();
     }
@@ -119,7 +120,7 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
     private void onEvent(MeshEvent event) {
         if (event.type().equals("STORAGE_SYNC_FULL")) {
             follower.changedAll();
-        } else if (event.fields().containsKey("entity")) {
+        } else if (entities.name().equals(event.fields().get("entityType")) && event.fields().containsKey("entity")) {
             follower.changed(UUID.fromString(event.entityId()));
         }
     }
