@@ -185,6 +185,7 @@ export {
   ScopeClosedError,
   ServerRetiredError,
   SiloMeshError,
+  StorageDamagedError,
   StorageFullError,
   StoreWentBackError,
   SwarmError,

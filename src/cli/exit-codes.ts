@@ -56,6 +56,7 @@ const CODES: Readonly<Record<string, number>> = {
   BACKEND_TLS: ExitCode.config,
   PACKAGE_MISSING: ExitCode.config,
   JOURNAL_DAMAGED: ExitCode.config,
+  STORAGE_DAMAGED: ExitCode.config,
   JOURNAL_FORMAT_UNKNOWN: ExitCode.config,
 }
 

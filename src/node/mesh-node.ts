@@ -17,9 +17,9 @@ import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import type { Storage } from '../items/storage/storage.js'
 import { warningsAboutKeys } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
+import { storageTotals } from '../state/dormant/scans.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition } from '../state/partition/partition.js'
-import { isStorage } from '../state/table/namespace.js'
 import type { Anchor } from '../structure/registry/anchor.js'
 import type { Anchors } from '../structure/registry/anchors.js'
 import type { ContainerTransfers } from '../structure/registry/container-transfers.js'
@@ -158,6 +158,10 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.saves = saves
     this.#capacityAlarm = createCapacityAlarm(core)
     core.changedHere = (partition, entry) => this.#entryChanged(partition, entry)
+    core.durableState.partitions.isFollowed = (partition, storage) =>
+      this.#storages.watched(partition, storage) !== undefined ||
+      (this.storages.hasCapacities &&
+        this.storages.capacityOf({ storage, world: worldOfPartition(partition.name) }) !== undefined)
   }
 
   /**
@@ -255,10 +259,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   storageIds(): Pick<Storage, 'id' | 'world'>[] {
     const ids: Pick<Storage, 'id' | 'world'>[] = []
     for (const partition of this.#core.partitions()) {
-      for (const namespace of partition.table.namespaces.values()) {
-        if (isStorage(namespace) && namespace.entries.size > 0)
-          ids.push({ id: namespace.name, world: worldOfPartition(partition.name) })
-      }
+      const world = worldOfPartition(partition.name)
+      for (const { name } of storageTotals(partition)) ids.push({ id: name, world })
     }
     return ids
   }

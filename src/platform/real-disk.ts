@@ -129,6 +129,20 @@ class RealReadFile implements ReadFile {
     return held === wanted ? bytes : bytes.subarray(0, held)
   }
 
+  readNow(offset: number, length: number): Uint8Array {
+    const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.size - offset)))
+    try {
+      for (let held = 0; held < bytes.length; ) {
+        const bytesRead = fs.readSync(this.#handle.fd, bytes, held, bytes.length - held, offset + held)
+        if (bytesRead === 0) return bytes.subarray(0, held)
+        held += bytesRead
+      }
+      return bytes
+    } catch (error) {
+      throw toDiskError('read', this.#path, error)
+    }
+  }
+
   async close(): Promise<void> {
     await attempt('close', this.#path, () => this.#handle.close())
   }

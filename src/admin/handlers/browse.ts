@@ -2,7 +2,7 @@ import { labelOf } from '../../base/model/items/item-label.js'
 import { inSlices } from '../../base/util/slices.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { scanStorages } from '../../node/status/storage-scan.js'
+import { listStorages } from '../../node/status/storage-scan.js'
 import { type Place, pageOfStorages, rightsByServer } from '../../node/status/storage-search.js'
 import type { Handlers } from '../handler.js'
 import { type browseRoutes, MAX_BROWSED } from '../routes/browse.js'
@@ -21,7 +21,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
       const wanted = openStorage(node, typed, world)
       const similar: Place[] = []
       let known = false
-      await inSlices(core.environment, scanStorages(core), ({ namespace: { name }, world }) => {
+      await inSlices(core.environment, listStorages(core), ({ name, world }) => {
         if (name === wanted.id && world === wanted.world) known = true
         else if (name === wanted.id) similar.unshift({ storage: name, world })
         else if (similar.length < SUGGESTIONS && isSimilar(typed, name))

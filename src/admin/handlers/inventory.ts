@@ -8,7 +8,7 @@ import { itemSettings } from '../../items/storage/amounts.js'
 import { PartitionImport } from '../../node/imports.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { scanStorages, scanTransit } from '../../node/status/storage-scan.js'
+import { listStorages, scanStorages, scanTransit } from '../../node/status/storage-scan.js'
 import { presentKeys } from '../../node/status/storage-search.js'
 import type { Handlers } from '../handler.js'
 import type { inventoryRoutes } from '../routes/inventory.js'
@@ -50,11 +50,10 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
         line.rows.push([storage, text, quantity.toString()])
         cost += storage.length + text.length
       }
-      for (const { namespace, world } of scanStorages(core)) {
+      for (const { name, world } of onlyStorage ? listStorages(core) : scanStorages(core)) {
         cost += STORAGE_COST
         if (cost > LINE_CHARACTERS || line.world !== (world ?? null)) await endLine(world)
         if (signal.aborted) return
-        const { name } = namespace
         if (!isAsked(name, world)) continue
         for (const { item, quantity } of openStorage(node, name, world).items()) {
           addRow(name, item, quantity)

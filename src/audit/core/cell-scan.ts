@@ -1,8 +1,11 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { CellRow, ReplicaIndex } from '../../state/model/rows.js'
-import { bucketOf } from '../../state/partition/cell-sums.js'
-import type { Partition } from '../../state/partition/partition.js'
+import type { PageCursor } from '../../state/dormant/packed-cells.js'
+import type { CellRow } from '../../state/model/rows.js'
+import { bucketOf } from '../../state/partition/bucket-sums.js'
+import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
+import { itemKeyOf, pageOf } from '../../state/table/grant-pages.js'
+import { entryHashFor, hashCounterValue } from '../../state/table/hash.js'
 
 /**
  * The most cells that are listed to locate a difference. A mismatch is a rare defect, so the rest is not examined.
@@ -25,10 +28,10 @@ export class CellScan {
   readonly cells: ListedCell[] = []
   /** The list is full, so a cell that is not listed may still exist. */
   isTruncated = false
+  /** The sequence number of the last cell that was looked at. */
   private position = 0
-  /** The row count when the scan began. Later rows hold later writes. */
-  private readonly end: number
-  private readonly index: ReplicaIndex | undefined
+  /** Undefined once the scan has ended. */
+  private state: ReplicaState | undefined
   private readonly wanted: ReadonlySet<number>
 
   constructor(
@@ -38,8 +41,7 @@ export class CellScan {
   ) {
     const state = partition.replica(replica)
     this.known = state && isComplete(state) ? state.known : 0
-    this.index = state?.index
-    this.end = partition.table.cellEntry.length
+    this.state = state
     this.wanted = new Set(buckets)
   }
 
@@ -50,28 +52,46 @@ export class CellScan {
   }
 
   get isComplete(): boolean {
-    return this.isTruncated || this.index === undefined || this.position >= this.end
+    return this.isTruncated || this.state === undefined
   }
 
-  work(rows: number): void {
+  /** @throws StorageDamagedError */
+  work(cells: number): void {
+    const { partition, state } = this
+    if (this.isComplete) return
+    let left = cells
+    let isFull = false
+    // After an error the scan counts as truncated.
+    this.isTruncated = true
+    if (state && partition.replica(this.replica) === state)
+      partition.sleepers.forEachAfter(state, this.position, (number, cell) => {
+        this.position = number
+        const listed = typeof cell === 'number' ? this.ofRow(cell) : this.ofDormant(cell)
+        isFull = listed !== undefined && this.cells.length === MAX_CELLS_LISTED
+        if (listed && !isFull) this.cells.push(listed)
+        return --left > 0 && !isFull
+      })
+    this.isTruncated = isFull
+    if (left > 0 || isFull) this.state = undefined
+  }
+
+  private ofRow(row: CellRow): ListedCell | undefined {
     const { table } = this.partition
-    const end = Math.min(this.end, this.position + rows)
-    for (; this.position < end && !this.isComplete; this.position++) {
-      const row = this.position as CellRow
-      const entry = table.entryOf(row)
-      if (entry < 0 || table.replicaOf(row) !== this.index) continue
-      if (!this.wanted.has(bucketOf(table.entryHashOf(entry)))) continue
-      const hash = table.hashOf(row)
-      // Expiring cells are excluded from checksums.
-      if (hash === 0) continue
-      if (this.cells.length === MAX_CELLS_LISTED) {
-        this.isTruncated = true
-        return
-      }
-      const { kind, name: namespace } = table.namespaceOf(entry)
-      const key = table.keyOf(entry)
-      this.cells.push({ kind, namespace, key, number: table.numberOf(row), hash })
-    }
+    const entry = table.entryOf(row)
+    // Expiring cells are excluded from checksums, and have the hash 0.
+    const hash = this.wanted.has(bucketOf(table.entryHashOf(entry))) ? table.hashOf(row) : 0
+    if (hash === 0) return undefined
+    const { kind, name: namespace } = table.namespaceOf(entry)
+    return { kind, namespace, key: table.keyOf(entry), number: table.numberOf(row), hash }
+  }
+
+  private ofDormant(packed: PageCursor): ListedCell | undefined {
+    const cell = this.partition.sleepers.cells.export(packed, packed.ordinal)
+    const entryHash = entryHashFor(cell)
+    if (!this.wanted.has(bucketOf(entryHash))) return undefined
+    const { kind, namespace, number, value } = cell
+    const hash = hashCounterValue(entryHash + pageOf(cell), number, value)
+    return { kind, namespace, key: itemKeyOf(cell), number, hash }
   }
 }
 

@@ -21,7 +21,8 @@ import {
   MAX_PARTITION_LENGTH,
   MAX_REPLICA_LENGTH,
 } from '../../state/model/limits.js'
-import { AUDIT_BUCKETS, type ReplicaSum } from '../../state/partition/cell-sums.js'
+import { AUDIT_BUCKETS } from '../../state/partition/bucket-sums.js'
+import type { ReplicaSum } from '../../state/partition/cell-sums.js'
 import type { ListedCell } from './cell-scan.js'
 import type { ItemSums } from './item-sums.js'
 import { MAX_SPENDERS } from './spenders.js'

@@ -1,6 +1,8 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
-import { CellKind } from '../../state/model/cell.js'
+import { despiteDamage } from '../../state/dormant/damage.js'
+import type { Wanted } from '../../state/dormant/dormant-cells.js'
+import { visitCounters } from '../../state/dormant/scans.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import { CellSums, type ReplicaSum } from '../../state/partition/cell-sums.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -70,9 +72,9 @@ export class Survey {
     let done = this.items
     let total = 0
     for (const sums of this.sums.values()) {
-      const { table } = sums.partition
+      const { sleepers, table } = sums.partition
       done += sums.cellsCounted
-      total += table.cellEntry.length + table.entryCount
+      total += table.cellEntry.length + table.entryCount + sleepers.cells.sleepingCells
     }
     return { done, total }
   }
@@ -84,8 +86,7 @@ export class Survey {
       sums.walk(rows)
       return true
     }
-    if (!this.itemsDone) this.lookAtItems(rows)
-    else this.scan?.work(rows)
+    despiteDamage(() => (this.itemsDone ? this.scan?.work(rows) : this.lookAtItems(rows)))
     return !this.itemsDone || this.scan?.isComplete === false
   }
 
@@ -135,8 +136,13 @@ export class Survey {
       }
     }
     const altered: Place[] = []
-    for (const [partition, sums] of this.sums)
-      for (const { replica } of sums.altered()) altered.push({ partition, replica })
+    for (const [partition, sums] of this.sums) {
+      const { cells } = sums.partition.sleepers
+      // Dormant cells that cannot be read have ended the check of the items early.
+      const found =
+        cells.pack?.health === 'damaged' ? cells.liveWriters().map(({ state }) => state) : sums.altered()
+      for (const { replica } of found) altered.push({ partition, replica })
+    }
     const { items, overdrawnCount, wrong, wrongCount } = this
     return {
       items,
@@ -182,12 +188,15 @@ export class Survey {
 /** How many overdrawn items per partition are rechecked for the verdict. */
 const MAX_OVERDRAWN_FOLLOWED = 1000
 
-/** Every item of every storage; what is added meanwhile is visited as well. */
-export function* counterEntries(partitions: Iterable<Partition>): IterableIterator<[Partition, EntryRow]> {
-  for (const partition of partitions) {
-    for (const { kind, entries } of partition.table.namespaces.values()) {
-      if (kind !== CellKind.counter) continue
+/**
+ * Every item of every storage, except in the dormant storages that are not `wanted`. What is added meanwhile is visited
+ * as well. An entry is valid until the end of the turn. @throws StorageDamagedError
+ */
+export function* counterEntries(
+  partitions: Iterable<Partition>,
+  wanted?: Wanted,
+): IterableIterator<[Partition, EntryRow]> {
+  for (const partition of partitions)
+    for (const { entries } of visitCounters(partition, wanted))
       for (const entry of entries.values()) yield [partition, entry]
-    }
-  }
 }

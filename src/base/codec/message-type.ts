@@ -95,4 +95,8 @@ export const MessageType = {
   subscriber: 78,
   /** Journal only: the outcomes of some operations in a request to the game API. */
   requestPart: 80,
+  /** Snapshot only: the file that holds a partition's dormant storages. */
+  pack: 81,
+  /** Snapshot only: the number up to which garbage collection has removed a replica's cells, which that file may still have. */
+  pruned: 82,
 } as const

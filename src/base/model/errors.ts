@@ -254,6 +254,35 @@ export class JournalDamagedError extends SiloMeshError {
   }
 }
 
+/**
+ * The file of dormant storages is damaged in both of the places that hold a storage's items. Nothing has changed, and
+ * other storages go on working.
+ */
+export class StorageDamagedError extends SiloMeshError {
+  readonly code = 'STORAGE_DAMAGED'
+  readonly retryable = false
+  /** Path of the damaged file. */
+  readonly file: string
+  /** The id of the storage, unless the call needed the cells of many. */
+  readonly storage: string | undefined
+
+  constructor(facts: {
+    readonly file: string
+    readonly offset: number
+    readonly storage?: string | undefined
+  }) {
+    const { file, offset, storage } = facts
+    super(
+      `${storage === undefined ? 'some storages' : `storage ${JSON.stringify(storage)}`} cannot be read on this server, ` +
+        `because ${file} is damaged at byte ${offset}. Stop the server once its peers have caught up, ` +
+        'move its journal-* and snapshot-* files away, keep server.key, and let it rejoin. ' +
+        'Without peers, restore the data directory from a backup',
+    )
+    this.file = file
+    this.storage = storage
+  }
+}
+
 /** The journal's disk failed, and what was written last may be missing. The node must restart. */
 export class JournalFailedError extends SiloMeshError {
   readonly code = 'JOURNAL_FAILED'

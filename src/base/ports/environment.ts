@@ -278,6 +278,11 @@ export interface ReadFile {
   readonly size: number
   /** Reads `length` bytes starting at `offset`. The result is shorter only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>
+  /**
+   * Like `read`, but blocks until the bytes are there. It wakes a dormant storage within a synchronous call. Without it,
+   * the file of dormant storages is held in memory. @throws DiskError
+   */
+  readNow?(offset: number, length: number): Uint8Array
   /** Closes the file; the object must not be used again. */
   close(): Promise<void>
 }

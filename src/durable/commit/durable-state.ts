@@ -1,5 +1,7 @@
 import { encodeMessage } from '../../base/codec/encode.js'
+import { MessageType } from '../../base/codec/message-type.js'
 import { inParts } from '../../base/codec/parts.js'
+import { decodeTuple, messageTypeOf } from '../../base/codec/safe-cbor.js'
 import type { JournalPosition } from '../../base/model/brand.js'
 import {
   ConfigError,
@@ -26,11 +28,14 @@ import type { Partition, ReplicaState } from '../../state/partition/partition.js
 import { RaftDisk } from '../../structure/group/raft-disk.js'
 import { changeMarks } from '../checkpoints/change-marks.js'
 import { CheckpointLog } from '../checkpoints/checkpoint-log.js'
+import { Dormancy } from '../dormant/dormancy.js'
+import { packRecordFromTuple } from '../dormant/pack-records.js'
 import {
   type Journal,
   type JournalEvents,
   type JournalStatus,
   MAX_PENDING_BYTES,
+  type ReplaySource,
 } from '../journal/journal.js'
 import { MemoryJournal } from '../journal/memory-journal.js'
 import { openJournal } from '../journal/open-journal.js'
@@ -53,6 +58,8 @@ import type { WriteGroup } from './write-group.js'
  * recognised as already numbered.
  */
 const BACKUP_AGE_MS = 30 * 24 * 60 * 60 * 1000
+/** A journal that is shorter than this is replayed in a tenth of a second. */
+const LAST_SNAPSHOT_MIN_BYTES = 2 * 1024 * 1024
 
 export interface DurableStateOptions {
   readonly serverId: string
@@ -60,6 +67,8 @@ export interface DurableStateOptions {
   readonly dataDir: string | undefined
   /** The operator's standing declaration that no other process runs on a copy of `dataDir`. */
   readonly onlyCopy?: boolean
+  /** Whether storages that nobody uses sleep in `dataDir`. */
+  readonly dormantStorages?: boolean
   readonly worlds: readonly string[]
   /** Undefined if the node keeps no ledger. */
   readonly ledger: { readonly retentionMs: number; readonly maxBytes: number } | undefined
@@ -93,6 +102,7 @@ export class DurableState {
   readonly requests: RequestLog = new RequestLog(this)
   ledger: Ledger | undefined // Undefined if the node keeps no ledger.
   private journal: Journal | undefined
+  private readonly dormancy: Dormancy | undefined // Undefined for a memory-only server.
   private current: Incarnation | undefined
   private place: DirectoryPlace | undefined
   private earlier: EarlierWriters | undefined
@@ -119,6 +129,17 @@ export class DurableState {
       this.runningTime,
       (...id) => this.owner?.operationContested(...id),
     )
+    const { dataDir: directory, dormantStorages: isEnabled = false, logger } = config
+    if (directory !== undefined) {
+      this.partitions.letsSleep = isEnabled
+      this.dormancy = new Dormancy({
+        environment,
+        directory,
+        logger,
+        partitions: this.partitions.byName,
+        isEnabled,
+      })
+    }
     this.checkpoints = new CheckpointLog(this.partitions.definitions, () => this.hasOtherCopy)
     this.committer = new Committer({
       journal: () => this.openJournal,
@@ -139,13 +160,19 @@ export class DurableState {
   /** @throws DirectoryInUseError, JournalDamagedError, DiskError */
   static async open(config: DurableStateOptions, environment: Environment): Promise<DurableState> {
     const state = new DurableState(config, environment)
-    await state.recover()
+    try {
+      await state.recover()
+    } catch (error) {
+      await state.dormancy?.shelf.close()
+      throw error
+    }
     return state
   }
 
   /** From now on `owner` is notified of changes. It can read the result of the replay from the partitions. */
   serve(owner: DurableStateOwner): void {
     this.owner = owner
+    this.dormancy?.start(() => this.startSnapshot(true))
   }
 
   get incarnation(): Incarnation {
@@ -279,10 +306,13 @@ export class DurableState {
   async close(): Promise<void> {
     if (!this.stopped) {
       this.stopped = true
+      this.dormancy?.stop()
       if (this.openJournal.status === 'ok') await this.committer.whenIdle()
       this.committer.failed(new NotRunningError('the node stopped before this write was durable'), true)
+      this.snapshotting = this.lastSnapshot(this.snapshotting)
     }
     await this.snapshotting
+    await this.dormancy?.shelf.close()
     // Close the ledger first, because closing the journal releases the lock on the directory.
     await this.ledger?.close()
     await this.openJournal.close()
@@ -311,12 +341,7 @@ export class DurableState {
         ...events,
         environment: this.environment,
         directory: dataDir,
-        replay: (records, source) => {
-          for (const record of records) {
-            if (source === 'snapshot') this.lastSnapshotBytes += record.length
-            replay.take(record)
-          }
-        },
+        replay: (records, source) => this.replayBatch(replay, records, source),
       })
       this.journal = opened.journal
       wasStoppedCleanly = opened.recovery.cleanStop
@@ -332,6 +357,7 @@ export class DurableState {
     }
     try {
       this.requireOwnJournal(replay.incarnation)
+      await this.dormancy?.shelf.removeLeftovers()
       const move = await this.findMove(replay.incarnation)
       await this.openLedger(replay.incarnation !== undefined && !wasStoppedCleanly)
       if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)
@@ -343,6 +369,25 @@ export class DurableState {
       await this.openJournal.close()
       throw error
     }
+  }
+
+  private async replayBatch(
+    replay: Replay,
+    records: readonly Uint8Array[],
+    source: ReplaySource,
+  ): Promise<void> {
+    const dormancy = this.dormancy!
+    for (const record of records) {
+      if (source === 'snapshot') this.lastSnapshotBytes += record.length
+      if (messageTypeOf(record) !== MessageType.pack) replay.take(record)
+      else {
+        const pack = packRecordFromTuple(decodeTuple(record))
+        await dormancy.shelf.attach(this.partitions.host(pack.partition), pack)
+      }
+    }
+    // A snapshot that names a pack fitted into memory, and the pack's cells cannot be summed before its folds are known.
+    if (source === 'journal' || !dormancy.hosted.some((each) => dormancy.shelf.isNamed(each)))
+      await dormancy.duringReplay()
   }
 
   /** A server writes as the replica in its journal, and peers accept that replica only from the server that it names. */
@@ -449,13 +494,36 @@ export class DurableState {
 
   private considerSnapshot(): void {
     if (this.snapshotting || this.stopped) return
-    if (!isSnapshotDue(this.openJournal.bytesSinceSnapshot, this.lastSnapshotBytes, this.partitions)) return
-    this.snapshotting = this.snapshot().finally(() => {
-      this.snapshotting = undefined
+    if (isSnapshotDue(this.openJournal.bytesSinceSnapshot, this.lastSnapshotBytes, this.partitions))
+      this.startSnapshot(false)
+  }
+
+  /** Packing and snapshots take turns, because a snapshot leaves out the cells of the pack that it named at its start. */
+  private startSnapshot(packsFirst: boolean): void {
+    if (this.snapshotting || this.stopped) return
+    const work = packsFirst ? this.packAndSnapshot() : this.snapshot()
+    this.snapshotting = work.finally(() => {
+      if (!this.stopped) this.snapshotting = undefined
     })
   }
 
+  private async packAndSnapshot(): Promise<void> {
+    await this.dormancy!.pack()
+    if (this.dormancy!.awaitsSnapshot) await this.snapshot()
+  }
+
+  /** With dormant storages a snapshot is small, and spares the next start the replay of a journal that is much longer. */
+  private async lastSnapshot(earlier: Promise<void> | undefined): Promise<void> {
+    await earlier
+    const { bytesSinceSnapshot, status } = this.openJournal
+    const isLong = bytesSinceSnapshot > Math.max(LAST_SNAPSHOT_MIN_BYTES, this.lastSnapshotBytes / 2)
+    if (status === 'ok' && (this.dormancy?.awaitsSnapshot || (isLong && this.dormancy?.packed.length)))
+      await this.snapshot()
+  }
+
   private async snapshot(): Promise<void> {
+    const { dormancy } = this
+    const packs = dormancy?.shelf.name(dormancy.packed)
     try {
       this.lastSnapshotBytes = await writeSnapshot({
         journal: this.openJournal,
@@ -464,14 +532,18 @@ export class DurableState {
         runningTime: this.runningTime,
         unnumberedWrites: () => this.committer.held.records(),
         others: [this.raftDisk, this.checkpoints, this.subscribers, this.requests],
+        packs: packs?.records ?? [],
         soon: (task) => this.environment.scheduler.soon(task),
       })
+      packs?.committed()
       this.config.logger.info({ bytes: this.lastSnapshotBytes }, 'snapshot written')
       this.environment.probe?.journalSnapshotWritten?.({ bytes: this.lastSnapshotBytes })
     } catch (error) {
       // The journal still has everything; the next group commit tries again.
       this.config.logger.warn({ error }, 'snapshot failed')
+      dormancy?.failed()
     }
+    await dormancy?.shelf.tidy(dormancy.hosted)
   }
 }
 

@@ -36,6 +36,10 @@ export class Partitions {
   readonly visited = new Set<string>()
   readonly definitions = new Definitions()
   readonly gone = new GoneServers()
+  /** Whether storages may fall asleep. It must be set before the first partition is hosted. */
+  letsSleep = false
+  /** Whether somebody must hear of each change to a storage, even while it is dormant. */
+  isFollowed: (partition: Partition, storage: string) => boolean = () => false
 
   constructor(
     private readonly onChange: (partition: Partition, entry: EntryRow, writer?: ReplicaState) => void,
@@ -94,8 +98,9 @@ export class Partitions {
   }
 
   /** Releases a discarded partition's references to item definitions. */
-  private forgetDefinitions({ table }: Partition): void {
-    for (const { entries, kind } of table.namespaces.values()) {
+  private forgetDefinitions({ sleepers, table }: Partition): void {
+    sleepers.cells.releaseDefinitions()
+    for (const { entries, kind } of table.awakeNamespaces()) {
       if (kind !== CellKind.counter) continue
       for (const entry of entries.values()) this.definitions.removed(table.keyOf(entry))
     }
@@ -112,6 +117,8 @@ export class Partitions {
         if (this.byName.get(name) === partition) this.onContested?.(partition, storage, operationId)
       },
     )
+    partition.sleepers.isEnabled = this.letsSleep
+    partition.sleepers.isFollowed = (storage) => this.isFollowed(partition, storage)
     partition.folds.gone = this.gone
     partition.clocks.own = this.runningTime
     return partition

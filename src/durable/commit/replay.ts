@@ -6,6 +6,7 @@ import { InvariantViolation, JournalFormatError } from '../../base/model/errors.
 import { definitionFromTuple } from '../../state/codec/definition-codec.js'
 import { deltaFromTuple } from '../../state/codec/delta-codec.js'
 import type { Delta } from '../../state/model/cell.js'
+import { replayPruned } from '../dormant/pack-records.js'
 import { FORMAT_VERSION } from '../journal/header.js'
 import {
   type HostingRecord,
@@ -80,6 +81,9 @@ export class Replay {
         if (text) this.partitions.definitions.take(hash, text)
         return
       }
+      case MessageType.pruned:
+        replayPruned(tuple, (name) => this.partitions.host(name))
+        return
       case MessageType.hosting:
         this.takeHosting(hostingFromTuple(tuple))
         return

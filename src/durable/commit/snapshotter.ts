@@ -4,6 +4,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import { encodeDelta } from '../../state/codec/delta-encoder.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { prunedRecords } from '../dormant/pack-records.js'
 import type { Journal, SnapshotWriter } from '../journal/journal.js'
 import {
   encodeUnnumbered,
@@ -33,8 +34,9 @@ export function isSnapshotDue(
 ): boolean {
   if (journalBytes < Math.max(SNAPSHOT_MIN_BYTES, 2 * lastSnapshotBytes)) return false
   let stateBytes = 0
-  for (const { table } of byName.values())
-    stateBytes += CELL_BYTES * table.cellCount + OPERATION_EXTRA_BYTES * table.operationCount
+  for (const { sleepers, table } of byName.values())
+    stateBytes +=
+      CELL_BYTES * (table.cellCount + sleepers.cells.tailCells) + OPERATION_EXTRA_BYTES * table.operationCount
   return journalBytes >= 2 * stateBytes
 }
 
@@ -52,6 +54,8 @@ export interface SnapshotSource {
   readonly others: readonly {
     /* Captures the records at the time of the call. */ records(): Iterable<Uint8Array>
   }[]
+  /** The records that name the packs of dormant storages, whose cells the snapshot leaves out. */
+  readonly packs: readonly Uint8Array[]
   readonly soon: (task: () => void) => void
 }
 
@@ -73,7 +77,7 @@ export async function writeSnapshot(source: SnapshotSource): Promise<number> {
   try {
     // Own writes enter the state only when durable; those in the segments replaced here must be in it first.
     await source.journal.whenDurable(before)
-    const head = [encodeMessage(incarnationToTuple(incarnation, source.runningTime.nowMs()))]
+    const head = [encodeMessage(incarnationToTuple(incarnation, source.runningTime.nowMs())), ...source.packs]
     return await writeState(source, writer, head, [definitions, ...others, ...unnumbered.map(encodeAll)])
   } catch (error) {
     await writer.abort()
@@ -96,15 +100,18 @@ async function writeState(
   await write(head)
   for (const records of others) for (const run of inRuns(records)) await write(run.flatMap(inParts))
   for (const partition of unwritten(source.partitions)) {
+    const omitsPacked = partition.sleepers.isEnabled
     for (const { replica } of [...partition.replicas()]) {
       let from = 0
       for (;;) {
-        const delta = partition.deltaSince(replica, from, DELTA_BYTES)
+        const delta = partition.deltaSince(replica, from, DELTA_BYTES, false, omitsPacked)
         if (!delta) break
         await write(inParts(encodeDelta(delta)))
         from = delta.to
       }
     }
+    const pruned = omitsPacked && partition.sleepers.cells.pack ? prunedRecords(partition) : []
+    if (pruned.length > 0) await write(pruned)
   }
   await write(hostingRecords(source.partitions))
   // Unnumbered writes that were skipped have been numbered since. That is durable before the snapshot counts.

@@ -6,6 +6,8 @@ import type { Disk, Scheduler } from '../../base/ports/environment.js'
 import { deltaFromTuple } from '../../state/codec/delta-codec.js'
 import { type Cell, CellKind, isCounterCell } from '../../state/model/cell.js'
 import { counterContribution } from '../../state/model/rights.js'
+import { packRecordFromTuple } from '../dormant/pack-records.js'
+import { readPackedCells } from '../dormant/read-packed-cells.js'
 import { recover } from '../journal/recovery.js'
 import { Replayer } from '../journal/replayer.js'
 import { unnumberedFromTuple } from './journal-records.js'
@@ -58,6 +60,13 @@ export async function readUnsent(
     cells.set(name, fresh)
     return fresh
   }
+  const takeNumbered = (partition: string, cell: Cell): void => {
+    if (cell.kind !== CellKind.counter && cell.kind !== CellKind.register) return
+    const sums = sumsOf(partition, cell)
+    sums.last = totalOf(cell)
+    if (cell.number <= (known.get(partition) ?? 0)) sums.known = sums.last
+    else sums.isUnsent = true
+  }
   const take = (record: Uint8Array): void => {
     const type = messageTypeOf(record)
     if (type === MessageType.part) {
@@ -66,13 +75,7 @@ export async function readUnsent(
     } else if (type === MessageType.delta) {
       const delta = deltaFromTuple(decodeTuple(record))
       if (delta.replica !== replica) return
-      for (const cell of delta.cells) {
-        if (cell.kind !== CellKind.counter && cell.kind !== CellKind.register) continue
-        const sums = sumsOf(delta.partition, cell)
-        sums.last = totalOf(cell)
-        if (cell.number <= (known.get(delta.partition) ?? 0)) sums.known = sums.last
-        else sums.isUnsent = true
-      }
+      for (const cell of delta.cells) takeNumbered(delta.partition, cell)
     } else if (type === MessageType.unnumbered) {
       const { cells: writes, partition, replica: writer } = unnumberedFromTuple(decodeTuple(record))
       // A copied directory journals under the name of its next incarnation, which the mesh has never heard of.
@@ -85,9 +88,16 @@ export async function readUnsent(
       }
     }
   }
-  const replayer = new Replayer(scheduler, (records, source) => {
+  const replayer = new Replayer(scheduler, async (records, source) => {
     hasSnapshot ||= source === 'snapshot'
-    for (const record of records) take(record)
+    for (const record of records) {
+      if (messageTypeOf(record) !== MessageType.pack) take(record)
+      else {
+        const pack = packRecordFromTuple(decodeTuple(record))
+        for await (const cell of readPackedCells({ disk, scheduler }, directory, pack, replica))
+          takeNumbered(pack.partition, cell)
+      }
+    }
   })
   await recover(disk, directory, replayer)
   return [...cells.values()].flatMap(({ cell, isUnsent, known: before, last, partition }) => {

@@ -257,7 +257,7 @@ function keyOf({ operationId, partition, storage }: OperationPlace): string {
 function* suspectIds(partitions: readonly Partition[]): IterableIterator<OperationPlace | undefined> {
   for (const partition of partitions) {
     const { table } = partition
-    for (const { entries, kind, name: storage } of table.namespaces.values()) {
+    for (const { entries, kind, name: storage } of table.awakeNamespaces()) {
       if (kind !== CellKind.operation && kind !== CellKind.duplicate) continue
       for (const [operationId, entry] of entries) {
         const isSuspect = kind === CellKind.duplicate || table.operationsOf(entry).length > 0

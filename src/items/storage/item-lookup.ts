@@ -60,7 +60,8 @@ export class ItemLookup {
 
   /** Undefined until the first deposit, so that reading a storage that does not exist allocates nothing. */
   private get namespace(): Namespace | undefined {
-    this.known ??= this.parts.partition.table.findNamespace(CellKind.counter, this.storage)
+    if (this.known === undefined || this.known.isGone)
+      this.known = this.parts.partition.table.findNamespace(CellKind.counter, this.storage)
     return this.known
   }
 }

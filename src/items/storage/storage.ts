@@ -266,6 +266,15 @@ export class Storage {
   }
 
   /**
+   * Brings a dormant storage into memory without blocking the event loop. Call it at a login, and no later call in the
+   * next half minute waits for the disk. Calling it is never required, since every call wakes its storage by itself.
+   * @throws StorageDamagedError
+   */
+  preload(): Promise<void> {
+    return this.#partition.sleepers.preload(this.id, () => !this.#shared.hasEnded())
+  }
+
+  /**
    * Prepares a retry on this server of an operation that was first tried on another. It catches up with everything
    * that the journal of the server `triedAt` holds, and resolves to whether the operation id has taken effect. If it
    * has, repeating the call here changes nothing and returns the receipt of the first attempt.

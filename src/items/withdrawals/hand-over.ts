@@ -3,6 +3,8 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { WriteGroup, WritePosition } from '../../durable/commit/write-group.js'
+import type { Wanted } from '../../state/dormant/dormant-cells.js'
+import { visitCounters } from '../../state/dormant/scans.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -30,6 +32,8 @@ export const SETTLE_BEFORE_LEAVING_MS = 2_000
 const MEET_MS = 2_000
 /** How long a leaving server waits for the receivers to acknowledge its grants. */
 const HAND_OVER_MS = 5_000
+/** How long it waits for the journal or for a new pack of dormant storages, before it goes on to further ones. */
+const PACKING_MS = 120_000
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
@@ -41,6 +45,8 @@ const ITEMS_PER_TURN = 1_000
 export class HandOver {
   /** Whether the last pass over the items found none with rights. */
   private hasNothing = false
+  /** When `giveRights` gives up. */
+  private untilMs = 0
 
   constructor(private readonly options: HandOverOptions) {}
 
@@ -72,26 +78,26 @@ export class HandOver {
    */
   async giveRights(): Promise<boolean> {
     const { environment, partitions, receivers } = this.options
-    const untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
-    const isGiven = await this.giveAll(untilMs)
+    this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
+    const isGiven = await this.giveAll()
     environment.probe?.handOverEnded?.({
       partitions: [...partitions.values()]
         .filter((each) => receivers(each).length > 0)
         .map(({ name }) => name),
       isGiven,
-      isLate: environment.clock.monotonicMs() >= untilMs,
+      isLate: environment.clock.monotonicMs() >= this.untilMs,
     })
     return isGiven
   }
 
-  private async giveAll(untilMs: number): Promise<boolean> {
+  private async giveAll(): Promise<boolean> {
     const { environment, isHeld, logger } = this.options
     // Repeat, because rights that this server requested earlier may still arrive.
-    for (let given = await this.give(untilMs); given.length > 0; given = await this.give(untilMs)) {
+    for (let given = await this.give(); given.length > 0; given = await this.give()) {
       // A receiver that is leaving too will never acknowledge.
       const isDone = () =>
         given.every(([server, position]) => isHeld(server, position) || this.isGone(server))
-      const isInTime = await this.until(isDone, untilMs - environment.clock.monotonicMs())
+      const isInTime = await this.until(isDone, this.untilMs - environment.clock.monotonicMs())
       const servers = given.filter((one) => !isHeld(...one)).map(([server]) => server)
       if (servers.length > 0)
         logger.warn(
@@ -100,7 +106,7 @@ export class HandOver {
         )
       if (isInTime) continue
       // Rights that arrived during the wait go out with the final writes, unacknowledged.
-      await this.give(untilMs)
+      await this.give()
       return false
     }
     return this.hasNothing
@@ -118,12 +124,12 @@ export class HandOver {
   }
 
   /** Grants away all local rights, and returns each receiver with the write that it must acknowledge. */
-  private async give(untilMs: number): Promise<[server: string, position: WritePosition][]> {
+  private async give(): Promise<[server: string, position: WritePosition][]> {
     const { environment, groupOf, partitions } = this.options
     const given: [server: string, position: WritePosition][] = []
     this.hasNothing = true
     for (const partition of partitions.values()) {
-      const servers = await this.grantAll(partition, untilMs)
+      const servers = await this.grantAll(partition)
       if (servers.size === 0) continue
       const { numbered } = groupOf(partition)
       let position: WritePosition | undefined
@@ -134,36 +140,55 @@ export class HandOver {
         () => undefined,
       )
       // The wait is bounded so that a stalled disk cannot keep the process alive.
-      await this.until(() => position !== undefined, untilMs - environment.clock.monotonicMs())
+      await this.until(() => position !== undefined, this.untilMs - environment.clock.monotonicMs())
       if (position) for (const server of servers) given.push([server, position])
     }
     return given
   }
 
   /** Returns the servers that got something. */
-  private async grantAll(partition: Partition, untilMs: number): Promise<Set<string>> {
-    const { environment, receivers } = this.options
-    const { clock, scheduler } = environment
+  private async grantAll(partition: Partition): Promise<Set<string>> {
+    const { receivers } = this.options
     const servers = new Set<string>()
+    const self = partition.ownReplica
+    const { folds } = partition
+    const wanted: Wanted = {
+      writer: (state) => state === self,
+      receiver: (replica) => replica === self.replica || folds.isSuccessor(self.replica, replica),
+    }
     let left = ITEMS_PER_TURN
-    for (const namespace of partition.table.namespaces.values()) {
-      if (!hasItems(namespace)) continue
-      for (const entry of namespace.entries.values()) {
-        if (left-- <= 0) {
-          await nextTurn(scheduler)
-          if (clock.monotonicMs() >= untilMs) return servers
-          left = ITEMS_PER_TURN
-        }
+    for (const namespace of visitCounters(partition, wanted)) {
+      for (const entry of hasItems(namespace) ? namespace.entries.values() : []) {
         const rights = partition.own.rights(entry)
-        if (rights <= 0) continue
+        const receiver = rights > 0 && receivers(partition).find((replica) => partition.own.canGrant(replica))
+        if (rights > 0) this.hasNothing = false
+        if (receiver) {
+          this.grant(partition, entry, receiver, rights)
+          servers.add(serverOfReplica(receiver))
+        }
+        if (--left > 0) continue
+        left = ITEMS_PER_TURN
+        if (await this.pauseIn(partition)) continue
         this.hasNothing = false
-        const receiver = receivers(partition).find((replica) => partition.own.canGrant(replica))
-        if (receiver === undefined) continue
-        this.grant(partition, entry, receiver, rights)
-        servers.add(serverOfReplica(receiver))
+        return servers
       }
     }
     return servers
+  }
+
+  /**
+   * Lets the event loop turn, and returns whether there is time left. A million dormant storages take minutes, so their
+   * time does not count. The grants must then reach the journal, and the storages a pack, while the scan goes on.
+   */
+  private async pauseIn(partition: Partition): Promise<boolean> {
+    const { environment, groupOf } = this.options
+    const { own, sleepers } = partition
+    await nextTurn(environment.scheduler)
+    if (sleepers.cells.isEmpty) return environment.clock.monotonicMs() < this.untilMs
+    if (!own.isEmpty) groupOf(partition)
+    const hasRoom = await this.until(() => own.sealedCount === 0 && !sleepers.isCrowded, PACKING_MS)
+    this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
+    return hasRoom
   }
 
   grant(partition: Partition, entry: EntryRow, receiver: ReplicaId, amount: Quantity): void {

@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
+import { rowsWithGrants } from '../../state/dormant/scans.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -98,8 +99,8 @@ export class RetirementFolds {
 }
 
 /** Yields, for each row with grants, whether it grants rights to a replica of the retired server. */
-function* rowsThatName({ table }: Partition, last: ReplicaId): IterableIterator<boolean> {
-  const { counters } = table
-  for (const row of counters.rowsWithGrants())
-    yield counters.receivers(row).some((receiver) => isUpTo(receiver, last))
+function* rowsThatName(partition: Partition, last: ReplicaId): IterableIterator<boolean> {
+  const receiver = (replica: ReplicaId) => isUpTo(replica, last)
+  for (const row of rowsWithGrants(partition, { receiver }))
+    yield row !== undefined && partition.table.counters.receivers(row).some(receiver)
 }

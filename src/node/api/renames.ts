@@ -129,9 +129,9 @@ export class Renames {
   ): Promise<string | undefined> {
     let looked = 0
     for (const [{ table }, entry] of counterEntries(this.#core.partitions())) {
+      if (counts(table.total(entry)) && matches(idOfKey(table.keyOf(entry))))
+        return table.namespaceOf(entry).name
       if (++looked % KINDS_PER_TURN === 0) await nextTurn(this.#core.environment.scheduler)
-      if (!counts(table.total(entry))) continue
-      if (matches(idOfKey(table.keyOf(entry)))) return table.namespaceOf(entry).name
     }
     return undefined
   }

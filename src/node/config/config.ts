@@ -48,6 +48,11 @@ export interface MeshNodeOptions {
    * the same items. Default false.
    */
   readonly onlyCopy?: boolean
+  /**
+   * Lets storages that nobody uses sleep in `dataDir` instead of memory. Calls on them stay synchronous and exact.
+   * Default true.
+   */
+  readonly dormantStorages?: boolean
   /** Where to accept connections; port 0 picks a free one. Default: this server only dials. */
   readonly listen?: ListenAddress
   /** What others should dial (`ws://host:port`, or `wss://host/path` of a proxy), where it differs from `listen`. */

@@ -225,6 +225,12 @@ export const NODE_OPTIONS = {
     meaning:
       'true if no other process ever runs on a copy of the data directory, as with the volume of a container',
   },
+  dormantStorages: {
+    schema: v.boolean(),
+    default: true,
+    inFile: true,
+    meaning: 'whether storages that nobody uses sleep in the data directory instead of memory',
+  },
   listen: {
     fields: LISTEN_OPTIONS,
     inFile: true,

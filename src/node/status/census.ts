@@ -1,9 +1,10 @@
-import { serverOfReplica } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { inSlices } from '../../base/util/slices.js'
+import type { Wanted } from '../../state/dormant/dormant-cells.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeCore } from '../node-core.js'
-import { countInTransit, scanStorages } from './storage-scan.js'
+import { countInTransit, listStorages, scanStorages } from './storage-scan.js'
 
 /** The figures that need a walk over all storages. */
 export interface Census {
@@ -27,10 +28,10 @@ export async function takeCensus(
   let items = 0n
   await inSlices(
     environment,
-    scanStorages(core),
-    ({ namespace }) => {
+    listStorages(core),
+    ({ totalItems }) => {
       storages += 1
-      items += BigInt(namespace.totalItems)
+      items += BigInt(totalItems)
     },
     signal,
   )
@@ -48,12 +49,15 @@ export async function takeCensus(
   const hasFormers = [...core.partitions()].some((partition) =>
     partition.replicas().some(({ checksum, replica }) => checksum !== 0 && view.isFormer(replica)),
   )
+  const isAway = (replica: ReplicaId) =>
+    unlinked.has(serverOfReplica(replica)) || elsewhere.has(replica) || view.isFormer(replica)
+  const wanted: Wanted = { writer: ({ replica }) => isAway(replica), receiver: isAway }
   if (hasFormers || unlinked.size + elsewhere.size > 0)
-    await inSlices(environment, everyItem(core), count, signal)
+    await inSlices(environment, everyItem(core, wanted), count, signal)
   return { storages, items, inTransit: countInTransit(core), outOfReach, locked }
 }
 
-function* everyItem(core: NodeCore): IterableIterator<[Partition, EntryRow]> {
-  for (const { partition, namespace } of scanStorages(core))
+function* everyItem(core: NodeCore, wanted: Wanted): IterableIterator<[Partition, EntryRow]> {
+  for (const { partition, namespace } of scanStorages(core, wanted))
     for (const entry of namespace.entries.values()) yield [partition, entry]
 }

@@ -17,9 +17,11 @@ export interface PartitionStatus {
   readonly partition: string
   /** Cells of all replicas. */
   readonly cells: number
+  /** How many of those cells belong to dormant storages, and take no memory. */
+  readonly dormantCells: number
   /**
    * The number of distinct keys, such as an item in a storage. An entry has one cell for each replica that wrote to
-   * it.
+   * it. The keys of dormant storages are not counted.
    */
   readonly entries: number
   /** For each replica, the sequence number up to which all of its writes have been seen. */
@@ -223,9 +225,11 @@ export function describeNode(given: NodeFacts): NodeStatus {
 export function describePartition(partition: Partition, unnumbered: number): PartitionStatus {
   const states = partition.replicas().filter(({ known }) => known > 0)
   const complete = states.every(isComplete)
+  const dormantCells = partition.sleepers.cells.sleepingCells
   return {
     partition: partition.name,
-    cells: partition.table.cellCount,
+    cells: partition.table.cellCount + dormantCells,
+    dormantCells,
     entries: partition.table.entryCount,
     versionVector: Object.fromEntries(states.map(({ replica, known }) => [replica, known])),
     complete,

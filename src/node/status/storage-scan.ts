@@ -1,29 +1,48 @@
 import { worldOfPartition } from '../../durable/commit/partitions.js'
+import type { Wanted } from '../../state/dormant/dormant-cells.js'
+import { type StorageTotals, storageTotals, visitStorages } from '../../state/dormant/scans.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { isStorage, type Namespace, type Transit, transitOf } from '../../state/table/namespace.js'
+import { type Namespace, type Transit, transitOf } from '../../state/table/namespace.js'
 import type { NodeCore } from '../node-core.js'
 
 export interface ScannedStorage {
+  readonly name: string
   readonly partition: Partition
   readonly namespace: Namespace
   readonly world: string | undefined
 }
 
-/** Walks the live state without copying it, so a caller may spread the walk over many turns of the event loop. */
-export function* scanStorages(core: NodeCore): IterableIterator<ScannedStorage> {
-  for (const partition of [...core.partitions()]) {
-    if (partition.takes !== 'everything') continue
+/** Lists the storages without waking any. A caller may spread the walk over many turns of the event loop. */
+export function* listStorages(
+  core: NodeCore,
+): IterableIterator<StorageTotals & Pick<ScannedStorage, 'world'>> {
+  for (const partition of hostedPartitions(core)) {
     const world = worldOfPartition(partition.name)
-    for (const namespace of partition.table.namespaces.values())
-      if (isStorage(namespace) && namespace.entries.size > 0) yield { partition, namespace, world }
+    for (const { name, totalItems, totalKinds } of storageTotals(partition))
+      yield { name, totalItems, totalKinds, world }
   }
 }
 
+/** Like `listStorages`, but each storage is awake for its turn. Dormant ones that are not `wanted` are left out. */
+export function* scanStorages(core: NodeCore, wanted?: Wanted): IterableIterator<ScannedStorage> {
+  for (const partition of hostedPartitions(core)) {
+    const world = worldOfPartition(partition.name)
+    for (const namespace of visitStorages(partition, wanted))
+      if (namespace.entries.size > 0) yield { name: namespace.name, partition, namespace, world }
+  }
+}
+
+function* hostedPartitions(core: NodeCore): IterableIterator<Partition> {
+  for (const partition of [...core.partitions()]) if (partition.takes === 'everything') yield partition
+}
+
 /** Walks the namespaces of items in transit between worlds, which every server has. */
-export function* scanTransit(core: NodeCore): IterableIterator<Transit & Omit<ScannedStorage, 'world'>> {
+export function* scanTransit(
+  core: NodeCore,
+): IterableIterator<Transit & Omit<ScannedStorage, 'name' | 'world'>> {
   const partition = core.durableState.partitions.shared
-  for (const namespace of partition.table.namespaces.values()) {
+  for (const namespace of partition.table.awakeNamespaces()) {
     const transit = namespace.totalKinds > 0 ? transitOf(namespace.name) : undefined
     if (transit) yield { ...transit, partition, namespace }
   }

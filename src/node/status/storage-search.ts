@@ -4,7 +4,7 @@ import { inSlices } from '../../base/util/slices.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { NodeCore } from '../node-core.js'
-import { scanStorages } from './storage-scan.js'
+import { listStorages } from './storage-scan.js'
 
 export interface Place {
   readonly storage: string
@@ -28,8 +28,8 @@ export async function pageOfStorages(
   const page: { cursor: string; listed: Listed }[] = []
   let total = 0
   let following = 0
-  await inSlices(core.environment, scanStorages(core), ({ namespace, world }) => {
-    const place = { storage: namespace.name, world }
+  await inSlices(core.environment, listStorages(core), ({ name, totalItems, totalKinds, world }) => {
+    const place = { storage: name, world }
     const cursor = cursorOf(place)
     if (wanted !== '' && !cursor.toLowerCase().includes(wanted)) return
     total += 1
@@ -37,7 +37,7 @@ export async function pageOfStorages(
     following += 1
     const position = page.findLastIndex((other) => other.cursor < cursor) + 1
     if (position >= limit) return
-    const listed = { ...place, kinds: namespace.totalKinds, quantity: BigInt(namespace.totalItems) }
+    const listed = { ...place, kinds: totalKinds, quantity: BigInt(totalItems) }
     page.splice(position, 0, { cursor, listed })
     page.splice(limit)
   })

@@ -3,6 +3,7 @@ import { inspect } from '../../node/inspect.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Run } from '../run/run.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import type { Checker } from './checker.js'
 
 /** A server that has a cell of a large item has the text behind the hash in its key, and no other text (D6). */
@@ -25,7 +26,7 @@ export function definitionsThere(run: Run): Checker {
 
 /** Keys of the large items that the partition has cells of. */
 function* largeItems({ table }: Partition): IterableIterator<string> {
-  for (const { kind, entries } of table.namespaces.values()) {
+  for (const { kind, entries } of allNamespaces(table)) {
     if (kind !== CellKind.counter) continue
     for (const [key, entry] of entries) {
       if (definitionHash(key) !== undefined && table.cellsOf(entry).length > 0) yield key

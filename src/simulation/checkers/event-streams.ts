@@ -7,6 +7,7 @@ import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import type { Checker } from './checker.js'
 
 /**
@@ -113,7 +114,7 @@ function keyOf(world: string | undefined, storage: string, item: string): string
 function quantitiesOf(node: MeshNode): Quantities {
   const quantities: Quantities = new Map()
   for (const { folds, name: partition, table } of inspect(node).partitions.values()) {
-    for (const { entries, kind, name } of table.namespaces.values()) {
+    for (const { entries, kind, name } of allNamespaces(table)) {
       if (kind !== CellKind.counter) continue
       for (const entry of entries.values()) {
         const key = keyOf(worldOfPartition(partition), name, table.keyOf(entry))

@@ -51,9 +51,11 @@ export function grantsKept(run: Run): Checker {
     }
     const partitions = new Map([...partitionsOf(node)].map((partition) => [partition.name, partition]))
     // A write may reach the disk just before a crash, and is then never reported as committed.
-    for (const { name, ownReplica, table } of partitions.values()) {
-      ownReplica.log.forEachAfter(0, (_, row) => {
-        notePasses(name, ownReplica.replica, table.export(row))
+    for (const { name, ownReplica, sleepers, table } of partitions.values()) {
+      sleepers.forEachAfter(ownReplica, 0, (_, cell) => {
+        const exported =
+          typeof cell === 'number' ? table.export(cell) : sleepers.cells.export(cell, cell.ordinal)
+        notePasses(name, ownReplica.replica, exported)
         return true
       })
     }

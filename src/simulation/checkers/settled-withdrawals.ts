@@ -4,6 +4,7 @@ import { CellKind } from '../../state/model/cell.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { keyOf, type LedgerEntry } from '../run/ledger.js'
 import type { Run } from '../run/run.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import { partitionsOf, provisionalsOf, sumsOf } from '../withdrawals/provisionals.js'
 import { SweptCompensations } from '../withdrawals/swept-compensations.js'
 import type { Checker } from './checker.js'
@@ -111,7 +112,7 @@ export function settledWithdrawals(run: Run): Checker {
 /** Negative rights are a debt. At rest no replica has one: everything that was spent existed. */
 function checkRights(run: Run, server: number, node: MeshNode): void {
   for (const partition of partitionsOf(node)) {
-    for (const { kind, name, entries } of partition.table.namespaces.values()) {
+    for (const { kind, name, entries } of allNamespaces(partition.table)) {
       if (kind !== CellKind.counter) continue
       for (const [item, entry] of entries) {
         for (const [replica, held] of partition.rightsOf(entry)) {

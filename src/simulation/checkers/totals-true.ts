@@ -1,6 +1,7 @@
 import { inspect } from '../../node/inspect.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import type { Checker } from './checker.js'
 
 /**
@@ -13,7 +14,7 @@ export function totalsTrue(run: Run): Checker {
     atEnd() {
       for (const { node, number } of run.cluster.servers) {
         for (const { table } of node ? inspect(node).partitions.values() : []) {
-          for (const { entries, kind, name, totalItems, totalKinds } of table.namespaces.values()) {
+          for (const { entries, kind, name, totalItems, totalKinds } of allNamespaces(table)) {
             if (kind !== CellKind.counter) continue
             const held = [...entries.values()]
               .map((entry) => BigInt(table.total(entry)))

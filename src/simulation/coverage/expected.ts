@@ -26,6 +26,8 @@ type LinkMessage = Exclude<
   | 'checkpoints'
   | 'subscriber'
   | 'requestPart'
+  | 'pack'
+  | 'pruned'
 >
 
 /** Events that are messages are counted by their type. */
@@ -146,6 +148,11 @@ export const EXPECTED = {
     handOverEnded: 'must occur',
   } satisfies Record<Phase, Expectation>,
 
+  dormancy: {
+    'dormant storage judged': 'must occur',
+    'pack damaged': 'must occur',
+  },
+
   /** Reported by nodes (src/base/ports/probe.ts). */
   event: {
     writesCommitted: 'must occur',
@@ -165,6 +172,7 @@ export const EXPECTED = {
     foldBegun: 'must occur',
     foldReleased: 'must occur',
     journalSnapshotWritten: 'must occur',
+    storagesPacked: 'must occur',
     rightsRequested: 'must occur',
     rightsAnswered: 'must occur',
     rightsHandedOver: 'must occur',

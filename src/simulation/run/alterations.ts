@@ -95,9 +95,12 @@ function cellOf(
   const partition = node && coreOf(node).partition('')
   const state = partition?.replica(replica)
   let found: { readonly row: CellRow; readonly number: number } | undefined
-  state?.log.forEachAfter(0, (number, row) => {
-    if (partition!.table.keyOf(partition!.table.entryOf(row)) === item) found = { row, number }
+  if (!partition || !state) return undefined
+  const { sleepers, table } = partition
+  sleepers.forEachAfter(state, 0, (number, cell) => {
+    const key = typeof cell === 'number' ? table.keyOf(table.entryOf(cell)) : cell.key()
+    if (key === item) found = { row: typeof cell === 'number' ? cell : sleepers.wakeCell(cell), number }
     return found === undefined
   })
-  return found && { partition: partition!, ...found }
+  return found && { partition, ...found }
 }

@@ -58,7 +58,8 @@ export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> 
 
 function optionsFor(mutant: Mutant, seed: number): RunOptions {
   const { weather, workload = 'mixed' } = mutant
-  const drawn = drawRunOptions(seed, workload)
+  // Dormancy costs time and shows no other defect sooner. The mutants that need it ask for it.
+  const drawn = { ...drawRunOptions(seed, workload), dormancy: undefined }
   const options = { ...drawn, ...mutant.replaceOptions?.(drawn) }
   if (weather === undefined) return options
   const random = new SeededRandom(seed).fork('weather of a mutant')

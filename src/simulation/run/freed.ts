@@ -3,6 +3,7 @@ import { CellKind } from '../../state/model/cell.js'
 import { counterContribution } from '../../state/model/rights.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'
 import type { Run } from './run.js'
+import { allNamespaces } from './sleep-sooner.js'
 
 /** A healed mesh passes items on, takes them, and removes the cells within this time. */
 const FREED_MS = 60_000
@@ -30,7 +31,7 @@ function whyNotFreed(node: MeshNode): string | undefined {
     const { ownReplica, table } = partition
     const gone: string[] = []
     let others = 0
-    for (const { entries, kind } of table.namespaces.values()) {
+    for (const { entries, kind } of allNamespaces(table)) {
       for (const [item, entry] of kind === CellKind.counter ? entries : []) {
         const cell = table.findCell(entry, ownReplica.index)
         if (cell < 0) continue

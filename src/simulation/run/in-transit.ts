@@ -7,7 +7,7 @@ import { transitOf } from '../../state/table/namespace.js'
 export function inTransit(node: MeshNode, transferId?: string): Map<string, bigint> {
   const { table } = inspect(node).partitions.get(SHARED_PARTITION)!
   const found = new Map<string, bigint>()
-  for (const { entries, name } of table.namespaces.values()) {
+  for (const { entries, name } of table.awakeNamespaces()) {
     const transit = transitOf(name)
     if (!transit || (transferId !== undefined && transit.origin?.transferId !== transferId)) continue
     for (const [item, entry] of entries) found.set(item, (found.get(item) ?? 0n) + BigInt(table.total(entry)))

@@ -8,7 +8,7 @@ const FORGETTABLE: ReadonlySet<number> = new Set([CellKind.operation, CellKind.e
 export function* keptOf(node: MeshNode): Generator<string> {
   for (const partition of inspect(node).partitions.values()) {
     const { own, table } = partition
-    for (const { kind, entries } of table.namespaces.values()) {
+    for (const { kind, entries } of table.awakeNamespaces()) {
       if (!FORGETTABLE.has(kind)) continue
       for (const [key, entry] of entries) {
         const isKept = [...table.cellsOf(entry)].some((cell) => !partition.isForgotten(cell))

@@ -17,6 +17,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     worlds: worldsAtStart(options, server, generation),
     durability: options.durability[server]!,
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
+    dormantStorages: options.dormancy !== undefined,
     ...(options.ledgers[server] && { ledger: {} }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],

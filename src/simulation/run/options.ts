@@ -22,6 +22,7 @@ import { HUNTS } from './hunts.js'
 import { forLastHolderHunt } from './last-holder-options.js'
 import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
+import { type DormancyLimits, drawDormancy } from './sleep-sooner.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -81,6 +82,8 @@ export interface RunOptions {
   readonly freesAll?: boolean
   /** Journal bytes after which a node takes a snapshot; far fewer than in production. */
   readonly snapshotEveryBytes: number
+  /** When storages fall asleep; undefined if none does. */
+  readonly dormancy: DormancyLimits | undefined
   /** Share of operations that are a batch of deposits on many items. */
   readonly batchShare: number
   readonly batchItems: number
@@ -159,6 +162,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
     heldFlushChanges: random.fork('held-flushes').pick([2, 10, 16_000]),
     freeingMs: random.fork('freeing').pick([300, 300, 3_000, 60_000]),
     snapshotEveryBytes: random.fork('snapshots').pick([2_000, 20_000, 1_000_000]),
+    dormancy: drawDormancy(random.fork('dormancy')),
     batchItems: flood ? 1_000 : 300,
     batchShare: flood ? 1 : random.fork('batches').pick([0, 0, 0, 0.01]),
     resolvers: drawResolvers(random.fork('resolvers'), servers),

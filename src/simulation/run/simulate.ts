@@ -21,6 +21,7 @@ import { freeSooner } from './free-sooner.js'
 import { freed } from './freed.js'
 import type { RunOptions } from './options.js'
 import { Run, stackOf } from './run.js'
+import { withoutWaking } from './sleep-sooner.js'
 import type { Violation } from './violation.js'
 import type { WithdrawalCounts } from './withdrawal-book.js'
 
@@ -214,8 +215,11 @@ async function observed(run: Run, ms: number, done: () => boolean): Promise<void
   const steps = Math.ceil(ms / OBSERVE_EVERY_MS)
   for (let step = 0; step < steps && !run.over; step++) {
     await run.cluster.pass(OBSERVE_EVERY_MS)
-    if (!run.over) run.observe()
-    if (!run.over && done()) return
+    const isDone = withoutWaking(run, () => {
+      if (!run.over) run.observe()
+      return !run.over && done()
+    })
+    if (isDone) return
   }
 }
 

@@ -1,12 +1,14 @@
 import { listFewerGrants } from './list-fewer-grants.js'
 import { numberInSmallFlushes } from './number-in-small-flushes.js'
 import type { Run } from './run.js'
+import { sleepSooner } from './sleep-sooner.js'
 import { snapshotSooner } from './snapshot-sooner.js'
 
 /** Limits of nodes that a short run would never reach otherwise, until the run is over. */
 export function useSmallerLimits(run: Run): void {
-  const { heldFlushChanges, listedGrants, snapshotEveryBytes } = run.options
+  const { dormancy, heldFlushChanges, listedGrants, snapshotEveryBytes } = run.options
   run.atCleanUp(snapshotSooner(snapshotEveryBytes))
+  run.atCleanUp(sleepSooner(dormancy))
   run.atCleanUp(listFewerGrants(listedGrants))
   run.atCleanUp(numberInSmallFlushes(heldFlushChanges))
 }

@@ -3,6 +3,7 @@ import { CellKind } from '../../state/model/cell.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import { partitionsOf } from './provisionals.js'
 
 /** What some replicas have rights to, as a partition shows it. */
@@ -10,7 +11,7 @@ export function* heldRights(
   partition: Partition,
   isMeant: (holder: string) => boolean,
 ): IterableIterator<{ entry: EntryRow; item: string; holder: string; held: number | bigint }> {
-  for (const { kind, entries } of partition.table.namespaces.values()) {
+  for (const { kind, entries } of allNamespaces(partition.table)) {
     if (kind !== CellKind.counter) continue
     for (const [item, entry] of entries) {
       for (const [holder, held] of partition.rightsOf(entry))

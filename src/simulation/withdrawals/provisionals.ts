@@ -21,7 +21,7 @@ export function* provisionalsOf(
 ): IterableIterator<{ world: string | undefined; withdrawal: ProvisionalWithdrawal }> {
   for (const partition of partitionsOf(node)) {
     const world = worldOfPartition(partition.name)
-    for (const namespace of partition.table.namespaces.values()) {
+    for (const namespace of partition.table.awakeNamespaces()) {
       if (namespace.kind !== CellKind.provisional) continue
       for (const entry of namespace.entries.values()) {
         const withdrawal = readable(partition, entry)
@@ -59,7 +59,7 @@ export function sumsOf(
     // Transfers in a ring never rest: quantities include what they have moved and no journal holds yet.
     const underWay = [...partition.generationsUnderWay(), ...unnumberedGenerations(partition)].flat()
     const folds = naiveFolds(partition)
-    for (const { kind, name: storage, entries } of partition.table.namespaces.values()) {
+    for (const { kind, name: storage, entries } of partition.table.awakeNamespaces()) {
       if (kind !== CellKind.counter) continue
       for (const entry of entries.values())
         if (isWanted(position++)) sums.push(sumsOfEntry(partition, storage, entry, underWay, folds))

@@ -3,6 +3,7 @@ import { idOfKey } from '../../base/model/items/item-names.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Run } from '../run/run.js'
+import { allNamespaces } from '../run/sleep-sooner.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'
 import { comeAbout, inTurn, TIMEOUT_MS } from './come-about.js'
 import { withdrawals } from './withdrawals.js'
@@ -87,7 +88,7 @@ function whatIsLeft(run: Run): string | undefined {
 
 function leftUnderFormerNames(run: Run, node: MeshNode): string | undefined {
   for (const partition of partitionsOf(node)) {
-    for (const { entries, kind, name } of partition.table.namespaces.values()) {
+    for (const { entries, kind, name } of allNamespaces(partition.table)) {
       if (kind !== CellKind.counter) continue
       for (const from of run.renamed.keys()) {
         const entry = entries.get(from)

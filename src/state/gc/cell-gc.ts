@@ -15,6 +15,7 @@
  * docs/internals/garbage-collection.md gives the reasons and the counterexamples.
  */
 
+import { rowsWithGrants } from '../dormant/scans.js'
 import { CellKind } from '../model/cell.js'
 import type { CellRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
@@ -28,7 +29,7 @@ import { GcWatermark } from './gc-watermark.js'
  */
 export class CellGc {
   private readonly sweep: GcWatermark
-  private pass: IterableIterator<CellRow> | undefined
+  private pass: IterableIterator<CellRow | undefined> | undefined
   /** A local cell numbered above this was written since the last scan, so its item may still be in use. */
   private quietTo = 0
   private knownAtPass = 0
@@ -39,10 +40,10 @@ export class CellGc {
 
   /** Starts another scan of the cells. */
   begin(): void {
-    const { ownReplica, table } = this.partition
+    const { ownReplica } = this.partition
     this.sweep.begin()
     if (this.pass) return
-    this.pass = table.counters.rowsWithGrants()
+    this.pass = rowsWithGrants(this.partition, { isZeroing: true })
     this.quietTo = this.knownAtPass
     this.knownAtPass = ownReplica.known
   }
@@ -57,6 +58,7 @@ export class CellGc {
         this.pass = undefined
         return
       }
+      if (next.value === undefined) continue
       const entry = table.entryOf(next.value)
       if (entry < 0) continue
       const row = table.findCell(entry, ownReplica.index)

@@ -1,4 +1,5 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { rowsWithGrants } from '../dormant/scans.js'
 import { CellKind, type ObjectValue } from '../model/cell.js'
 import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
@@ -40,7 +41,7 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
 export class FoldWriter {
   /** The sequence number at which this replica's cells include everything folded. Undefined while work remains. */
   doneAt: number | undefined
-  private pass: IterableIterator<CellRow | StoredOperation> | undefined
+  private pass: IterableIterator<CellRow | StoredOperation | undefined> | undefined
   private found = 0
   private replica: ReplicaId | undefined
   /**
@@ -48,6 +49,8 @@ export class FoldWriter {
    * forgotten.
    */
   private mark = 0
+  /** Cells that join a dormant storage are not queued in `foldWork`, so the scan starts again when this count changes. */
+  private absorbed = 0
 
   constructor(
     private readonly partition: Partition,
@@ -89,26 +92,36 @@ export class FoldWriter {
 
   /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not taken over. */
   step(limit: number, nowMs: number): void {
-    const { folds, foldWork, ownReplica } = this.partition
+    const { folds, foldWork, ownReplica, sleepers } = this.partition
     if (folds.isEmpty) return
     if (this.replica !== ownReplica.replica || this.mark !== markOf(ownReplica)) this.startOver()
+    if (this.absorbed !== sleepers.cells.absorbed) {
+      this.absorbed = sleepers.cells.absorbed
+      // Counting as a find makes a scan that is under way go round again.
+      this.found += 1
+      this.pass ??= this.rows()
+    }
     for (const entry of foldWork) {
       if (limit-- <= 0) return
       foldWork.delete(entry)
       if (this.touch(entry)) this.doneAt = undefined
     }
-    if (this.doneAt !== undefined) return
+    if (this.doneAt !== undefined && this.pass === undefined) return
     this.pass ??= this.rows()
     for (; limit > 0; limit--) {
       const next = this.pass.next()
       if (next.done) {
         this.pass = undefined
-        if (this.found === 0) this.doneAt = ownReplica.known
+        if (this.found === 0) this.doneAt ??= ownReplica.known
+        else this.pass = this.rows()
         this.found = 0
         return
       }
       const { value: cell } = next
-      if (typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell)) this.found += 1
+      if (cell === undefined) continue
+      if (!(typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell))) continue
+      this.found += 1
+      this.doneAt = undefined
     }
   }
 
@@ -163,8 +176,8 @@ export class FoldWriter {
   }
 
   /** Yields the rows and operation cells that may need work. Cells that arrive during the scan are queued in `foldWork`. */
-  private *rows(): IterableIterator<CellRow | StoredOperation> {
-    const { table, ownReplica } = this.partition
+  private *rows(): IterableIterator<CellRow | StoredOperation | undefined> {
+    const { folds, table, ownReplica } = this.partition
     const isTaken = ({ coveredBy }: ReplicaState) => coveredBy.some(({ by }) => by === ownReplica)
     const taken = this.partition.replicas().filter(isTaken)
     yield* rowsOf(this.partition, taken)
@@ -175,8 +188,9 @@ export class FoldWriter {
         yield stored
       }
     }
-    for (const row of table.counters.rowsWithGrants()) {
-      if (ownReplica.folds.length > 0 || table.replicaOf(row) === ownReplica.index) yield row
+    for (const row of rowsWithGrants(this.partition, { receiver: (replica) => folds.isFolded(replica) })) {
+      if (row === undefined || ownReplica.folds.length > 0 || table.replicaOf(row) === ownReplica.index)
+        yield row
     }
   }
 

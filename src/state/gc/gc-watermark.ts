@@ -1,3 +1,5 @@
+import { despiteDamage } from '../dormant/damage.js'
+import { WAKING_COST } from '../dormant/limits.js'
 import { CellKind } from '../model/cell.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { Partition } from '../partition/partition.js'
@@ -54,19 +56,21 @@ export class GcWatermark {
     const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
     const hasFormers = states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
     if (this.replica !== ownReplica || hasFormers) return
-    if (this.isWalking) this.walk(limit)
-    else this.sweep()
+    despiteDamage(() => (this.isWalking ? this.walk(limit) : this.sweep()))
   }
 
   private walk(limit: number): void {
-    const { log, known } = this.replica!
+    const { sleepers, table, zeroing } = this.partition
+    const replica = this.replica!
+    // Once the live cells outnumber all that could be empty, no later watermark pays, and the pack need not be read.
+    const mostDone = table.rowCount + sleepers.cells.emptyCellsOf(replica)
     let seen = 0
-    log.forEachAfter(this.position, (number, row) => {
-      if (number > this.quietTo || seen >= limit) return false
+    sleepers.forEachAfter(replica, this.position, (number, cell) => {
+      if (number > this.quietTo || seen >= limit || this.left > mostDone) return false
       seen += 1
       this.position = number
-      if (!this.isCounter(row)) return true
-      if (!this.partition.zeroing.isDone(row)) {
+      if (typeof cell === 'number' && !this.isCounter(cell)) return true
+      if (!(typeof cell === 'number' ? zeroing.isDone(cell) : cell.isEmpty)) {
         this.left += 1
         return true
       }
@@ -76,22 +80,23 @@ export class GcWatermark {
     })
     if (seen >= limit) return
     this.isWalking = false
-    this.quietTo = known
+    this.quietTo = replica.known
   }
 
   /** Advances the watermark over the next cells, once the live ones among them have been rewritten. */
   private sweep(): void {
-    const { own, zeroing, table } = this.partition
-    const { log, sweptTo } = this.replica!
+    const { own, sleepers, zeroing, table } = this.partition
+    const { sweptTo } = this.replica!
     const swept = this.sweptEntry
-    if (own.pendingObject(swept)) return
+    if (own.pendingObject(swept) || sleepers.isCrowded) return
     let upTo = sweptTo
     let seen = 0
     let isReady = true
-    log.forEachAfter(sweptTo, (number, row) => {
+    sleepers.forEachAfter(this.replica!, sweptTo, (number, cell) => {
       if (number > this.target || seen >= CELLS_PER_SWEEP) return false
-      seen += 1
+      seen += typeof cell === 'number' ? 1 : WAKING_COST
       upTo = number
+      const row = typeof cell === 'number' ? cell : sleepers.wakeCell(cell)
       if (!this.isCounter(row)) return true
       const entry = table.entryOf(row)
       const isSound = addsUp(this.partition, entry)

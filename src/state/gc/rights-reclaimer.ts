@@ -1,4 +1,5 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { packedRows, rowsWithGrants } from '../dormant/scans.js'
 import { CellKind } from '../model/cell.js'
 import { isUpTo } from '../model/fold.js'
 import { addQuantities, subtractQuantities } from '../model/quantity.js'
@@ -29,8 +30,14 @@ export function formerReplicas(partition: Partition): ReplicaState[] {
     .filter(({ replica }) => !writtenElsewhere.has(replica) && !folds.isTakenElsewhere(replica))
 }
 
-/** Yields the cells of some replicas in small batches, which tolerates cells being added and removed meanwhile. */
-export function* rowsOf(partition: Partition, states: readonly ReplicaState[]): IterableIterator<CellRow> {
+/**
+ * Yields the cells of some replicas in small batches, which tolerates cells being added and removed meanwhile. It yields
+ * undefined to account for the search among dormant storages.
+ */
+export function* rowsOf(
+  partition: Partition,
+  states: readonly ReplicaState[],
+): IterableIterator<CellRow | undefined> {
   for (const state of states) {
     for (let after = 0; ; ) {
       const rows: CellRow[] = []
@@ -43,6 +50,9 @@ export function* rowsOf(partition: Partition, states: readonly ReplicaState[]): 
       for (const row of rows) if (partition.table.replicaOf(row) === state.index) yield row
     }
   }
+  const indexes = new Set(states.map(({ index }) => index))
+  for (const row of packedRows(partition, { writer: (state) => states.includes(state) }))
+    yield row !== undefined && indexes.has(partition.table.replicaOf(row)) ? row : undefined
 }
 
 /**
@@ -57,6 +67,8 @@ export class RightsReclaimer {
   private seenOfFormers = 0
   /** The number of former replicas at the last scan. It grows when an operator declares another process gone. */
   private formers = 0
+  /** Describes the packed cells and the former replicas as of the last search among dormant storages. */
+  private seenOfPacked = ''
 
   constructor(private readonly partition: Partition) {}
 
@@ -72,7 +84,8 @@ export class RightsReclaimer {
     )
     if (!this.pass) {
       const known = knownOf(this.partition.replicas())
-      if (known === this.seen && formers.length === this.formers) return
+      const isSame = known === this.seen && formers.length === this.formers
+      if (isSame && this.seenOfPacked === this.describePacked(formers)) return
       this.seen = known
       this.formers = formers.length
       this.pass = this.rows(formers)
@@ -101,7 +114,19 @@ export class RightsReclaimer {
     const names = new Set(formers.map(({ replica }) => replica))
     const { ownReplica, table } = this.partition
     const ownNames = `${serverOfReplica(ownReplica.replica)}@`
-    for (const row of table.counters.rowsWithGrants()) {
+    const isFormer = (receiver: ReplicaId) => receiver.startsWith(ownNames) && receiver !== ownReplica.replica
+    // This scan is repeated for as long as cells arrive, but it wakes storages only if the packed cells have changed.
+    const packed = this.describePacked(formers)
+    const rows =
+      packed === this.seenOfPacked
+        ? table.counters.awakeRowsWithGrants()
+        : rowsWithGrants(this.partition, { receiver: isFormer })
+    this.seenOfPacked = packed
+    for (const row of rows) {
+      if (row === undefined) {
+        yield undefined
+        continue
+      }
       let isNamed = false
       for (const [position, receiver] of table.counters.receivers(row).entries()) {
         if (receiver.startsWith(ownNames)) this.meet(receiver)
@@ -110,6 +135,11 @@ export class RightsReclaimer {
       }
       yield isNamed ? row : undefined
     }
+  }
+
+  private describePacked(formers: readonly ReplicaState[]): string {
+    const { absorbed, generation } = this.partition.sleepers.cells
+    return `${generation} ${absorbed} ${formers.length}`
   }
 
   /** Registers a former replica that received rights but left no write, and so is known only from the grant. */

@@ -1,11 +1,10 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { CellRow } from '../model/rows.js'
+import { AUDIT_BUCKETS, addToSums, emptySums, totalOf } from './bucket-sums.js'
 import type { CellWatcher } from './cell-watchers.js'
 import type { Partition, ReplicaState } from './partition.js'
 import { isComplete } from './replica-state.js'
 
-/** The number of buckets into which a replica's cells are hashed, so that an audit can locate a difference. */
-export const AUDIT_BUCKETS = 256
 /** The number of past sums kept per replica, which is about one second's worth for a writer at full load. */
 export const MAX_SUMS_REMEMBERED = 1024
 
@@ -19,7 +18,8 @@ export interface ReplicaSum {
 /**
  * Recomputes each replica's checksum from its cells, independently of the incrementally maintained one. It scans the
  * rows in slices and tracks writes to rows that it has already passed. Once the scan is complete, the sums are exact
- * at every moment, however busy the partition is.
+ * at every moment, however busy the partition is. Dormant cells are not read: their file has checksums of its own, and
+ * their sums are kept beside it.
  */
 export class CellSums implements CellWatcher {
   /** The rows below this position have been counted. */
@@ -76,8 +76,9 @@ export class CellSums implements CellWatcher {
   buckets(replica: ReplicaId): { readonly known: number; readonly sums: Int32Array } | undefined {
     const state = this.partition.replica(replica)
     if (!state || !isThere(state)) return undefined
-    const sums = this.sums[state.index] ?? new Int32Array(AUDIT_BUCKETS)
-    return { known: state.known, sums: sums.slice(0, AUDIT_BUCKETS) }
+    const [awake, dormant] = [this.sums[state.index], this.dormantSums(state)]
+    const sums = new Int32Array(AUDIT_BUCKETS).map((_, at) => (awake?.[at] ?? 0) + (dormant?.[at] ?? 0))
+    return { known: state.known, sums }
   }
 
   /** Replicas whose cells do not add up to the checksum that is kept of them, and what they add up to. */
@@ -97,6 +98,10 @@ export class CellSums implements CellWatcher {
     if (row < this.position) this.count(row, 1)
   }
 
+  moved(row: CellRow, sign: 1 | -1): void {
+    if (row < this.position) this.count(row, sign)
+  }
+
   advanced(state: ReplicaState): void {
     if (!this.isComplete || !isThere(state)) return
     let history = this.history[state.index]
@@ -113,29 +118,23 @@ export class CellSums implements CellWatcher {
     this.history[index] = undefined
   }
 
-  private sumOf({ index }: ReplicaState): number {
-    return this.sums[index]?.[AUDIT_BUCKETS] ?? 0
+  private sumOf(state: ReplicaState): number {
+    return (totalOf(this.sums[state.index]) + totalOf(this.dormantSums(state))) | 0
+  }
+
+  private dormantSums(state: ReplicaState): Int32Array | undefined {
+    return this.partition.sleepers.cells.findWriter(state)?.sums
   }
 
   private count(row: CellRow, sign: 1 | -1): void {
     const { table } = this.partition
     const entry = table.entryOf(row)
     if (entry < 0) return
-    const hash = sign * table.hashOf(row)
     const index = table.replicaOf(row)
-    let sums = this.sums[index]
-    if (!sums) {
-      sums = new Int32Array(AUDIT_BUCKETS + 1)
-      this.sums[index] = sums
-    }
-    // An element of an Int32Array wraps, as checksums do.
-    sums[bucketOf(table.entryHashOf(entry))]! += hash
-    sums[AUDIT_BUCKETS]! += hash
+    const sums = this.sums[index] ?? emptySums()
+    this.sums[index] = sums
+    addToSums(sums, table.entryHashOf(entry), sign * table.hashOf(row))
   }
-}
-
-export function bucketOf(entryHash: number): number {
-  return entryHash & (AUDIT_BUCKETS - 1)
 }
 
 function isThere(state: ReplicaState): boolean {

@@ -11,9 +11,11 @@ export interface CellWatcher {
   leaving(row: CellRow): void
   /** The cell in this row has received its new value. */
   entered(row: CellRow): void
+  /** The unchanged cell has got this row because its storage woke (1), or is about to lose it to sleep (-1). */
+  moved?(row: CellRow, sign: 1 | -1): void
   /** Everything up to `state.known` has been taken in. */
   advanced(state: ReplicaState): void
-  /** Swept cells were removed. Their entries may go next, and the rows be given to other items. */
+  /** Swept cells were removed, or a storage falls asleep. Entries may go next, and the rows be given to other items. */
   swept?(): void
   /** A replica is gone with all its cells; its index may be given to another one. */
   dropped(state: ReplicaState): void
@@ -22,6 +24,11 @@ export interface CellWatcher {
 /** Forwards each notification to all watchers. There are usually none, so a call costs only an empty loop. */
 export class CellWatchers implements CellWatcher {
   private watchers: readonly CellWatcher[] = []
+
+  /** Whether a watcher needs to see each change of an entry, for which its storage must be awake. */
+  get areFollowingChanges(): boolean {
+    return this.watchers.some(({ arriving }) => arriving !== undefined)
+  }
 
   add(watcher: CellWatcher): void {
     this.watchers = [...this.watchers, watcher]
@@ -41,6 +48,10 @@ export class CellWatchers implements CellWatcher {
 
   entered(row: CellRow): void {
     for (const watcher of this.watchers) watcher.entered(row)
+  }
+
+  moved(row: CellRow, sign: 1 | -1): void {
+    for (const watcher of this.watchers) watcher.moved?.(row, sign)
   }
 
   advanced(state: ReplicaState): void {

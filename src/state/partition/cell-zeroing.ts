@@ -29,7 +29,7 @@ export class CellZeroing {
   countOwn(sign: 1 | -1): void {
     const { folds, table } = this
     const self = folds.self?.replica
-    for (const row of self === undefined ? [] : table.counters.rowsWithGrants()) {
+    for (const row of self === undefined ? [] : table.counters.awakeRowsWithGrants()) {
       const entry = table.entryOf(row)
       for (const items of folds.counts(row) ? (table.counters.passes(row).passed ?? []) : []) {
         if (folds.holderOf(entry, items.receiver) !== self || folds.takerOf(entry, items) !== undefined)

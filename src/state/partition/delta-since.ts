@@ -1,26 +1,34 @@
 import { assertInvariant } from '../../base/model/errors.js'
 import { cellBytes } from '../codec/delta-size.js'
+import type { PageCursor } from '../dormant/packed-cells.js'
 import type { BatchSpan, Cell, Delta } from '../model/cell.js'
-import type { CellTable } from '../table/cell-table.js'
+import type { CellRow } from '../model/rows.js'
 import { DELTA_CELLS } from './numbering.js'
+import type { Partition } from './partition.js'
 import type { ReplicaState } from './replica-state.js'
 
 export interface DeltaRequest {
-  readonly partition: string
   readonly from: number
   readonly maxBytes: number
   readonly repair: boolean
+  /** Leaves out the cells that the pack holds, for a snapshot that names the pack. */
+  readonly omitsPacked: boolean
 }
+
+/** What passing over a packed cell counts towards the size of a delta, which bounds the time that a delta takes. */
+const OMITTED_BYTES = 4
 
 /**
  * Returns a replica's writes above `from`, or undefined if there are none. The delta ends after about `maxBytes`,
  * but never inside a batch or before its first cell. The cost is proportional to the size of the result.
+ * @throws StorageDamagedError
  */
 export function deltaSince(
-  table: CellTable,
-  { horizon, index, known, log, replica }: ReplicaState,
-  { from, maxBytes, partition, repair }: DeltaRequest,
+  { name: partition, sleepers, table }: Partition,
+  state: ReplicaState,
+  { from, maxBytes, omitsPacked, repair }: DeltaRequest,
 ): Delta | undefined {
+  const { horizon, index, known, replica } = state
   if (known <= from) return undefined
   const cells: Cell[] = []
   const batches: BatchSpan[] = []
@@ -31,8 +39,7 @@ export function deltaSince(
   /** Returns false if the delta ends before this number. */
   const admits = (number: number): boolean => {
     assertInvariant(number <= known, 'D1', 'a replica holds a write above its last number')
-    if (number <= batchEnd || cells.length === 0 || (bytes < maxBytes && cells.length < DELTA_CELLS))
-      return true
+    if (number <= batchEnd || last === from || (bytes < maxBytes && cells.length < DELTA_CELLS)) return true
     to = Math.max(last, batchEnd)
     return false
   }
@@ -55,11 +62,20 @@ export function deltaSince(
     return true
   }
   let hasRoom = true
-  log.forEachAfter(from, (number, row) => {
+  const isInPack = (row: CellRow) =>
+    !table.isUnlisted(row) && sleepers.isPacked(table.namespaceOf(table.entryOf(row)))
+  const visit = (number: number, cell: CellRow | PageCursor): boolean => {
     hasRoom = addsOperationsBelow(number) && admits(number)
-    if (hasRoom) add(table.export(row), table.batchRestOf(row))
-    return hasRoom
-  })
+    if (!hasRoom) return false
+    if (typeof cell !== 'number') add(sleepers.cells.export(cell, cell.ordinal), cell.batchRest)
+    else if (!omitsPacked || !isInPack(cell)) add(table.export(cell), table.batchRestOf(cell))
+    else {
+      bytes += OMITTED_BYTES
+      last = number
+    }
+    return true
+  }
+  sleepers.forEachAfter(state, from, visit, !omitsPacked)
   if (hasRoom) addsOperationsBelow(Number.POSITIVE_INFINITY)
   const delta = { partition, replica, from, to, horizon: Math.max(horizon, known), repair, cells }
   return batches.length > 0 ? { ...delta, batches } : delta

@@ -387,6 +387,7 @@ export class OwnWrites {
     if (slot >= 0) return this.open[slot]!
     if (this.open.length >= MAX_GENERATION_CHANGES) this.seal()
     const change = emptyChange(entry)
+    this.table.changed(entry)
     this.table.openSlot.set(entry, this.open.push(change) - 1)
     return change
   }

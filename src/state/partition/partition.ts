@@ -13,6 +13,7 @@
 
 import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
+import { Sleepers } from '../dormant/sleepers.js'
 import {
   type BatchSpan,
   type Cell,
@@ -27,7 +28,7 @@ import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { haveSameValue } from '../model/same-cell.js'
 import { CellTable } from '../table/cell-table.js'
-import { operationHash } from '../table/hash.js'
+import { entryHashFor, operationHash } from '../table/hash.js'
 import { lookAheadOfCells, lookAheadOfChanges, RUN_CELLS } from '../table/look-ahead.js'
 import type { StoredOperation } from '../table/operation-log.js'
 import { CellWatchers } from './cell-watchers.js'
@@ -83,7 +84,7 @@ export class Partition {
   private readonly recount = new Recount(this.table, this.folds)
   readonly zeroing = new CellZeroing(this.table, this.folds, this.states)
   readonly watchers = new CellWatchers()
-  readonly swept = new WatermarkPruner(this.table, this.states, this.watchers, this.sweep.bind(this))
+  readonly swept = new WatermarkPruner(this, this.sweep.bind(this))
   private readonly counterWrites = new CounterWrites(
     this.table,
     this.own,
@@ -92,6 +93,7 @@ export class Partition {
     (entry) => this.onChange(entry),
   )
   readonly foldWork = this.counterWrites.foldWork
+  readonly sleepers: Sleepers
   private self: ReplicaState | undefined
   /** This server's replicas that another process may still write, until an operator declares that process gone. */
   writtenElsewhere: ReadonlySet<ReplicaId> = new Set()
@@ -112,6 +114,7 @@ export class Partition {
     private readonly onContested: (storage: string, operationId: string) => void = () => undefined,
   ) {
     this.table.followers.set(CellKind.counter, definitions)
+    this.sleepers = new Sleepers(this, this.recount)
   }
 
   /** Names the replica that this server writes as, after replay or when it takes a new incarnation. */
@@ -147,10 +150,16 @@ export class Partition {
 
   readonly stateAt = (index: ReplicaIndex): ReplicaState => this.states.at(index)
 
-  /** See delta-since.ts. */
-  deltaSince(replica: ReplicaId, from: number, maxBytes: number, repair = false): Delta | undefined {
+  /** See delta-since.ts. @throws StorageDamagedError */
+  deltaSince(
+    replica: ReplicaId,
+    from: number,
+    maxBytes: number,
+    repair = false,
+    omitsPacked = false,
+  ): Delta | undefined {
     const state = this.states.get(replica)
-    return state && deltaSince(this.table, state, { partition: this.name, from, maxBytes, repair })
+    return state && deltaSince(this, state, { from, maxBytes, repair, omitsPacked })
   }
 
   /**
@@ -165,6 +174,7 @@ export class Partition {
     if (delta.to <= state.known && !delta.repair) return 'known'
     const restAt = batchRests(delta.batches)
     const { cells } = delta
+    const mayStayAsleep = this.sleepers.takesAsleep(cells.length, delta.repair)
     let hashes: number[] = []
     for (let position = 0; position < cells.length; position++) {
       if (position % RUN_CELLS === 0) hashes = lookAheadOfCells(this.table, cells, position)
@@ -172,11 +182,15 @@ export class Partition {
       // Seen before; if it is not here any more it has expired, and must not come back.
       if (cell.number <= state.known && (!delta.repair || this.hasForgotten(state, cell))) continue
       const hash = hashes[position % RUN_CELLS]!
-      if (isOperationCell(cell)) this.mergeOperation(state, cell, restAt(cell.number), hash)
-      else {
-        const entry = this.table.entryFor(cell, hash)
-        if (this.apply(state, entry, cell, restAt(cell.number))) this.onChange(entry, state)
+      const rest = restAt(cell.number)
+      if (isOperationCell(cell)) {
+        this.mergeOperation(state, cell, rest, hash)
+        continue
       }
+      const entry = isCounterCell(cell)
+        ? this.sleepers.entryToMerge(state, cell, rest, hash, mayStayAsleep)
+        : this.table.entryFor(cell, hash)
+      if (entry !== undefined && this.apply(state, entry, cell, rest)) this.onChange(entry, state)
     }
     this.advance(state, delta)
     this.states.dropReleased()
@@ -189,9 +203,7 @@ export class Partition {
     if (cell.number <= state.known) return
     const { key, namespace } = cell
     state.agreedAt = 0
-    // The operation's own cell has just used the namespace of the items, which is therefore found at once.
-    const storage = this.table.namespace(CellKind.counter, namespace)
-    const hasRival = this.table.operations.set(state.index, cell, batchRest, hash, storage)
+    const hasRival = this.table.operations.set(state.index, cell, batchRest, hash)
     if (hasRival || this.pendingOperation(namespace, key, hash)) this.onContested(namespace, key)
   }
 
@@ -204,7 +216,7 @@ export class Partition {
 
   /** The definition of a large item has arrived after its cells: it is shown from now on. */
   nowShown(key: string): void {
-    for (const { kind, entries } of this.table.namespaces.values()) {
+    for (const { kind, entries } of this.table.awakeNamespaces()) {
       const entry = kind === CellKind.counter ? entries.get(key) : undefined
       if (entry !== undefined) this.onChange(entry)
     }
@@ -262,13 +274,7 @@ export class Partition {
         const change = flush.changes[position++]!
         const rest = restAt(cell.number)
         if (isOperationCell(cell))
-          table.operations.set(
-            self.index,
-            cell,
-            rest,
-            table.entryHashOf(change.entry),
-            table.namespaceOf(change.entry),
-          )
+          table.operations.set(self.index, cell, rest, table.entryHashOf(change.entry))
         else this.apply(self, change.entry, cell, rest, change)
       }
       assertInvariant(delta.to >= self.known, 'V1', `a flush ends at ${delta.to}, below ${self.known}`)
@@ -361,12 +367,10 @@ export class Partition {
   /** Removes an object cell that has expired: see `ExpirySweep`. */
   forget(row: CellRow): void {
     const state = this.stateAt(this.table.replicaOf(row))
-    const number = this.table.numberOf(row)
     sumUp(state, this.table, row, -1)
     this.watchers.leaving(row)
     state.cellCount -= 1
-    this.table.removeCell(row)
-    state.log.markStale(number)
+    this.dropRow(row, false)
   }
 
   /** The one place where an entry of the version vector changes: it only grows (V1), and so does its horizon. */
@@ -384,8 +388,11 @@ export class Partition {
     const { table } = this
     const state = this.ownReplica
     for (const cell of delta.cells) {
-      if (isOperationCell(cell)) continue
-      const entry = table.entryFor(cell)
+      if (isOperationCell(cell) || cell.number > state.known) continue
+      const entry = isCounterCell(cell)
+        ? this.sleepers.entryToMerge(state, cell, 0, entryHashFor(cell), this.sleepers.takesAsleep(1, true))
+        : table.entryFor(cell)
+      if (entry === undefined) continue
       const row = table.findRowFor(entry, state.index, cell)
       if (row < 0 || table.numberOf(row) !== cell.number) continue
       if (this.apply(state, entry, cell, table.batchRestOf(row))) this.onChange(entry)
@@ -431,8 +438,10 @@ export class Partition {
     sumUp(state, table, row, 1)
     state.agreedAt = 0
     this.watchers.entered(row)
-    if (previous === cell.number) return true
-    if (previous > 0) state.log.markStale(previous)
+    table.changed(entry)
+    if (table.isUnlisted(row)) table.setUnlisted(row, false)
+    else if (previous === cell.number) return true
+    else if (previous > 0) state.log.markStale(previous)
     if (cell.number > state.log.lastNumber) state.log.append(cell.number, row)
     else state.log.insert(cell.number, row)
     return true
@@ -440,13 +449,19 @@ export class Partition {
 
   private takeFold(state: ReplicaState, { number, value }: ObjectCell): void {
     const { table } = this
-    // Cells above the fold exist only during a repair, because cells otherwise arrive in sequence order.
+    // Cells arrive in sequence order, so there are rows above the fold only during a repair, or if a storage has woken
+    // while a snapshot is replayed.
     const books = new Map<EntryRow, EntryBooks>()
-    state.log.forEachAfter(number, (_, row) => {
+    const note = (row: CellRow) => {
       const entry = table.entryOf(row)
       if (table.namespaceOf(entry).kind === CellKind.counter) books.set(entry, this.folds.books(entry))
       return true
-    })
+    }
+    state.log.forEachAfter(number, (_, row) => note(row))
+    if (this.sleepers.cells.hasAbove(state, number))
+      for (let row = 0 as CellRow; row < table.cellEntry.length; row++)
+        if (table.isUnlisted(row) && table.replicaOf(row) === state.index && table.numberOf(row) > number)
+          note(row)
     if (!this.folds.fold(state, value, number, this.states.all)) return
     table.folds = this.folds
     for (const [entry, before] of books) this.recount.since(entry, before)
@@ -454,7 +469,11 @@ export class Partition {
 
   /** Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. */
   removeDropped(limit: number): ReplicaId[] {
-    const gone = this.states.removeDropped(limit, (state, row) => this.removeRow(state, row))
+    const gone = this.states.removeDropped(
+      limit,
+      (state) => this.sleepers.cells.findWriter(state) !== undefined,
+      (_, row) => this.removeRow(row),
+    )
     for (const state of gone) {
       this.watchers.dropped(state)
       this.clocks.dropped(state.replica)
@@ -468,24 +487,33 @@ export class Partition {
     const total = table.total(entry)
     sumUp(state, table, row, -1)
     state.cellCount -= 1
-    this.removeRow(state, row)
+    this.removeRow(row)
     if (table.total(entry) !== total) this.onChange(entry, state)
   }
 
-  private removeRow(state: ReplicaState, row: CellRow): void {
+  private removeRow(row: CellRow): void {
     const { folds, table } = this
     const entry = table.entryOf(row)
     const { kind } = table.namespaceOf(entry)
-    const number = table.numberOf(row)
     this.watchers.leaving(row)
+    table.changed(entry)
     // An empty cell contributes to no sum, so it needs no recount, unless it includes folded cells that would count
     // again.
     if (kind === CellKind.counter && folds.isEmpty && !folds.hasLeaving && table.counters.isEmpty(row))
-      table.removeCell(row, true)
-    else if (kind === CellKind.counter) this.recount.around(entry, () => table.removeCell(row, true))
-    else table.removeCell(row, this.own.pendingObject(entry) !== undefined)
-    state.log.markStale(number)
+      this.dropRow(row, true)
+    else if (kind === CellKind.counter) this.recount.around(entry, () => this.dropRow(row, true))
+    else this.dropRow(row, this.own.pendingObject(entry) !== undefined)
     if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+  }
+
+  /** Frees a row and its place in its replica's log. The caller must adjust all sums. */
+  dropRow(row: CellRow, keepEntry: boolean): void {
+    const { table } = this
+    const { log } = this.stateAt(table.replicaOf(row))
+    const number = table.numberOf(row)
+    const isListed = !table.isUnlisted(row)
+    table.removeCell(row, keepEntry)
+    if (isListed) log.markStale(number)
   }
 }
 

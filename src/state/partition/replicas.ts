@@ -7,6 +7,8 @@ import { FoldIndex } from './fold-index.js'
 import type { ReplicaState } from './replica-state.js'
 
 const NO_COVERS: ReplicaState['coveredBy'] = []
+/** Looking at this many rows takes as long as removing one. */
+const ROWS_SEARCHED_A_CELL = 64
 
 /** The replicas of a partition. A folded replica is eventually dropped, and its index is then reused. */
 export class Replicas {
@@ -23,6 +25,8 @@ export class Replicas {
   private present: ReplicaState[] = []
   /** The result of the last `ofServer`, which garbage collection asks ten times a second for its own server. */
   private asked: { readonly server: string; readonly states: readonly ReplicaState[] } | undefined
+  /** How far the table has been searched for unlisted rows of the first of `leaving`. */
+  private searched = 0
   readonly folds: FoldIndex
 
   constructor(private readonly table: CellTable) {
@@ -63,7 +67,9 @@ export class Replicas {
   private create(replica: ReplicaId): ReplicaState {
     const index = this.freePlaces.pop() ?? (this.places.length as ReplicaIndex)
     const isLive = (row: CellRow, number: number) =>
-      this.table.numberOf(row) === number && this.table.replicaOf(row) === index
+      this.table.numberOf(row) === number &&
+      this.table.replicaOf(row) === index &&
+      !this.table.isUnlisted(row)
     const state: ReplicaState = {
       replica,
       index,
@@ -107,8 +113,15 @@ export class Replicas {
     this.dropReleased()
   }
 
-  /** Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. */
-  removeDropped(limit: number, removeRow: (state: ReplicaState, row: CellRow) => void): ReplicaState[] {
+  /**
+   * Removes up to `limit` cells of dropped replicas; returns those of which nothing is left. Their dormant cells need no
+   * removal, because waking skips them.
+   */
+  removeDropped(
+    limit: number,
+    hasPacked: (state: ReplicaState) => boolean,
+    removeRow: (state: ReplicaState, row: CellRow) => void,
+  ): ReplicaState[] {
     const gone: ReplicaState[] = []
     let left = limit
     for (let state = this.leaving[0]; state && left > 0; state = this.leaving[0]) {
@@ -121,7 +134,9 @@ export class Replicas {
         this.table.operations.remove(stored)
         left -= 1
       }
+      if (hasPacked(state)) left = this.removeUnlisted(state, left, removeRow)
       if (left <= 0) break
+      this.searched = 0
       this.leaving.shift()
       this.places[state.index] = undefined
       this.freePlaces.push(state.index)
@@ -129,5 +144,22 @@ export class Replicas {
       gone.push(state)
     }
     return gone
+  }
+
+  /** Returns what is left of `limit`, which is above 0 only if the search has ended. */
+  private removeUnlisted(
+    state: ReplicaState,
+    limit: number,
+    removeRow: (state: ReplicaState, row: CellRow) => void,
+  ): number {
+    const { table } = this
+    let left = limit
+    for (; left > 0 && this.searched < table.cellEntry.length; this.searched++) {
+      const row = this.searched as CellRow
+      const isItsRow = table.isUnlisted(row) && table.replicaOf(row) === state.index
+      if (isItsRow) removeRow(state, row)
+      left -= isItsRow ? 1 : 1 / ROWS_SEARCHED_A_CELL
+    }
+    return left
   }
 }

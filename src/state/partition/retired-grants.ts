@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import { rowsWithGrants } from '../dormant/scans.js'
 import type { CounterValue } from '../model/cell.js'
 import type { EntryRow } from '../model/rows.js'
 import type { FoldIndex } from './fold-index.js'
@@ -45,8 +46,8 @@ export class RetiredGrants {
     // A flush that was numbered before the retirement ended may be on its way to the table.
     const [oldest] = this.partition.generationsUnderWay()
     while (oldest?.length && this.partition.generationsUnderWay()[0] === oldest) yield undefined
-    for (const row of table.counters.rowsWithGrants()) {
-      const isOwn = table.replicaOf(row) === this.partition.ownReplica.index
+    for (const row of rowsWithGrants(this.partition, { receiver: isRetired })) {
+      const isOwn = row !== undefined && table.replicaOf(row) === this.partition.ownReplica.index
       yield isOwn && table.counters.receivers(row).some(isRetired) ? table.entryOf(row) : undefined
     }
   }

@@ -1,11 +1,12 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import { despiteDamage } from '../dormant/damage.js'
+import { WAKING_COST } from '../dormant/limits.js'
+import type { PackedCells } from '../dormant/packed-cells.js'
 import { CellKind, type ObjectCell, type ObjectValue } from '../model/cell.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
-import type { CellTable } from '../table/cell-table.js'
-import type { CellWatchers } from './cell-watchers.js'
 import type { Generation } from './own-writes.js'
+import type { Partition } from './partition.js'
 import { hasAll, type ReplicaState } from './replica-state.js'
-import type { Replicas } from './replicas.js'
 
 /** The most cells removed as soon as a watermark is merged, which takes a millisecond or two. The rest go later. */
 export const SWEPT_AT_ONCE = 2_000
@@ -42,9 +43,7 @@ export class WatermarkPruner {
   private leaving = new Set<EntryRow>()
 
   constructor(
-    private readonly table: CellTable,
-    private readonly states: Replicas,
-    private readonly watchers: CellWatchers,
+    private readonly partition: Partition,
     private readonly removeRow: (state: ReplicaState, row: CellRow) => void,
   ) {}
 
@@ -52,14 +51,19 @@ export class WatermarkPruner {
   remove(limit: number): void {
     let left = limit
     this.mayHaveMore = false
-    for (const state of this.states.all) {
+    for (const state of this.partition.states.all) {
       if (state.removedTo >= state.sweptTo) continue
       this.mayHaveMore = true
       // Keep the successors' cells while a dropped replica's cells remain, because they stop those from counting.
-      if (left <= 0 || this.states.folds.hasLeaving || !hasAll(state)) continue
-      left = this.removeOf(state, left)
-      this.watchers.swept()
+      if (left <= 0 || this.partition.folds.hasLeaving || !hasAll(state)) continue
+      left = despiteDamage(() => this.removeUpTo(state, state.sweptTo, left)) ?? left
     }
+  }
+
+  /** The entry's row is about to be freed. */
+  forget(entry: EntryRow): void {
+    this.emptied.delete(entry)
+    this.leaving.delete(entry)
   }
 
   /** Starts a new round. Entries that had no cell throughout the previous round become removable. */
@@ -71,14 +75,14 @@ export class WatermarkPruner {
 
   /** Removes up to `limit` entries that have no cells, except those with pending local writes. */
   removeEntries(limit: number, underWay: readonly Generation[]): void {
-    this.table.shrink()
+    const { table } = this.partition
+    table.shrink()
     if (this.leaving.size === 0) return
     const written = new Set(underWay.flatMap((generation) => generation.map(({ entry }) => entry)))
     let left = limit
     for (const entry of this.leaving) {
       if (left-- <= 0) return
       this.leaving.delete(entry)
-      const { table } = this
       const isEmpty = table.isUnused(entry) && table.total(entry) === 0 && table.ownRights(entry) === 0
       if (!isEmpty) continue
       if (written.has(entry) || this.isInUse(entry)) this.emptied.add(entry)
@@ -90,24 +94,39 @@ export class WatermarkPruner {
     }
   }
 
-  private removeOf(state: ReplicaState, limit: number): number {
-    const { table } = this
-    const rows: CellRow[] = []
+  /**
+   * Removes up to `limit` of a replica's counter cells with numbers up to `watermark`, and returns what is left of the
+   * limit. An empty cell is removed without waking its storage. @throws StorageDamagedError
+   */
+  removeUpTo(state: ReplicaState, watermark: number, limit: number): number {
+    const { sleepers, table, watchers } = this.partition
     let left = limit
-    let removedTo = state.sweptTo
-    state.log.forEachAfter(state.removedTo, (number, row) => {
-      if (number > state.sweptTo) return false
-      if (table.namespaceOf(table.entryOf(row)).kind === CellKind.counter) rows.push(row)
-      left -= 1
+    let removedTo = watermark
+    // All waking comes first, because a storage that woke later would get a row for a cell that was just pruned.
+    sleepers.forEachAfter(state, state.removedTo, (number, cell) => {
+      if (number > watermark) return false
+      const mustWake = typeof cell !== 'number' && !cell.isEmpty
+      if (mustWake) sleepers.wake(cell.ordinal)
+      left -= mustWake ? WAKING_COST : 1
       if (left <= 0) removedTo = number
       return left > 0
     })
+    const rows: CellRow[] = []
+    const dormant: { cell: PackedCells; ordinal: number }[] = []
+    sleepers.forEachAfter(state, state.removedTo, (number, cell) => {
+      if (number > removedTo) return false
+      if (typeof cell !== 'number') dormant.push({ cell: cell.clone(), ordinal: cell.ordinal })
+      else if (table.namespaceOf(table.entryOf(cell)).kind === CellKind.counter) rows.push(cell)
+      return true
+    })
+    for (const { cell, ordinal } of dormant) sleepers.cells.prune(cell, ordinal)
     for (const row of rows) {
       const entry = table.entryOf(row)
       this.removeRow(state, row)
       if (table.isUnused(entry)) this.emptied.add(entry)
     }
     state.removedTo = removedTo
+    watchers.swept()
     return left
   }
 }

@@ -1,3 +1,4 @@
+import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { hashString } from '../../base/util/text-hash.js'
 import { type Cell, CellKind, type CounterValue, type ObjectValue } from '../model/cell.js'
@@ -21,10 +22,11 @@ import { itemKeyOf, markedAsPage, PageRows, pageKey, pageOf, withoutMark } from 
 import { entryHashFor, hashObject } from './hash.js'
 import { HashSlots, NO_SLOT } from './hash-slots.js'
 import { KeyColumn } from './key-column.js'
-import type { Namespace } from './namespace.js'
+import { CHANGED, isStorage, type Namespace } from './namespace.js'
 import { OperationLog, type StoredOperation } from './operation-log.js'
 import { GoneRows, RowBlock } from './row-block.js'
 import { SparseColumn } from './sparse-column.js'
+import { NO_ORDINAL, StorageNames } from './storage-names.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
 
 /** Observes the keys that are added to and removed from the namespaces of one kind. */
@@ -44,8 +46,8 @@ const GONE_ENTRIES = new GoneRows(32, [20, 28])
 const GONE_CELLS = new GoneRows(24, [16])
 
 /**
- * All cells of one partition in columns: about 100 bytes a counter in addition to its key. An *entry* is a key with a
- * linked list of the cells that replicas have for it. A *cell* is one replica's part.
+ * The cells of one partition, except those of its dormant storages, in columns: about 100 bytes a counter in addition
+ * to its key. An *entry* is a key with a linked list of the cells that replicas have for it. A *cell* is one replica's part.
  *
  * `total` of a counter entry is the visible quantity: the sum over all cells plus own writes that are not in the
  * journal yet. `addToTotal` adds those early. `elsewhere` is the part of `total` to which other replicas hold rights.
@@ -53,8 +55,14 @@ const GONE_CELLS = new GoneRows(24, [16])
  * `elsewhere`.
  */
 export class CellTable implements EntryRows {
-  /** In the order of their indexes. */
-  readonly namespaces: Namespace[] = []
+  readonly storages = new StorageNames()
+  /** Gives a dormant storage its rows, or returns undefined if no such storage sleeps. `Sleepers` sets it. */
+  wake: (storage: string) => Namespace | undefined = () => undefined
+  /** By their indexes. One that is named after a storage is removed when that storage falls asleep. */
+  private readonly namespaces: (Namespace | undefined)[] = []
+  private readonly freeNamespaces: number[] = []
+  /** By ordinal, the index of an awake storage's namespace plus 1. */
+  private readonly awakeStorages = new SparseColumn(Int32Array)
   /** By kind and name. Joining the two into one key would build and hash a string for every cell. */
   private readonly byKind: (Map<string, Namespace> | undefined)[] = []
   private lastNamespace: Namespace | undefined
@@ -84,13 +92,15 @@ export class CellTable implements EntryRows {
   private readonly cellNext = this.cells.int32<CellRow>(20)
   private readonly cellReplica = new Int32Column<CellRow, ReplicaIndex>()
   /** Operation cells have no rows. An id has an entry only while a local write of it is on its way to the journal. */
-  readonly operations = new OperationLog(this)
+  readonly operations = new OperationLog(this.storages)
   /** The values of the rows that are no counters. Each is removed with its cell. */
   private readonly objects = new Map<CellRow, ObjectValue>()
   /** Retention times, for the cells that must be kept beyond their value's expiry. Each is removed with its cell. */
   private readonly keepUntil = new Map<CellRow, number>()
   /** How many numbers after the cell's own still belong to its batch. */
   private readonly batchRest = new SparseColumn<CellRow>(Int32Array)
+  /** 1 for a row that was made by waking its storage, and is not in its replica's log because its cell is packed. */
+  private readonly unlisted = new SparseColumn<CellRow>(Int32Array)
   readonly pages = new PageRows()
   private self = NO_REPLICA
   /** The replica that this server writes as. */
@@ -100,37 +110,83 @@ export class CellTable implements EntryRows {
   private readonly freeEntries = new FreeRows<EntryRow>()
   private readonly wide = new WideEntries()
 
+  /** Returns a namespace, and wakes or makes it if necessary. @throws StorageDamagedError */
   namespace(kind: number, name: string): Namespace {
-    const last = this.lastNamespace
-    if (last && last.kind === kind && last.name === name) return last
-    const namespace = this.findNamespace(kind, name) ?? this.addNamespace(kind, name)
-    this.lastNamespace = namespace
-    return namespace
+    return this.findNamespace(kind, name) ?? this.addNamespace(kind, name)
   }
 
+  /** Wakes the storage if it is dormant. @throws StorageDamagedError */
   findNamespace(kind: number, name: string): Namespace | undefined {
-    return this.byKind[kind]?.get(name)
+    const found = this.awakeNamespace(kind, name) ?? (kind === CellKind.counter ? this.wake(name) : undefined)
+    if (found) this.use(found)
+    return found
   }
 
-  private addNamespace(kind: number, given: string): Namespace {
+  awakeNamespace(kind: number, name: string): Namespace | undefined {
+    const last = this.lastNamespace
+    return last && last.kind === kind && last.name === name ? last : this.byKind[kind]?.get(name)
+  }
+
+  awakeStorage(ordinal: number): Namespace | undefined {
+    const index = this.awakeStorages.get(ordinal)
+    return index === 0 ? undefined : this.namespaces[index - 1]
+  }
+
+  /** Yields every namespace that stays while it runs. It misses dormant storages, which dormant/scans.ts includes. */
+  *awakeNamespaces(): IterableIterator<Namespace> {
+    for (const namespace of this.namespaces) if (namespace) yield namespace
+  }
+
+  private use(namespace: Namespace): void {
+    namespace.unusedRounds = 0
+    this.lastNamespace = namespace
+  }
+
+  /** Adds a namespace that is not awake. */
+  addNamespace(kind: number, given: string): Namespace {
     // A decoded name may be a slice of its whole message, which it would keep alive.
-    const name = this.findNamespace(CellKind.counter, given)?.name ?? Buffer.from(given).toString()
-    const index = this.namespaces.length
-    const entries = new EntryIndex(this, index)
+    const name = this.awakeNamespace(CellKind.counter, given)?.name ?? Buffer.from(given).toString()
+    const index = this.freeNamespaces.pop() ?? this.namespaces.length
+    const ordinal = isStorage({ kind, name }) ? this.storages.of(name) : NO_ORDINAL
     const namespace = {
       kind,
       name,
       index,
       seed: hashString(kind, name),
-      entries,
+      entries: new EntryIndex(this, index),
       ofOperations: undefined,
       totalItems: 0,
       totalKinds: 0,
+      ordinal,
+      isGone: false,
+      unusedRounds: 0,
+      keepers: 0,
+      packedIn: CHANGED,
+      packedSum: 0,
     }
-    this.namespaces.push(namespace)
+    this.namespaces[index] = namespace
     this.byKind[kind] ??= new Map()
     this.byKind[kind].set(name, namespace)
+    if (ordinal !== NO_ORDINAL) this.awakeStorages.set(ordinal, index + 1)
     return namespace
+  }
+
+  /** Removes a namespace with its entries, which must have no cells. */
+  dropNamespace(namespace: Namespace): void {
+    const { index, kind, name, ordinal } = namespace
+    for (const entry of namespace.entries.close(() => this.findNamespace(kind, name)?.entries)) {
+      this.entryTotal.set(entry, 0)
+      this.entryElsewhere.set(entry, 0)
+      this.entryPosition.set(entry, 0)
+      this.freeEntry(entry, kind)
+    }
+    namespace.isGone = true
+    namespace.ofOperations = undefined
+    this.lastNamespace = undefined
+    this.namespaces[index] = undefined
+    this.freeNamespaces.push(index)
+    this.byKind[kind]!.delete(name)
+    if (ordinal !== NO_ORDINAL) this.awakeStorages.set(ordinal, 0)
   }
 
   find(namespace: Namespace, key: string): EntryRow | undefined {
@@ -148,7 +204,7 @@ export class CellTable implements EntryRows {
       const entry = slots.valueAt(hash, slot) as EntryRow
       const namespace = this.namespaceOf(entry)
       if (namespace.name !== name || namespace.kind !== kind || !this.entryKey.equals(entry, key)) continue
-      this.lastNamespace = namespace
+      this.use(namespace)
       return entry
     }
     return undefined
@@ -164,19 +220,25 @@ export class CellTable implements EntryRows {
   entryFor(cell: Cell, hash = entryHashFor(cell)): EntryRow {
     const { kind, namespace } = cell
     const key = itemKeyOf(cell)
-    return (
-      this.findByHash(hash, kind, namespace, key) ?? this.addEntry(this.namespace(kind, namespace), key, hash)
-    )
+    const found = this.findByHash(hash, kind, namespace, key)
+    if (found !== undefined) return found
+    const awake = this.awakeNamespace(kind, namespace)
+    if (!awake) return this.entry(this.namespace(kind, namespace), key)
+    this.use(awake)
+    return this.addEntry(awake, key, hash)
   }
 
   /** Returns the entry under which an operation id is written. The caller must write it in this turn. */
   operationEntry(storage: string, id: string): EntryRow {
-    const items = this.namespace(CellKind.counter, storage)
-    items.ofOperations ??= this.namespace(CellKind.operation, storage)
-    return this.entry(items.ofOperations, id)
+    const items = this.awakeNamespace(CellKind.counter, storage)
+    const known = items?.ofOperations
+    const operations = known && !known.isGone ? known : this.namespace(CellKind.operation, storage)
+    if (items) items.ofOperations = operations
+    return this.entry(operations, id)
   }
 
-  private addEntry({ entries, index, kind }: Namespace, key: string, hash: number): EntryRow {
+  private addEntry({ entries, index, isGone, kind }: Namespace, key: string, hash: number): EntryRow {
+    assertInvariant(!isGone, 'Z1', 'an entry was added to a storage that has fallen asleep')
     const entry = this.freeEntries.take() ?? this.pushEntry()
     this.entryKey.set(entry, key, kind === CellKind.counter)
     this.entryNamespace.set(entry, index)
@@ -197,6 +259,19 @@ export class CellTable implements EntryRows {
 
   namespaceOf(entry: EntryRow): Namespace {
     return this.namespaces[this.entryNamespace.get(entry)]!
+  }
+
+  /** Notes that the entry's storage differs from what is packed, or will once a local write is durable. */
+  changed(entry: EntryRow): void {
+    this.namespaceOf(entry).packedIn = CHANGED
+  }
+
+  isUnlisted(cell: CellRow): boolean {
+    return this.unlisted.get(cell) !== 0
+  }
+
+  setUnlisted(cell: CellRow, isUnlisted: boolean): void {
+    this.unlisted.set(cell, Number(isUnlisted))
   }
 
   keyOf(entry: EntryRow): string {
@@ -322,13 +397,18 @@ export class CellTable implements EntryRows {
   }
 
   /** The row for a cell of a replica, a page or the main one; -1 when there is none yet. */
-  findRowFor(entry: EntryRow, replica: ReplicaIndex, cell: Cell): CellRow {
+  findRowFor(entry: EntryRow, replica: ReplicaIndex, cell: Pick<Cell, 'kind' | 'key'>): CellRow {
     const page = pageOf(cell)
     if (page === 0) return this.findCell(entry, replica)
     return this.pages.find(page, this.cellsOf(entry), (row) => this.replicaOf(row) === replica)
   }
 
-  addRowFor(entry: EntryRow, replica: ReplicaIndex, cell: Cell, first: boolean): CellRow {
+  addRowFor(
+    entry: EntryRow,
+    replica: ReplicaIndex,
+    cell: Pick<Cell, 'kind' | 'key'>,
+    first: boolean,
+  ): CellRow {
     const page = pageOf(cell)
     const row = this.addCell(entry, page === 0 ? replica : markedAsPage(replica), first && page === 0)
     if (page > 0) this.pages.set(row, page)
@@ -401,6 +481,7 @@ export class CellTable implements EntryRows {
     if (!this.objects.delete(cell)) this.counters.clear(cell)
     this.keepUntil.delete(cell)
     this.batchRest.set(cell, 0)
+    this.unlisted.set(cell, 0)
     this.pages.delete(cell)
     this.cellEntry.set(cell, NO_ENTRY)
     this.cellNumber.set(cell, 0)
@@ -415,8 +496,12 @@ export class CellTable implements EntryRows {
 
   removeEntry(entry: EntryRow): void {
     const { entries, kind } = this.namespaceOf(entry)
-    this.slots.remove(this.entryHash.get(entry), entry)
     entries.remove(entry)
+    this.freeEntry(entry, kind)
+  }
+
+  private freeEntry(entry: EntryRow, kind: number): void {
+    this.slots.remove(this.entryHash.get(entry), entry)
     this.followers.get(kind)?.removed(this.keyOf(entry))
     this.freeEntries.add(entry)
   }
@@ -520,7 +605,17 @@ export class CellTable implements EntryRows {
   }
 
   get cellCount(): number {
-    return this.cells.length - this.freeCells.size + this.operations.size
+    return this.rowCount + this.operations.size
+  }
+
+  /** The cells that have rows. */
+  get rowCount(): number {
+    return this.cells.length - this.freeCells.size
+  }
+
+  /** The rows of cells and entries that take memory, used or free. */
+  get rowCapacity(): number {
+    return this.cells.length + this.entries.length
   }
 
   get operationCount(): number {

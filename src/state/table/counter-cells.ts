@@ -45,8 +45,8 @@ export class CounterCells implements Shrinkable {
     return this.extras.size === 0
   }
 
-  /** Rows that may have granted rights. */
-  rowsWithGrants(): IterableIterator<CellRow> {
+  /** Rows that may have granted rights. `rowsWithGrants` in dormant/scans.ts adds those of dormant storages. */
+  awakeRowsWithGrants(): IterableIterator<CellRow> {
     return this.extras.keys()
   }
 
@@ -145,7 +145,7 @@ export class CounterCells implements Shrinkable {
     const withdrawn = this.withdrawn.get(row)
     if (!extras) return hashCounter(seed, number, deposited, withdrawn, 0, NO_GRANTS)
     const hash = hashCounter(seed, number, deposited, withdrawn, extras.compensated, extras.granted)
-    return hasPassed(extras) ? hashPassed(hash, extras) : hash
+    return hashPassed(hash, extras)
   }
 }
 

@@ -10,6 +10,14 @@ export interface EntryRows {
   readonly entryPosition: SparseColumn<EntryRow>
 }
 
+/** Lets an iteration that has outlasted the rows of its storage go on. */
+interface Successor {
+  /** Wakes the storage again. */
+  readonly find: () => EntryIndex | undefined
+  /** The keys that stood in `members`, if any iteration was under way. */
+  readonly keys: readonly (string | undefined)[]
+}
+
 /** In `members`: the entry that was here has been removed. */
 const HOLE = -1 as EntryRow
 /** A list with fewer holes than this is not worth compacting. */
@@ -28,6 +36,10 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   private members: EntryRow[] = []
   /** Counts the compactions of `members`, so that iterators can notice one. */
   private moves = 0
+  /** The iterations that are under way. */
+  private readers = 0
+  /** Set once the storage has fallen asleep. */
+  private successor: Successor | undefined
   size = 0
 
   constructor(
@@ -36,7 +48,7 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
   ) {}
 
   get(key: string): EntryRow | undefined {
-    return this.rows.findIn(this.namespace, key)
+    return this.successor ? this.successor.find()?.get(key) : this.rows.findIn(this.namespace, key)
   }
 
   has(key: string): boolean {
@@ -69,16 +81,35 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
       this.rows.entryPosition.set(this.members[position]!, position < SHORT_LIST ? 0 : position)
   }
 
+  /** Empties the index because its storage falls asleep, and returns the entries that it had. */
+  close(find: Successor['find']): EntryRow[] {
+    const { members, rows } = this
+    const keys =
+      this.readers > 0 ? members.map((entry) => (entry === HOLE ? undefined : rows.keyOf(entry))) : []
+    this.successor = { find, keys }
+    this.members = []
+    this.size = 0
+    return members.filter((entry) => entry !== HOLE)
+  }
+
   /** Iterates safely across turns of the event loop. No entry that stays is missed, but one may appear twice. */
   *values(): IterableIterator<EntryRow> {
+    if (this.successor) return yield* this.successor.find()?.values() ?? []
     let { moves } = this
-    for (let position = 0; position < this.members.length; position++) {
-      const entry = this.members[position]!
-      if (entry !== HOLE) yield entry
-      if (moves === this.moves) continue
-      moves = this.moves
-      position = -1
+    let position = 0
+    this.readers += 1
+    try {
+      for (; position < this.members.length; position++) {
+        const entry = this.members[position]!
+        if (entry !== HOLE) yield entry
+        if (moves === this.moves) continue
+        moves = this.moves
+        position = -1
+      }
+    } finally {
+      this.readers -= 1
     }
+    if (this.successor) yield* this.byKeys((this.successor as Successor).keys.slice(position))
   }
 
   /**
@@ -86,9 +117,25 @@ export class EntryIndex implements Iterable<[string, EntryRow]> {
    * twice after a compaction.
    */
   *fromTheEnd(): IterableIterator<EntryRow> {
-    for (let end = this.members.length; end > 0; end = Math.min(end - 1, this.members.length)) {
-      const entry = this.members[end - 1]!
-      if (entry !== HOLE) yield entry
+    if (this.successor) return yield* this.successor.find()?.fromTheEnd() ?? []
+    let end = this.members.length
+    this.readers += 1
+    try {
+      while (end > 0 && !this.successor) {
+        const entry = this.members[--end]!
+        if (entry !== HOLE) yield entry
+        if (!this.successor) end = Math.min(end, this.members.length)
+      }
+    } finally {
+      this.readers -= 1
+    }
+    if (this.successor) yield* this.byKeys((this.successor as Successor).keys.slice(0, end).reverse())
+  }
+
+  private *byKeys(keys: Successor['keys']): IterableIterator<EntryRow> {
+    for (const key of keys) {
+      const entry = key === undefined ? undefined : this.get(key)
+      if (entry !== undefined) yield entry
     }
   }
 

@@ -44,8 +44,14 @@ export function hashCounter(
   return hash
 }
 
+export function hashCounterValue(seed: number, number: number, value: CounterValue): number {
+  const { compensated, deposited, granted, withdrawn } = value
+  return hashPassed(hashCounter(seed, number, deposited, withdrawn, compensated, granted), value)
+}
+
 /** What a counter has passed and taken, on top of its other hash. */
 export function hashPassed(seed: number, { passed, taken }: Pick<CounterValue, 'passed' | 'taken'>): number {
+  if (passed === undefined && taken === undefined) return seed
   let hash = seed
   for (const { amount, giver, number, receiver } of passed ?? [])
     hash = hashQuantity(hashString(hashNumber(hashString(hash, giver), number), receiver), amount)

@@ -10,6 +10,9 @@ const TRANSIT = '\u0001'
 /** Stands in place of the transfer's id in the name of items that are on their way back. */
 const RETURNING = 'back'
 
+/** In place of the generation of a pack: no pack has the storage as it is now. */
+export const CHANGED = 0
+
 /** The entries of one kind under one name: the items of a storage, the registers, the members. */
 export interface Namespace {
   readonly kind: number
@@ -25,6 +28,18 @@ export interface Namespace {
   totalItems: number | bigint
   /** How many of its counters are above 0. */
   totalKinds: number
+  /** For the items of a storage, its number in `StorageNames`. Otherwise `NO_ORDINAL`. */
+  readonly ordinal: number
+  /** Set when the storage has fallen asleep. Whoever has kept this object must then look the storage up again. */
+  isGone: boolean
+  /** Reset by every lookup, and raised by each round of `Sleepers.rest`. */
+  unusedRounds: number
+  /** The storage stays awake while this is above 0. */
+  keepers: number
+  /** The generation of the first pack that has the storage as it is now, or `CHANGED`. */
+  packedIn: number
+  /** The sum of the hashes of its cells in that pack. */
+  packedSum: number
 }
 
 /** Whether it has items: those of a storage, or those in transit to one. */

@@ -2,7 +2,6 @@ import { CellKind, type ObjectCell } from '../model/cell.js'
 import type { ReplicaIndex } from '../model/rows.js'
 import { operationHash } from './hash.js'
 import { HashSlots, NO_SLOT } from './hash-slots.js'
-import type { Namespace } from './namespace.js'
 import {
   isRemoved,
   isUsual,
@@ -13,6 +12,7 @@ import {
   type UsualValue,
 } from './operation-record.js'
 import { SharedTexts } from './shared-texts.js'
+import type { StorageNames } from './storage-names.js'
 
 /** A record's position is the number of its chunk (19 bits) and its start in units (12 bits). */
 const START_BITS = 12
@@ -49,10 +49,6 @@ export interface StoredOperation {
   readonly position: number
 }
 
-interface Namespaces {
-  readonly namespaces: readonly Namespace[]
-}
-
 const NONE: readonly StoredOperation[] = []
 
 /**
@@ -75,7 +71,7 @@ export class OperationLog {
   private readonly codec = new RecordCodec(new SharedTexts())
   size = 0
 
-  constructor(private readonly table: Namespaces) {}
+  constructor(private readonly storages: StorageNames) {}
 
   /** Whether 6 of the 8 GiB that the log can address are in use. */
   get isNearlyFull(): boolean {
@@ -95,9 +91,9 @@ export class OperationLog {
 
   /**
    * Stores a cell whose number is above all of its replica's, in place of that replica's earlier cell under the id.
-   * Returns whether another replica has a cell under the id too. `storage` is any namespace with the storage's name.
+   * Returns whether another replica has a cell under the id too.
    */
-  set(replica: ReplicaIndex, cell: ObjectCell, batchRest: number, hash: number, storage: Namespace): boolean {
+  set(replica: ReplicaIndex, cell: ObjectCell, batchRest: number, hash: number): boolean {
     const { key: id, number } = cell
     let hasRival = false
     for (const stored of this.find(cell.namespace, id, hash)) {
@@ -105,7 +101,7 @@ export class OperationLog {
       else hasRival = true
     }
     const value = cell.keepUntilMs === undefined && isUsual(cell.value) ? cell.value : undefined
-    const namespace = storage.index
+    const namespace = this.storages.of(cell.namespace)
     const chunk = this.chunkWithRoom(replica, cell, value)
     const position = (chunk.index << START_BITS) | (chunk.length / RECORD_UNIT)
     chunk.length = this.codec.write(
@@ -179,7 +175,7 @@ export class OperationLog {
       number,
       value,
     } = this.codec.read(chunk.bytes, startOf(position), chunk)
-    const namespace = this.table.namespaces[index]!.name
+    const namespace = this.storages.nameOf(index)
     const kind = CellKind.operation
     const cell = value
       ? { kind, number, namespace, key, value }

@@ -175,6 +175,10 @@ class VirtualReadFile implements ReadFile {
     return this.disk.perform(durationUs, () => this.file.read(offset, length))
   }
 
+  readNow(offset: number, length: number): Uint8Array {
+    return this.file.read(offset, length)
+  }
+
   close(): Promise<void> {
     return this.disk.perform(this.disk.store.profile.writeUs, () => undefined)
   }

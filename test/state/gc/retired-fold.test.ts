@@ -99,7 +99,7 @@ class RetiringWorld extends World {
     if (releasedAt === undefined || !this.isHeld(at, releasedAt)) return false
     return this.nodes.every(({ partition }) => {
       if (partition.replicas().some(({ replica }) => isUpTo(replica, last))) return false
-      for (const row of partition.table.counters.rowsWithGrants())
+      for (const row of partition.table.counters.awakeRowsWithGrants())
         for (const [receiver] of partition.table.counterValue(row).granted)
           if (isUpTo(receiver, last)) return false
       return true

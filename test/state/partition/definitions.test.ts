@@ -32,7 +32,7 @@ t.test('one text for all storages and partitions, as long as one of them has the
   t.equal([...definitions.records()].length, 1, 'and one in a snapshot')
   t.equal(`a:book${definitions.textOf(one.key)}`, one.text)
   const cells = partitions.flatMap(({ table }) =>
-    [...table.namespaces.values()].flatMap(({ entries }) =>
+    [...table.awakeNamespaces()].flatMap(({ entries }) =>
       [...entries.values()].map((entry) => ({ table, cell: table.cellsOf(entry)[0]! })),
     ),
   )

@@ -43,13 +43,11 @@ function cellOf(number: number, namespace: string, key: string, value: ObjectVal
 }
 
 function set(table: CellTable, replica: number, cell: ObjectCell, batchRest = 0): boolean {
-  const storage = table.namespace(CellKind.counter, cell.namespace)
   return table.operations.set(
     replica as ReplicaIndex,
     cell,
     batchRest,
     operationHash(cell.namespace, cell.key),
-    storage,
   )
 }
 

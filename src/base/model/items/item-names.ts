@@ -5,6 +5,8 @@ import { MAX_ITEM_KEY_LENGTH } from './item-key.js'
 export interface ItemNames {
   /** True if every item has only one name. */
   readonly isEmpty: boolean
+  /** Changes whenever the names do. */
+  readonly revision: number
   /** Returns the key under which the item is counted now. */
   current(key: string): string
   /** Returns the other keys under which the item with this current key may be stored. */
@@ -37,6 +39,7 @@ export class RenamedIds implements ItemNames {
   private readonly sources = new Map<string, string[]>()
   /** The namespace, with its colon, in which upper-case ids are merged. */
   private mergedPrefix: string | undefined
+  revision = 0
 
   get isEmpty(): boolean {
     return this.targets.size === 0 && this.mergedPrefix === undefined
@@ -48,6 +51,7 @@ export class RenamedIds implements ItemNames {
     upperCaseNamespace?: string,
   ): void {
     this.mergedPrefix = upperCaseNamespace === undefined ? undefined : `${upperCaseNamespace}:`
+    this.revision += 1
     this.targets.clear()
     this.sources.clear()
     for (const { from, to } of renames) {

@@ -122,7 +122,7 @@ export class Arrivals {
 }
 
 function* entriesInTransit({ table }: Partition): IterableIterator<EntryRow> {
-  for (const { entries, kind, name } of table.namespaces.values()) {
+  for (const { entries, kind, name } of table.awakeNamespaces()) {
     if (kind === CellKind.counter && transitOf(name) !== undefined) yield* entries.values()
   }
 }

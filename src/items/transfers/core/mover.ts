@@ -161,6 +161,7 @@ export class Mover {
     if (!source) {
       source = { namespace, runs: new Set(), changed: new Set() }
       this.sources.set(namespace, source)
+      namespace.keepers += 1
     }
     return source
   }
@@ -171,6 +172,7 @@ export class Mover {
     source.runs.delete(run)
     if (source.runs.size > 0) return
     this.sources.delete(run.source)
+    run.source.keepers -= 1
     this.changedSources.delete(source)
   }
 }

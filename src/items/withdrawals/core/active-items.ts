@@ -43,6 +43,16 @@ export class ActiveItems {
     return this.states.has(entry)
   }
 
+  /** Whether a withdrawal of the item has yet to be added to its demand. */
+  wasJustTaken(entry: EntryRow): boolean {
+    return this.taken.get(entry) !== 0
+  }
+
+  /** Drops an item's state. The rights that it has asked for still arrive. */
+  forget(entry: EntryRow): void {
+    this.states.delete(entry)
+  }
+
   /** Returns the item's state, creating it if necessary. */
   of(entry: EntryRow, nowMs: number): ItemState {
     let state = this.states.get(entry)

@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { FormerSpellings } from '../../../base/model/items/former-notation.js'
 import type { ItemNames } from '../../../base/model/items/item-names.js'
+import { packedRows } from '../../../state/dormant/scans.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities } from '../../../state/model/quantity.js'
 import type { Quantity } from '../../../state/model/rights.js'
@@ -19,9 +20,11 @@ const NONE: readonly EntryRow[] = []
  * an old key until some server writes under the current notation, which then becomes the current name.
  */
 export class ItemEntries {
-  private pass: IterableIterator<EntryRow> | undefined
+  private pass: IterableIterator<EntryRow | undefined> | undefined
   /** The number of entries when the last scan began. */
   private seen = -1
+  /** Describes the names and the packed cells as of the last search among dormant storages. */
+  private seenOfPacked = ''
   private readonly spellings = new FormerSpellings()
 
   constructor(
@@ -118,7 +121,7 @@ export class ItemEntries {
    * scan repeats for as long as former names exist, so the progress of the moves need not be stored.
    */
   step(limit: number): EntryRow[] {
-    const { own, table } = this.partition
+    const { table } = this.partition
     const found: EntryRow[] = []
     if (this.pass === undefined) {
       if (this.arePlain && table.entryCount === this.seen) return found
@@ -132,16 +135,40 @@ export class ItemEntries {
         this.spellings.sweep()
         break
       }
-      const key = table.keyOf(entry)
-      this.spellings.see(key)
-      if (own.rights(entry) === 0) continue
-      if (this.presentIn(table.namespaceOf(entry).entries, key) !== key) found.push(entry)
+      if (entry === undefined) continue
+      this.see(entry)
+      if (this.awaitsMove(entry)) found.push(entry)
     }
     return found
   }
 
-  private *counters(): IterableIterator<EntryRow> {
-    for (const { kind, entries } of this.partition.table.namespaces.values())
-      if (kind === CellKind.counter) yield* entries.values()
+  /** Notes an entry's key, in case it is in the notation of an earlier version. */
+  see(entry: EntryRow): void {
+    this.spellings.see(this.partition.table.keyOf(entry))
+  }
+
+  /** Whether this server has rights or debts in the entry, and the item has another name by now. */
+  awaitsMove(entry: EntryRow): boolean {
+    const { own, table } = this.partition
+    if (this.arePlain || own.rights(entry) === 0) return false
+    const key = table.keyOf(entry)
+    return this.presentIn(table.namespaceOf(entry).entries, key) !== key
+  }
+
+  /** A storage stays awake while it awaits a move, so dormant ones are searched only after something has changed. */
+  private *counters(): IterableIterator<EntryRow | undefined> {
+    const { names, partition } = this
+    const { sleepers, table } = partition
+    for (const namespace of table.awakeNamespaces()) {
+      for (const entry of namespace.kind === CellKind.counter ? namespace.entries.values() : []) {
+        yield entry
+        if (namespace.isGone) break
+      }
+    }
+    const packed = `${names.revision} ${sleepers.cells.absorbed}`
+    if (names.isEmpty || packed === this.seenOfPacked) return
+    this.seenOfPacked = packed
+    for (const row of packedRows(partition, { key: (key) => names.current(key) !== key }))
+      yield row === undefined ? undefined : table.entryOf(row)
   }
 }

@@ -1,5 +1,6 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
+import { despiteDamage } from '../../../state/dormant/damage.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities } from '../../../state/model/quantity.js'
 import type { Quantity } from '../../../state/model/rights.js'
@@ -42,7 +43,7 @@ export class ProvisionalIndex {
   private readonly own = new Map<string, Known>()
 
   constructor(private readonly partition: Partition) {
-    for (const namespace of partition.table.namespaces.values()) {
+    for (const namespace of partition.table.awakeNamespaces()) {
       if (namespace.kind !== CellKind.provisional) continue
       for (const entry of namespace.entries.values()) this.read(entry)
     }
@@ -115,7 +116,8 @@ export class ProvisionalIndex {
       const found = readProvisional(this.partition, entry)
       if (!found) return undefined
       const { withdrawal, expiresAtMs } = found
-      const item = this.itemEntry(withdrawal)
+      const item = despiteDamage(() => this.itemEntry(withdrawal))
+      if (item === undefined) return undefined
       this.keep(item, withdrawal, expiresAtMs)
       return { item, withdrawal }
     } catch (error) {

@@ -14,6 +14,7 @@
 
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
+import { despiteDamage } from '../../../state/dormant/damage.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
@@ -107,6 +108,17 @@ export class Settlement {
     for (const item of this.index.items()) this.dirty.add(item)
     partition.swept.isInUse = (entry) =>
       this.items.has(entry) || this.claims.has(entry) || this.index.hasUndecided(entry)
+    partition.sleepers.holder = {
+      needs: (entry) =>
+        this.dirty.has(entry) ||
+        this.claims.has(entry) ||
+        this.index.hasUndecided(entry) ||
+        this.items.wasJustTaken(entry) ||
+        this.shortages.some(([item]) => item === entry) ||
+        entries.awaitsMove(entry),
+      forget: (entry) => this.items.forget(entry),
+      woke: (entry) => entries.see(entry),
+    }
   }
 
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
@@ -212,7 +224,8 @@ export class Settlement {
   /** Another server asks for rights. Answers with the total granted to it, whether that has grown or not. */
   borrowAsked(from: ReplicaId, ask: BorrowAsk, nowMs: number): void {
     const { own, ownReplica } = this.partition
-    const entry = this.index.itemEntry(ask)
+    const entry = despiteDamage(() => this.index.itemEntry(ask))
+    if (entry === undefined) return
     const { known = Number.POSITIVE_INFINITY } = ask
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
@@ -248,7 +261,8 @@ export class Settlement {
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
     this.reports.received?.(from, answer)
-    const entry = this.index.itemEntry(answer)
+    const entry = despiteDamage(() => this.index.itemEntry(answer))
+    if (entry === undefined) return
     this.items.get(entry)?.borrowing(answer.purpose).answered(from, answer, nowMs)
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }

@@ -1,5 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { encodeDelta } from '../../../state/codec/delta-encoder.js'
+import { despiteDamage } from '../../../state/dormant/damage.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { DefinitionExchange } from './definition-exchange.js'
 import type { Peer } from './peer.js'
@@ -99,7 +100,8 @@ export class DeltaSender {
     from: number,
     repair: boolean,
   ): { to: number; bytes: Uint8Array } | undefined {
-    const delta = partition.deltaSince(replica, from, peer.deltaBytes, repair)
+    // What cannot be read here reaches the peer from another server.
+    const delta = despiteDamage(() => partition.deltaSince(replica, from, peer.deltaBytes, repair))
     return delta && { to: delta.to, bytes: encodeDelta(delta) }
   }
 }

@@ -40,7 +40,7 @@ export class Followed {
   }
 
   private *entries(): Iterable<[string, EntryRow]> {
-    for (const { kind, name, entries } of this.partition.table.namespaces.values()) {
+    for (const { kind, name, entries } of this.partition.table.awakeNamespaces()) {
       if (kind !== CellKind.counter) continue
       for (const entry of entries.values()) yield [`${name} ${this.partition.table.keyOf(entry)}`, entry]
     }

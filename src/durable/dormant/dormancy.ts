@@ -1,0 +1,175 @@
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { inSlices } from '../../base/util/slices.js'
+import { despiteDamage } from '../../state/dormant/damage.js'
+import { DORMANCY, MAX_TAIL_CELLS } from '../../state/dormant/limits.js'
+import type { Pack } from '../../state/dormant/pack.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { PackShelf } from './pack-shelf.js'
+
+export interface DormancyOptions {
+  readonly environment: Environment
+  readonly directory: string
+  readonly logger: Logger
+  readonly partitions: ReadonlyMap<string, Partition>
+  /** If false, no storage falls asleep, and the next snapshot takes in all that do sleep. */
+  readonly isEnabled: boolean
+}
+
+interface Schedule {
+  roundAtMs: number
+  /** Until then, only crowded memory is a reason to pack. */
+  pausedUntilMs: number
+  /** The cells that had joined dormant storages by the last step, and whether they were pouring in. */
+  absorbed: number
+  isLoading: boolean
+  scrub: { readonly pack: Pack; readonly slices: Iterator<number, undefined> } | undefined
+}
+
+/** Decides when storages fall asleep and when they are packed. Its owner follows each packing with a snapshot. */
+export class Dormancy {
+  readonly shelf: PackShelf
+  private readonly schedules = new WeakMap<Partition, Schedule>()
+  private readonly stopped = new AbortController()
+  private steppedAtMs: number
+  /** After a failure, nothing is tried again before this time. */
+  private retryAtMs = 0
+  private isPacking = false
+
+  constructor(private readonly options: DormancyOptions) {
+    this.shelf = new PackShelf(options)
+    this.steppedAtMs = this.nowMs
+  }
+
+  /** Calls `onDue` whenever `pack` and a snapshot are due. */
+  start(onDue: () => void): void {
+    const { environment, isEnabled, logger } = this.options
+    if (!isEnabled && this.hosted.every((partition) => !this.shelf.fileOf(partition))) return
+    const { signal } = this.stopped
+    const run = async () => {
+      for (;;) {
+        await pause(environment.scheduler, DORMANCY.crowdedIdleMs, signal)
+        if (signal.aborted) return
+        await this.step()
+        if (!this.isPacking) for (const partition of this.hosted) await this.scrub(partition)
+        const isDue = this.awaitsSnapshot || this.hosted.some((partition) => this.isDue(partition))
+        if (isDue && !signal.aborted && this.nowMs >= this.retryAtMs) onDue()
+      }
+    }
+    run().catch((error: unknown) => logger.error({ error }, 'storages no longer fall asleep'))
+  }
+
+  /** Abandons a packing that is under way. */
+  stop(): void {
+    this.stopped.abort()
+  }
+
+  /** Keeps memory bounded while a journal is replayed. The packs that it writes count from the next snapshot on. */
+  async duringReplay(): Promise<void> {
+    if (!this.options.isEnabled || this.nowMs < this.steppedAtMs + DORMANCY.crowdedIdleMs) return
+    await this.step()
+    for (const partition of this.hosted) this.scheduleOf(partition).isLoading = true
+    await this.pack()
+    await this.shelf.tidy(this.hosted)
+  }
+
+  /** Packs the partitions for which that is due. It logs a failure and does not throw. */
+  async pack(): Promise<void> {
+    const { environment, logger, partitions } = this.options
+    for (const partition of this.hosted) {
+      if (this.nowMs < this.retryAtMs || !this.isDue(partition)) continue
+      const beganMs = this.nowMs
+      const mayGoOn = () => !this.stopped.signal.aborted && partitions.get(partition.name) === partition
+      this.isPacking = true
+      try {
+        const file = await this.shelf.repack(partition, mayGoOn)
+        if (!file) continue
+        const facts = {
+          partition: partition.name,
+          bytes: file.size,
+          cells: partition.sleepers.cells.pack!.cells,
+        }
+        logger.info({ ...facts, tookMs: Math.round(this.nowMs - beganMs) }, 'dormant storages packed')
+        environment.probe?.storagesPacked?.(facts)
+        this.scheduleOf(partition).pausedUntilMs = this.nowMs + DORMANCY.pauseFactor * (this.nowMs - beganMs)
+        await inSlices(environment, partition.sleepers.rest(false), () => undefined, this.stopped.signal)
+      } catch (error) {
+        logger.warn({ error }, 'packing dormant storages failed; they stay in memory')
+        this.failed(this.nowMs - beganMs)
+      } finally {
+        this.isPacking = false
+      }
+    }
+  }
+
+  /** Called when packing or its snapshot has failed, perhaps by filling the disk, which must not be repeated at once. */
+  failed(tookMs = 0): void {
+    this.retryAtMs = this.nowMs + Math.max(DORMANCY.idleMs, DORMANCY.pauseFactor * tookMs)
+  }
+
+  /** The partitions whose packs a snapshot names instead of repeating their cells. */
+  get packed(): Partition[] {
+    return this.options.isEnabled ? this.hosted.filter((partition) => this.shelf.fileOf(partition)) : []
+  }
+
+  get hosted(): Partition[] {
+    return [...this.options.partitions.values()]
+  }
+
+  /** Whether the newest snapshot names other packs than the next one would. */
+  get awaitsSnapshot(): boolean {
+    const { packed, shelf } = this
+    return this.hosted.some((partition) => shelf.isNamed(partition) !== packed.includes(partition))
+  }
+
+  private async step(): Promise<void> {
+    for (const partition of this.options.isEnabled ? this.hosted : []) {
+      const { sleepers, table } = partition
+      const schedule = this.scheduleOf(partition)
+      schedule.isLoading = sleepers.cells.absorbed - schedule.absorbed >= DORMANCY.worthPackingCells / 50
+      schedule.absorbed = sleepers.cells.absorbed
+      if (this.nowMs < schedule.roundAtMs && table.rowCount < sleepers.crowdedFrom) continue
+      schedule.roundAtMs = this.nowMs + DORMANCY.idleMs
+      await inSlices(this.options.environment, sleepers.rest(true), () => undefined, this.stopped.signal)
+    }
+    this.steppedAtMs = this.nowMs
+  }
+
+  private isDue(partition: Partition): boolean {
+    const { cells, crowdedFrom, idleEntries, isCrowded, worthPacking } = partition.sleepers
+    const { isLoading, pausedUntilMs } = this.scheduleOf(partition)
+    const { pack, tailCells } = cells
+    if (!this.options.isEnabled || pack?.health === 'damaged') return false
+    if (isCrowded || pack?.health === 'repaired') return true
+    // Packs that grow by half each time keep the cost of a long load proportional to its size.
+    if (isLoading)
+      return tailCells >= Math.min(MAX_TAIL_CELLS, Math.max(DORMANCY.longTailCells, (pack?.cells ?? 0) / 2))
+    const unpacked = idleEntries + tailCells + cells.voidCells
+    return unpacked >= (this.nowMs < pausedUntilMs ? crowdedFrom : worthPacking)
+  }
+
+  /** Checks a little more of the pack, so that damage is repaired before the other copy of those cells decays too. */
+  private async scrub(partition: Partition): Promise<void> {
+    const { pack } = partition.sleepers.cells
+    const schedule = this.scheduleOf(partition)
+    if (!pack || this.stopped.signal.aborted) return
+    if (schedule.scrub?.pack !== pack) schedule.scrub = { pack, slices: pack.scrub() }
+    const { slices } = schedule.scrub
+    const readsNext = despiteDamage(() => slices.next().value)
+    if (readsNext === undefined) schedule.scrub = undefined
+    else await this.shelf.fileOf(partition)?.readAhead(readsNext)
+  }
+
+  private scheduleOf(partition: Partition): Schedule {
+    const known = this.schedules.get(partition)
+    if (known) return known
+    const schedule = { roundAtMs: 0, pausedUntilMs: 0, absorbed: 0, isLoading: false, scrub: undefined }
+    this.schedules.set(partition, schedule)
+    return schedule
+  }
+
+  private get nowMs(): number {
+    return this.options.environment.clock.monotonicMs()
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The index of a pack is a series of lists. Each begins with its length, and no item straddles two frames:
+ *
+ * 1. the item keys that have a number, and 2. the replicas that receive grants, each '' if its number is unused;
+ * 3. the keys of large items;
+ * 4. the storages by ordinal: the length of the block and, unless that is 0, the name and the summary;
+ * 5. the writers by number: the replica or '', its counts and sums, and a list of its pages' lengths and last numbers.
+ *
+ * Blocks and pages follow each other without gaps, so their lengths give their positions.
+ */
+
+import { BlockIndex, type PackedWriter, type PackIndex } from '../../state/dormant/pack.js'
+import { NO_BYTES, type Vocabulary } from '../../state/dormant/packed-cells.js'
+import type { Packed } from '../../state/dormant/packing.js'
+import { ByteReader, ByteWriter } from '../../state/dormant/varints.js'
+import { emptySums } from '../../state/partition/bucket-sums.js'
+import type { StorageNames } from '../../state/table/storage-names.js'
+
+/** About 3,000 storages, which are read or written in two milliseconds. */
+const FRAME_BYTES = 96 * 1024
+
+/** What the numbers in a pack stand for. */
+export interface PackNames {
+  readonly vocabulary: Vocabulary
+  readonly storages: StorageNames
+}
+
+/** Yields the frames of the index. Each is valid until the next one is asked for. */
+export function* encodeIndex(packed: Packed, { storages, vocabulary }: PackNames): IterableIterator<Buffer> {
+  const { blocks, largeKeys, usedKeys, usedReceivers, writers } = packed
+  const out = new ByteWriter()
+  function* list(length: number, write: (position: number) => void): IterableIterator<Buffer> {
+    out.uint(length)
+    for (let position = 0; position < length; position++) {
+      write(position)
+      if (out.length < FRAME_BYTES) continue
+      yield out.written
+      out.clear()
+    }
+  }
+  const texts = (all: readonly string[]) => list(all.length, (position) => out.text(all[position]!))
+
+  yield* texts(vocabulary.keys.texts.map((key, number) => (usedKeys.has(number) ? key : '')).slice(1))
+  yield* texts(vocabulary.receivers.texts.map((each) => (usedReceivers.has(each) ? each : '')).slice(1))
+  yield* texts([...largeKeys])
+  out.uint(blocks.starts[0]!)
+  yield* list(blocks.count, (ordinal) => {
+    out.uint(blocks.starts[ordinal + 1]! - blocks.starts[ordinal]!)
+    if (!blocks.has(ordinal)) return
+    const summary = blocks.summaryOf(ordinal)
+    out.text(storages.nameOf(ordinal))
+    out.quantity(summary.totalItems)
+    for (const value of [summary.totalKinds, summary.writers, summary.receivers]) out.uint(value)
+  })
+  out.uint(writers.length)
+  for (const writer of writers) {
+    out.text(writer?.replica ?? '')
+    if (!writer) continue
+    const { cells, emptyCells, lastNumbers, starts, sums } = writer
+    for (const value of [cells, emptyCells, starts[0]!]) out.uint(value)
+    for (const sum of sums) out.uint(sum >>> 0)
+    yield* list(lastNumbers.length, (position) => {
+      out.uint(starts[position + 1]! - starts[position]!)
+      out.uint(lastNumbers[position]!)
+    })
+  }
+  if (out.length > 0) yield out.written
+}
+
+/** Reads an index, and restores its names into `names`, which must be empty. @throws what `frames` throws */
+export async function decodeIndex(
+  frames: AsyncIterator<Buffer, never>,
+  { storages, vocabulary }: PackNames,
+): Promise<PackIndex> {
+  const input = new ByteReader(NO_BYTES)
+  const isAtEnd = () => input.at >= input.bytes.length
+  const next = async (): Promise<ByteReader> => {
+    if (isAtEnd()) Object.assign(input, { bytes: (await frames.next()).value, at: 0 })
+    return input
+  }
+  const items = async (length: number, read: (position: number) => void): Promise<void> => {
+    for (let position = 0; position < length; position++) {
+      if (isAtEnd()) await next()
+      read(position)
+    }
+  }
+  const uint = async () => (await next()).uint()
+
+  await items(await uint(), () => vocabulary.keys.restore(input.text()))
+  await items(await uint(), () => vocabulary.receivers.restore(input.text()))
+  const largeKeys = new Set<string>()
+  await items(await uint(), () => largeKeys.add(input.text()))
+
+  const firstBlock = await uint()
+  const blocks = new BlockIndex(await uint())
+  blocks.starts[0] = firstBlock
+  await items(blocks.count, (ordinal) => {
+    const length = input.uint()
+    blocks.starts[ordinal + 1] = blocks.starts[ordinal]! + length
+    storages.restore(length === 0 ? '' : input.text())
+    if (length === 0) return
+    const totalItems = input.quantity()
+    const totalKinds = input.uint()
+    blocks.setSummary(ordinal, { totalItems, totalKinds, writers: input.uint(), receivers: input.uint() })
+  })
+
+  const readWriter = async (): Promise<PackedWriter | undefined> => {
+    const replica = (await next()).text()
+    if (replica === '') return undefined
+    const cells = input.uint()
+    const emptyCells = input.uint()
+    const starts = [input.uint()]
+    const sums = emptySums().map(() => input.uint())
+    const lastNumbers: number[] = []
+    await items(input.uint(), () => {
+      starts.push(starts.at(-1)! + input.uint())
+      lastNumbers.push(input.uint())
+    })
+    return { replica, cells, emptyCells, sums, lastNumbers, starts }
+  }
+  const writers: (PackedWriter | undefined)[] = []
+  for (let left = await uint(); left > 0; left--) writers.push(await readWriter())
+  return { blocks, writers, largeKeys }
+}

@@ -1,0 +1,55 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import { expectArray, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { PackName } from './pack-file.js'
+
+/** More writers than a mesh has replicas. */
+const MAX_WRITERS = 65_536
+
+/** At the head of a snapshot: the partition also has the cells of this pack, and the snapshot leaves them out. */
+export interface PackRecord extends PackName {
+  readonly partition: string
+  /** The writers in the pack whose replicas have been dropped since. */
+  readonly dropped: readonly number[]
+}
+
+export function encodePackRecord({ dropped, indexStart, mark, partition }: PackRecord): Uint8Array {
+  return encodeMessage([MessageType.pack, partition, mark, indexStart, [...dropped]])
+}
+
+export function packRecordFromTuple(tuple: WireTuple): PackRecord {
+  const fields = expectTuple(tuple, 5, 'pack')
+  return {
+    partition: expectString(fields[1], MAX_PARTITION_LENGTH, 'pack.partition'),
+    mark: expectUint(fields[2], 'pack.mark'),
+    indexStart: expectUint(fields[3], 'pack.index'),
+    dropped: expectArray(fields[4], MAX_WRITERS, 'pack.dropped').map((each) =>
+      expectUint(each, 'pack.dropped'),
+    ),
+  }
+}
+
+/**
+ * Returns the records for the end of a snapshot that say how far garbage collection has removed each writer's cells. The
+ * pack still has those cells, and may have an old value of one whose items were spent before it was removed.
+ */
+export function prunedRecords({ name, sleepers }: Partition): Uint8Array[] {
+  return sleepers.cells
+    .liveWriters()
+    .filter(({ state }) => state.removedTo > 0)
+    .map(({ state }) => encodeMessage([MessageType.pruned, name, state.replica, state.removedTo]))
+}
+
+/** Removes those cells again. */
+export function replayPruned(tuple: WireTuple, partitionOf: (name: string) => Partition): void {
+  const fields = expectTuple(tuple, 4, 'pruned')
+  const partition = partitionOf(expectString(fields[1], MAX_PARTITION_LENGTH, 'pruned.partition'))
+  const state = partition.replica(expectString(fields[2], MAX_REPLICA_LENGTH, 'pruned.replica'))
+  if (!state) return
+  // The journal may yet bring cells above `known`, together with the watermark that removes them.
+  const upTo = Math.min(expectUint(fields[3], 'pruned.number'), state.known)
+  if (upTo > state.removedTo) partition.swept.removeUpTo(state, upTo, Number.POSITIVE_INFINITY)
+}

@@ -1,0 +1,156 @@
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { Pack } from '../../state/dormant/pack.js'
+import { Packing } from '../../state/dormant/packing.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { newMark } from '../journal/header.js'
+import { isPackFile, PackFile, type PackName, PackWriter } from './pack-file.js'
+import { decodeIndex, encodeIndex, type PackNames } from './pack-index.js'
+import { encodePackRecord, type PackRecord } from './pack-records.js'
+
+export interface PackShelfOptions {
+  readonly environment: Pick<Environment, 'disk' | 'random' | 'scheduler'>
+  readonly directory: string
+  readonly logger: Logger
+}
+
+/**
+ * The pack files of a data directory. A pack counts only once a snapshot names it, and the journal that the snapshot
+ * replaces is kept until then. A crash or a full disk while packing therefore loses nothing (invariant Z2).
+ */
+export class PackShelf {
+  /** The pack that each partition reads. It is closed when a newer one is adopted, or after its world is dropped. */
+  private readonly inUse = new Map<Partition, PackFile>()
+  /** The paths that the newest snapshot names, and those of later ones whose commit may or may not have succeeded. */
+  private needed = new Set<string>()
+  /** The paths that the newest snapshot names for certain. */
+  private named = new Set<string>()
+  /** The paths of the packs that this run has opened and not yet removed. */
+  private readonly known = new Set<string>()
+
+  constructor(private readonly options: PackShelfOptions) {}
+
+  fileOf(partition: Partition): PackFile | undefined {
+    return this.inUse.get(partition)
+  }
+
+  /** Whether the partition reads a pack that a snapshot names. */
+  isNamed(partition: Partition): boolean {
+    return this.named.has(this.inUse.get(partition)?.path ?? '')
+  }
+
+  /** Gives a partition the pack that the replayed snapshot names. @throws JournalDamagedError, JournalFormatError */
+  async attach(partition: Partition, record: PackRecord): Promise<void> {
+    const file = await this.open(partition, record)
+    this.inUse.set(partition, file)
+    this.known.add(file.path)
+    this.named.add(file.path)
+    this.needed.add(file.path)
+    const { cells } = partition.sleepers
+    const index = await decodeIndex(file.indexFrames(), namesOf(partition))
+    cells.attach(new Pack(index, file, cells.vocabulary), new Set(record.dropped))
+  }
+
+  /**
+   * Writes a new pack for a partition and switches to it. It gives up and returns undefined once `mayGoOn` is false.
+   * Nothing has changed then, nor after an error.
+   * @throws DiskFullError, DiskError, StorageDamagedError
+   */
+  async repack(partition: Partition, mayGoOn: () => boolean): Promise<PackFile | undefined> {
+    const { directory, environment } = this.options
+    const { cells } = partition.sleepers
+    const old = this.inUse.get(partition)
+    const mark = newMark(environment.random)
+    const writer = await PackWriter.create(environment.disk, directory, mark)
+    const pause = async (readsNext?: number): Promise<boolean> => {
+      await writer.drain()
+      if (readsNext !== undefined) await old?.readAhead(readsNext)
+      await nextTurn(environment.scheduler)
+      return mayGoOn()
+    }
+    let file: PackFile | undefined
+    try {
+      const packing = new Packing(partition, writer).run()
+      let step = packing.next()
+      for (; !step.done; step = packing.next()) if (!(await pause(step.value))) return undefined
+      const indexStart = writer.end
+      for (const frame of encodeIndex(step.value, namesOf(partition))) {
+        writer.addToIndex(frame)
+        if (!(await pause())) return undefined
+      }
+      await writer.finish()
+      if (!mayGoOn()) return undefined
+      file = await this.open(partition, { mark, indexStart })
+      cells.adopt(new Pack(step.value, file, cells.vocabulary))
+    } finally {
+      if (!file) {
+        cells.thaw()
+        await writer.discard()
+      }
+    }
+    this.inUse.set(partition, file)
+    this.known.add(file.path)
+    await old?.close()
+    return file
+  }
+
+  /** Returns the records by which a snapshot names the packs of these partitions. Call `committed` if it succeeds. */
+  name(partitions: Iterable<Partition>): { readonly records: Uint8Array[]; committed(): void } {
+    const paths = new Set<string>()
+    const records: Uint8Array[] = []
+    for (const partition of partitions) {
+      const file = this.inUse.get(partition)
+      if (!file) continue
+      const { cells } = partition.sleepers
+      const dropped = cells.pack!.index.writers.flatMap((each, number) =>
+        each && !cells.isLive(number) ? [number] : [],
+      )
+      records.push(encodePackRecord({ ...file.name, partition: partition.name, dropped }))
+      paths.add(file.path)
+      this.needed.add(file.path)
+    }
+    const committed = () => {
+      this.named = paths
+      this.needed = new Set(paths)
+    }
+    return { records, committed }
+  }
+
+  /** Removes the packs that neither a snapshot nor one of the `hosted` partitions needs. It never fails. */
+  async tidy(hosted: readonly Partition[]): Promise<void> {
+    for (const [partition, file] of this.inUse) {
+      if (hosted.includes(partition)) continue
+      this.inUse.delete(partition)
+      await file.close()
+    }
+    const read = new Set([...this.inUse.values()].map(({ path }) => path))
+    for (const path of this.known) {
+      if (read.has(path) || this.needed.has(path)) continue
+      this.known.delete(path)
+      await this.options.environment.disk.remove(path).catch(() => undefined)
+    }
+  }
+
+  /** Closes all packs, and removes those that no snapshot names. */
+  close(): Promise<void> {
+    return this.tidy([])
+  }
+
+  /** Removes the packs that earlier runs left behind. Call it once after the replay. @throws DiskError */
+  async removeLeftovers(): Promise<void> {
+    const { directory, environment } = this.options
+    for (const name of (await environment.disk.list(directory)).filter(isPackFile))
+      if (!this.known.has(`${directory}/${name}`)) await environment.disk.remove(`${directory}/${name}`)
+  }
+
+  private open({ table }: Partition, { indexStart, mark }: PackName): Promise<PackFile> {
+    const { directory, environment, logger } = this.options
+    const nameOf = (ordinal: number) => table.storages.nameOf(ordinal)
+    return PackFile.open({ mark, indexStart }, { disk: environment.disk, directory, logger, nameOf })
+  }
+}
+
+function namesOf({ sleepers, table }: Partition): PackNames {
+  return { vocabulary: sleepers.cells.vocabulary, storages: table.storages }
+}

@@ -1,0 +1,331 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import { hashString } from '../../base/util/text-hash.js'
+import { CellKind, type CounterCell } from '../model/cell.js'
+import { haveSameValue } from '../model/same-cell.js'
+import { addToSums, emptySums, totalOf } from '../partition/bucket-sums.js'
+import type { Definitions } from '../partition/definitions.js'
+import type { ReplicaState } from '../partition/replica-state.js'
+import type { Replicas } from '../partition/replicas.js'
+import { hasPassed } from '../table/counter-cells.js'
+import { itemKeyOf, pageOf } from '../table/grant-pages.js'
+import { hashCounterValue } from '../table/hash.js'
+import { type StorageNames, storageHash } from '../table/storage-names.js'
+import { KeyFilter } from './key-filter.js'
+import { Layers } from './layers.js'
+import type { Pack } from './pack.js'
+import { PackedCells, Vocabulary } from './packed-cells.js'
+import { bitOf, IS_ZEROING, type Summary, summarize } from './summary.js'
+import { Tail } from './tail.js'
+
+/** Finding a cell takes a scan of its storage. A storage whose cells take more than this is woken instead. */
+const MAX_SCANNED_BYTES = 4_096
+
+/** A replica that has packed cells. */
+export interface Writer {
+  /** The number by which packed cells name it. */
+  readonly number: number
+  readonly state: ReplicaState
+  /** The count and the hashes of its current cells in the storages that are asleep. */
+  cells: number
+  readonly sums: Int32Array
+}
+
+/** Describes the storages that a search needs. A storage that fits any part of it is needed. */
+export interface Wanted {
+  readonly writer?: (state: ReplicaState) => boolean
+  /** Tests the replicas to which a storage's cells grant rights or pass items. */
+  readonly receiver?: (replica: ReplicaId) => boolean
+  /** Whether to include the storages in which a used-up item still has grants or passes. */
+  readonly isZeroing?: boolean
+  /** Tests item keys. Unlike the other tests, it may take a read of every block. */
+  readonly key?: (key: string) => boolean
+}
+
+/**
+ * The packed cells of a partition: those of its dormant storages, and those that its awake storages had when they woke.
+ * They lie in the pack on disk and in the tail in memory.
+ */
+export class DormantCells {
+  readonly vocabulary = new Vocabulary()
+  layers: Layers
+  /** Counts the packs of this run, beginning with 1 for the first or for none. */
+  generation = 1
+  /** Counts the cells that have joined a dormant storage. A scan that must miss none starts again when it changes. */
+  absorbed = 0
+  /** By number. The next start frees the number of a replica that the pack no longer names. */
+  private readonly writers: (Writer | undefined)[] = []
+  private readonly vacantWriters: number[] = []
+  /** By the index of their replicas, which a later replica may reuse. */
+  private readonly writersByIndex: (Writer | undefined)[] = []
+  private filter = new KeyFilter()
+
+  constructor(
+    private readonly states: Replicas,
+    private readonly names: StorageNames,
+    private readonly definitions: Definitions,
+  ) {
+    this.layers = this.layersOf(undefined, [new Tail(this.vocabulary)])
+  }
+
+  /** True for as long as no storage of the partition has ever slept. */
+  get isEmpty(): boolean {
+    return this.writers.length === 0
+  }
+
+  get pack(): Pack | undefined {
+    return this.layers.pack
+  }
+
+  get tailCells(): number {
+    return this.layers.tails.reduce((sum, { cells }) => sum + cells, 0)
+  }
+
+  /** The cells of the storages that are asleep. */
+  get sleepingCells(): number {
+    return this.liveWriters().reduce((sum, { cells }) => sum + cells, 0)
+  }
+
+  /** The packed cells that garbage collection has removed, or whose replicas have been dropped. */
+  get voidCells(): number {
+    const writers = this.pack?.index.writers ?? []
+    const pruned = this.layers.tails.reduce((sum, { prunedCells }) => sum + prunedCells, 0)
+    return writers.reduce(
+      (sum, packed, number) => sum + (this.isLive(number) ? 0 : (packed?.cells ?? 0)),
+      pruned,
+    )
+  }
+
+  liveWriters(): Writer[] {
+    return this.writers.filter(
+      (writer): writer is Writer => writer !== undefined && this.isLive(writer.number),
+    )
+  }
+
+  writerAt(number: number): Writer {
+    return this.writers[number]!
+  }
+
+  findWriter(state: ReplicaState): Writer | undefined {
+    const writer = this.writersByIndex[state.index]
+    return writer?.state === state ? writer : undefined
+  }
+
+  writerOf(state: ReplicaState): Writer {
+    return this.findWriter(state) ?? this.addWriter(this.vacantWriters.pop() ?? this.writers.length, state)
+  }
+
+  /** Whether the replica has a packed cell above that number, current or not. */
+  hasAbove(state: ReplicaState, number: number): boolean {
+    const writer = this.findWriter(state)
+    return writer !== undefined && this.layers.cursors(writer.number, number).length > 0
+  }
+
+  /** An upper bound on the replica's packed cells that are empty. */
+  emptyCellsOf(state: ReplicaState): number {
+    const writer = this.findWriter(state)
+    return writer ? (this.pack?.index.writers[writer.number]?.emptyCells ?? 0) + this.tailCells : 0
+  }
+
+  /** The current cells of a storage. @throws StorageDamagedError */
+  cellsOf(ordinal: number): PackedCells {
+    return new PackedCells(this.vocabulary, this.layers.blockOf(ordinal))
+  }
+
+  /** Returns undefined for a storage without cells. @throws StorageDamagedError */
+  summaryOf(ordinal: number): Summary | undefined {
+    if (!this.layers.has(ordinal)) return undefined
+    if (!this.layers.hasOutgrownBlock(ordinal)) return this.pack!.index.blocks.summaryOf(ordinal)
+    const summary = this.summarize(this.cellsOf(ordinal))
+    return summary.writers === 0 ? undefined : summary
+  }
+
+  summarize(cells: PackedCells): Summary {
+    return summarize(cells, (writer) => this.writerAt(writer).state, this.vocabulary.receivers)
+  }
+
+  /**
+   * Returns a test that is true for each storage whose packed cells are wanted, and for a few others. Returns undefined
+   * if there is no such storage.
+   */
+  testFor({ isZeroing, key, receiver, writer }: Wanted): ((ordinal: number) => boolean) | undefined {
+    let writers = 0
+    let receivers = isZeroing ? IS_ZEROING : 0
+    for (const { number, state } of this.liveWriters()) if (writer?.(state)) writers |= bitOf(number)
+    for (const [number, replica] of this.vocabulary.receivers.texts.entries())
+      if (replica !== '' && receiver?.(replica)) receivers |= bitOf(number)
+    if (this.isEmpty || (writers === 0 && receivers === 0 && !key)) return undefined
+    return (ordinal) => {
+      const summary = this.summaryOf(ordinal)
+      if (!summary) return false
+      if ((summary.writers & writers) !== 0 || (summary.receivers & receivers) !== 0) return true
+      if (!key) return false
+      const cell = this.cellsOf(ordinal)
+      while (cell.next()) if (key(itemKeyOf({ kind: CellKind.counter, key: cell.key() }))) return true
+      return false
+    }
+  }
+
+  /** Returns a cell in the form used by deltas. */
+  export(cell: PackedCells, ordinal: number): CounterCell {
+    const namespace = this.names.nameOf(ordinal)
+    return { kind: CellKind.counter, number: cell.number, namespace, key: cell.key(), value: cell.value() }
+  }
+
+  /**
+   * Merges a cell into a dormant storage without waking it. Returns false, and changes nothing, if the storage has to
+   * wake for it. @throws StorageDamagedError
+   */
+  absorb(state: ReplicaState, cell: CounterCell, batchRest: number): boolean {
+    // Zeroing waits for passes to be acknowledged, which only a row keeps track of.
+    if (hasPassed(cell.value)) return false
+    const ordinal = this.names.of(cell.namespace)
+    const writer = this.writerOf(state)
+    const held = this.find(ordinal, writer.number, cell.key)
+    if (held === 'too many') return false
+    if (held && held.number >= cell.number)
+      return held.number > cell.number || haveSameValue(cell, this.export(held, ordinal))
+    // The tail is in the order of the numbers, so it cannot take a cell that a repair brings late.
+    if (cell.number <= state.known) return false
+    if (held) {
+      this.count(writer, storageHash(cell.namespace), this.export(held, ordinal), -1)
+      this.tail.replace(held)
+    }
+    this.append(state, cell, batchRest)
+    return true
+  }
+
+  /** Adds a cell to the tail, without looking for one that it replaces. */
+  append(state: ReplicaState, cell: CounterCell, batchRest: number): void {
+    const { key, namespace, number, value } = cell
+    const { tail } = this
+    const ordinal = this.names.of(namespace)
+    const writer = this.writerOf(state)
+    tail.add(ordinal, { writer: writer.number, number, batchRest, key, value })
+    this.filter.add(ordinal, writer.number, key)
+    this.count(writer, storageHash(namespace), cell, 1)
+    this.absorbed += 1
+    if (definitionHash(key) === undefined || tail.largeKeys.has(itemKeyOf(cell))) return
+    const kept = Buffer.from(itemKeyOf(cell)).toString()
+    tail.largeKeys.add(kept)
+    this.definitions.added(kept)
+  }
+
+  /** Removes an empty cell of a dormant storage. The caller must raise its replica's `removedTo` over it. */
+  prune(cell: PackedCells, ordinal: number): void {
+    const exported = this.export(cell, ordinal)
+    this.count(this.writerAt(cell.writer), storageHash(exported.namespace), exported, -1)
+    this.tail.prune(ordinal)
+  }
+
+  /** Called when the rows of a storage are about to replace its packed cells. */
+  replacing(ordinal: number): void {
+    this.filter.setKnown(ordinal, false)
+  }
+
+  /** Returns the present layers in a form that never changes. Later changes go to a new tail. */
+  freeze(): Layers {
+    const { floorOf, pack, tails } = this.layers
+    const floors = Array.from(this.writers, (_, number) => floorOf(number))
+    this.layers = this.layersOf(pack, [...tails, new Tail(this.vocabulary)])
+    return new Layers(this.vocabulary, pack, tails, (writer) => floors[writer]!)
+  }
+
+  /** Takes back a `freeze` whose pack came to nothing, if it can, so that failures do not pile up empty tails. */
+  thaw(): void {
+    const { pack, tails } = this.layers
+    if (tails.length > 1 && this.tail.isEmpty) this.layers = this.layersOf(pack, tails.slice(0, -1))
+  }
+
+  /** Switches to the pack that was written from the frozen layers. */
+  adopt(pack: Pack): void {
+    const { tail } = this
+    for (const key of pack.index.largeKeys) this.definitions.added(key)
+    this.releaseDefinitions(this.layers.tails.slice(0, -1))
+    this.layers = this.layersOf(pack, [tail])
+    this.generation += 1
+    if (tail.isEmpty) this.filter = new KeyFilter()
+  }
+
+  /** Takes over the pack of an earlier run, before any cell is merged. `dropped` names writers whose cells are void. */
+  attach(pack: Pack, dropped: ReadonlySet<number>): void {
+    for (const [number, packed] of pack.index.writers.entries()) {
+      this.writers[number] = undefined
+      if (!packed) this.vacantWriters.push(number)
+      if (!packed || dropped.has(number)) continue
+      const writer = this.addWriter(number, this.states.of(packed.replica))
+      writer.cells = packed.cells
+      writer.sums.set(packed.sums)
+      writer.state.cellCount += packed.cells
+      writer.state.checksum = (writer.state.checksum + totalOf(packed.sums)) | 0
+    }
+    for (const key of pack.index.largeKeys) this.definitions.added(key)
+    this.layers = this.layersOf(pack, this.layers.tails)
+  }
+
+  /** Gives up the references that the pack and these tails hold to the texts of large items. */
+  releaseDefinitions(tails = this.layers.tails): void {
+    for (const key of this.pack?.index.largeKeys ?? []) this.definitions.removed(key)
+    for (const { largeKeys } of tails) for (const key of largeKeys) this.definitions.removed(key)
+  }
+
+  isLive(number: number): boolean {
+    const state = this.writers[number]?.state
+    return state !== undefined && this.states.get(state.replica) === state
+  }
+
+  private get tail(): Tail {
+    return this.layers.tails.at(-1)!
+  }
+
+  private find(ordinal: number, writer: number, key: string): PackedCells | 'too many' | undefined {
+    const { filter } = this
+    if (filter.knows(ordinal) && !filter.mayHave(ordinal, writer, key)) return undefined
+    if (this.layers.tails.some((tail) => tail.isLongChain(ordinal))) return 'too many'
+    const block = this.layers.blockOf(ordinal)
+    if (block.length > MAX_SCANNED_BYTES) return 'too many'
+    if (!filter.knows(ordinal)) {
+      const cell = new PackedCells(this.vocabulary, block)
+      while (cell.next()) filter.add(ordinal, cell.writer, cell.key())
+      filter.setKnown(ordinal, true)
+    }
+    const cell = new PackedCells(this.vocabulary, block)
+    while (cell.next()) if (cell.writer === writer && cell.key() === key) return cell
+    return undefined
+  }
+
+  private count(writer: Writer, seed: number, cell: CounterCell, sign: 1 | -1): void {
+    const { state } = writer
+    const hash = addCellToSums(writer.sums, seed, cell, sign)
+    writer.cells += sign
+    state.cellCount += sign
+    state.checksum = (state.checksum + sign * hash) | 0
+    state.agreedAt = 0
+  }
+
+  private addWriter(number: number, state: ReplicaState): Writer {
+    const writer = { number, state, cells: 0, sums: emptySums() }
+    this.writers[number] = writer
+    this.writersByIndex[state.index] = writer
+    return writer
+  }
+
+  private layersOf(pack: Pack | undefined, tails: readonly Tail[]): Layers {
+    return new Layers(this.vocabulary, pack, tails, (writer) =>
+      this.isLive(writer) ? this.writerAt(writer).state.removedTo : Number.POSITIVE_INFINITY,
+    )
+  }
+}
+
+/** Adds the hash of a cell in the storage with that `storageHash` to `sums`, or takes it away. Returns the hash. */
+export function addCellToSums(
+  sums: Int32Array,
+  seed: number,
+  cell: Pick<CounterCell, 'kind' | 'key' | 'number' | 'value'>,
+  sign: 1 | -1,
+): number {
+  const entryHash = hashString(seed, itemKeyOf(cell))
+  const hash = hashCounterValue(entryHash + pageOf(cell), cell.number, cell.value)
+  addToSums(sums, entryHash, sign * hash)
+  return hash
+}

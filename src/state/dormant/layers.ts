@@ -1,0 +1,65 @@
+import type { Pack } from './pack.js'
+import { NO_BYTES, PackedCells, PageCursor, type Vocabulary } from './packed-cells.js'
+import type { Tail } from './tail.js'
+import { ByteWriter } from './varints.js'
+
+const gathered = new ByteWriter()
+
+/**
+ * A pack with the tails on top of it. Neither is ever edited, so they still contain cells that have been replaced or
+ * removed, and this class tells those from the current ones.
+ */
+export class Layers {
+  constructor(
+    private readonly vocabulary: Vocabulary,
+    readonly pack: Pack | undefined,
+    /** Oldest first. */
+    readonly tails: readonly Tail[],
+    /** The number up to which a writer's cells have been removed. It is infinite for a replica that was dropped. */
+    readonly floorOf: (writer: number) => number,
+  ) {}
+
+  isCurrent(ordinal: number, cell: PackedCells): boolean {
+    if (cell.number <= this.floorOf(cell.writer)) return false
+    for (const tail of this.tails) if (tail.replaces(ordinal, cell)) return false
+    return true
+  }
+
+  /** Whether the storage has, or once had, any cell here. */
+  has(ordinal: number): boolean {
+    return this.pack?.index.blocks.has(ordinal) || this.hasOutgrownBlock(ordinal)
+  }
+
+  hasOutgrownBlock(ordinal: number): boolean {
+    for (const tail of this.tails) if (tail.concerns(ordinal)) return true
+    return false
+  }
+
+  /** Returns the current cells of a storage as a block. @throws StorageDamagedError */
+  blockOf(ordinal: number): Buffer {
+    return this.currentOf(ordinal, this.pack?.block(ordinal) ?? NO_BYTES, this.tails)
+  }
+
+  /** Returns the current cells of a block, followed by those that the storage has in `tails`. */
+  currentOf(ordinal: number, block: Buffer, tails: readonly Tail[] = []): Buffer {
+    const cell = new PackedCells(this.vocabulary, block)
+    const gather = () => {
+      if (this.isCurrent(ordinal, cell)) cell.copyTo(gathered)
+    }
+    gathered.clear()
+    while (cell.next()) gather()
+    for (const tail of tails) tail.forEachOf(ordinal, cell, gather)
+    return Buffer.from(gathered.written)
+  }
+
+  /** Returns a cursor for each layer in which the writer has cells above that number, current or not. */
+  cursors(writer: number, above: number, readsPack = true): PageCursor[] {
+    return [
+      readsPack ? this.pack?.pagesOf(writer) : undefined,
+      ...this.tails.map(({ pages }) => pages[writer]),
+    ]
+      .filter((pages) => pages !== undefined)
+      .filter(({ lastNumbers }) => lastNumbers.at(-1)! > above)
+      .map((pages) => new PageCursor(this.vocabulary, pages, above))
+  }
+}

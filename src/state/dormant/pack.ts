@@ -1,0 +1,233 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { Quantities } from '../table/column.js'
+import { NO_BYTES, PackedCells, PageCursor, type Pages, type Vocabulary } from './packed-cells.js'
+import type { Summary } from './summary.js'
+import { ByteWriter } from './varints.js'
+
+/** Each block and page ends in a checksum of this length. */
+export const CHECKSUM_BYTES = 4
+/** At a slice a second, the pack of a million storages is checked every two to three hours. */
+const SCRUBBED_BYTES_A_SLICE = 128 * 1024
+
+/** The file of a pack, as a sequence of checksummed frames. */
+export interface PackSource {
+  /** Returns a frame without its checksum, or undefined if the checksum is wrong or the disk fails. */
+  read(start: number, end: number): Buffer | undefined
+  /** Resolves when `read` will find these bytes in the operating system's cache. It never rejects. */
+  warm(start: number, end: number): Promise<void>
+  /** Reports that frames were damaged, and how many of them could not be rebuilt. */
+  damaged(start: number, frames: number, lost: number): void
+  /** Returns the error for a call that needs a frame which could not be rebuilt. */
+  lossOf(start: number, ordinal?: number): Error
+}
+
+/** The position and summary of each storage's block, by ordinal, in 28 bytes a storage. */
+export class BlockIndex {
+  /** Block `n` reaches from `starts[n]` to `starts[n + 1]`. A storage without cells has no bytes. */
+  readonly starts: Float64Array
+  readonly writers: Int32Array
+  readonly receivers: Int32Array
+  private readonly kinds: Int32Array
+  private readonly items: Quantities
+
+  constructor(readonly count: number) {
+    this.starts = new Float64Array(count + 1)
+    this.writers = new Int32Array(count)
+    this.receivers = new Int32Array(count)
+    this.kinds = new Int32Array(count)
+    const items = new Float64Array(count)
+    this.items = new Quantities({
+      get: (ordinal) => items[ordinal]!,
+      set: (ordinal, value) => {
+        items[ordinal] = value
+      },
+    })
+  }
+
+  has(ordinal: number): boolean {
+    return ordinal < this.count && this.starts[ordinal + 1]! > this.starts[ordinal]!
+  }
+
+  summaryOf(ordinal: number): Summary {
+    return {
+      totalItems: this.items.get(ordinal),
+      totalKinds: this.kinds[ordinal]!,
+      writers: this.writers[ordinal]!,
+      receivers: this.receivers[ordinal]!,
+    }
+  }
+
+  setSummary(ordinal: number, { receivers, totalItems, totalKinds, writers }: Summary): void {
+    this.items.set(ordinal, totalItems)
+    this.kinds[ordinal] = totalKinds
+    this.writers[ordinal] = writers
+    this.receivers[ordinal] = receivers
+  }
+}
+
+/** What a pack holds of one replica. */
+export interface PackedWriter {
+  readonly replica: ReplicaId
+  readonly cells: number
+  readonly emptyCells: number
+  /** The hashes of its cells, added up as `CellSums` does. */
+  readonly sums: Int32Array
+  readonly lastNumbers: readonly number[]
+  /** Page `n` reaches from `starts[n]` to `starts[n + 1]`. */
+  readonly starts: readonly number[]
+}
+
+export interface PackIndex {
+  readonly blocks: BlockIndex
+  /** By the number under which the cells name their writer. */
+  readonly writers: readonly (PackedWriter | undefined)[]
+  readonly largeKeys: ReadonlySet<string>
+}
+
+/**
+ * An immutable file of dormant storages. It holds every cell twice: in the block of its storage, which is read to wake
+ * that storage, and in the pages of its writer, which are read to feed a peer. Each copy also repairs the other.
+ */
+export class Pack {
+  readonly cells: number
+  /**
+   * The frames that failed their checksum, by their start, with their rebuilt bytes unless the other copy was damaged
+   * too. They go with this pack, which its owner replaces as soon as it can.
+   */
+  private readonly rebuilt = new Map<number, Buffer | undefined>()
+  private lostFrames = 0
+
+  constructor(
+    readonly index: PackIndex,
+    readonly source: PackSource,
+    private readonly vocabulary: Vocabulary,
+  ) {
+    this.cells = index.writers.reduce((sum, writer) => sum + (writer?.cells ?? 0), 0)
+  }
+
+  get health(): 'sound' | 'repaired' | 'damaged' {
+    if (this.lostFrames > 0) return 'damaged'
+    return this.rebuilt.size > 0 ? 'repaired' : 'sound'
+  }
+
+  /** @throws StorageDamagedError */
+  block(ordinal: number): Buffer {
+    const { blocks } = this.index
+    if (!blocks.has(ordinal)) return NO_BYTES
+    const start = blocks.starts[ordinal]!
+    const bytes = this.frame(blocks.starts, ordinal)
+    if (bytes) return bytes
+    if (!this.rebuilt.has(start)) this.rebuildBlocks(this.damagedAround(blocks.starts, ordinal))
+    const rebuilt = this.rebuilt.get(start)
+    if (!rebuilt) throw this.source.lossOf(start, ordinal)
+    return rebuilt
+  }
+
+  /** Reading a page can throw StorageDamagedError. */
+  pagesOf(writer: number): Pages | undefined {
+    const packed = this.index.writers[writer]
+    if (!packed) return undefined
+    const { lastNumbers, starts } = packed
+    const page = (position: number): Buffer => {
+      const bytes = this.frame(starts, position)
+      if (bytes) return bytes
+      const start = starts[position]!
+      if (!this.rebuilt.has(start)) this.rebuildPages(writer, this.damagedAround(starts, position))
+      const rebuilt = this.rebuilt.get(start)
+      if (!rebuilt) throw this.source.lossOf(start)
+      return rebuilt
+    }
+    return { lastNumbers, page }
+  }
+
+  /** Reads every frame, and so repairs it. Before each slice it yields where that begins. @throws StorageDamagedError */
+  *scrub(): Generator<number, undefined> {
+    const { blocks, writers } = this.index
+    let sliceEnd = 0
+    function* frames(starts: ArrayLike<number>, read: (position: number) => void): IterableIterator<number> {
+      for (let position = 0; position < starts.length - 1; position++) {
+        if (starts[position]! >= sliceEnd) {
+          sliceEnd = starts[position]! + SCRUBBED_BYTES_A_SLICE
+          yield starts[position]!
+        }
+        read(position)
+      }
+    }
+    yield* frames(blocks.starts, (ordinal) => this.block(ordinal))
+    for (const [writer, packed] of writers.entries())
+      if (packed) yield* frames(packed.starts, this.pagesOf(writer)!.page)
+  }
+
+  private frame(starts: ArrayLike<number>, position: number): Buffer | undefined {
+    const start = starts[position]!
+    const end = starts[position + 1]!
+    return start === end ? NO_BYTES : (this.rebuilt.get(start) ?? this.source.read(start, end))
+  }
+
+  /** A bad sector hits neighbouring frames. They are rebuilt together, since that takes a scan of the other copy. */
+  private damagedAround(starts: ArrayLike<number>, position: number): Map<number, ByteWriter> {
+    const damaged = new Map([[position, new ByteWriter()]])
+    for (const step of [-1, 1])
+      for (let next = position + step; next >= 0 && next < starts.length - 1; next += step) {
+        const bytes = this.frame(starts, next)
+        if (bytes === undefined) damaged.set(next, new ByteWriter())
+        else if (bytes.length > 0) break
+      }
+    return damaged
+  }
+
+  private rebuildBlocks(blocks: ReadonlyMap<number, ByteWriter>): void {
+    for (const { lastNumbers, starts } of this.index.writers.filter((writer) => writer !== undefined)) {
+      for (const [position, last] of lastNumbers.entries()) {
+        const bytes = this.frame(starts, position)
+        if (!bytes) continue
+        const cell = new PageCursor(this.vocabulary, { lastNumbers: [last], page: () => bytes })
+        while (cell.next()) {
+          const block = blocks.get(cell.ordinal)
+          if (block) cell.copyTo(block)
+        }
+      }
+    }
+    this.keep(this.index.blocks.starts, blocks)
+  }
+
+  private rebuildPages(writer: number, pages: ReadonlyMap<number, ByteWriter>): void {
+    const { blocks, writers } = this.index
+    const { lastNumbers, starts } = writers[writer]!
+    const positions = [...pages.keys()].sort((left, right) => left - right)
+    const above = lastNumbers[positions[0]! - 1] ?? 0
+    const upTo = lastNumbers[positions.at(-1)!]!
+    const found: { number: number; bytes: ByteWriter }[] = []
+    for (let ordinal = 0; ordinal < blocks.count; ordinal++) {
+      const cell = new PackedCells(this.vocabulary, this.frame(blocks.starts, ordinal) ?? NO_BYTES)
+      while (cell.next()) {
+        if (cell.writer !== writer || cell.number <= above || cell.number > upTo) continue
+        const bytes = new ByteWriter(32)
+        bytes.uint(ordinal)
+        cell.copyTo(bytes)
+        found.push({ number: cell.number, bytes })
+      }
+    }
+    let position = positions[0]!
+    for (const { bytes, number } of found.sort((left, right) => left.number - right.number)) {
+      while (number > lastNumbers[position]!) position += 1
+      pages.get(position)!.copy(bytes.written)
+    }
+    this.keep(starts, pages)
+  }
+
+  /** Every cell came from a frame that passed its checksum, so a rebuilt frame is right if it is complete. */
+  private keep(starts: ArrayLike<number>, frames: ReadonlyMap<number, ByteWriter>): void {
+    let lost = 0
+    let first = Number.POSITIVE_INFINITY
+    for (const [position, { length, written }] of frames) {
+      const start = starts[position]!
+      const isComplete = start + length + CHECKSUM_BYTES === starts[position + 1]
+      this.rebuilt.set(start, isComplete ? written : undefined)
+      if (!isComplete) lost += 1
+      first = Math.min(first, start)
+    }
+    this.lostFrames += lost
+    this.source.damaged(first, frames.size, lost)
+  }
+}

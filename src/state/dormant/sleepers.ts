@@ -1,0 +1,357 @@
+/**
+ * A storage that nobody uses is *dormant*: its cells lie packed in a file and have no rows. Looking the storage up wakes
+ * it, synchronously, so the code that works on one storage never meets a dormant one.
+ *
+ * Waking leaves the packed cells where they are, and the rows that it makes stay out of their replica's log until they
+ * are overwritten. A storage that has not changed can therefore go back to sleep by dropping its rows. A changed one
+ * must wait until a new pack holds it. docs/internals/dormant-storages.md describes the whole design.
+ */
+
+import { StorageDamagedError } from '../../base/model/errors.js'
+import { CellKind, type CounterCell } from '../model/cell.js'
+import { counterContribution } from '../model/rights.js'
+import { type CellRow, type EntryRow, NO_CELL } from '../model/rows.js'
+import { addToSums } from '../partition/bucket-sums.js'
+import type { Partition } from '../partition/partition.js'
+import type { Recount } from '../partition/recount.js'
+import type { ReplicaState } from '../partition/replica-state.js'
+import type { CellTable } from '../table/cell-table.js'
+import { hasPassed } from '../table/counter-cells.js'
+import { itemKeyOf } from '../table/grant-pages.js'
+import { CHANGED, isStorage, type Namespace } from '../table/namespace.js'
+import { NO_ORDINAL } from '../table/storage-names.js'
+import { DormantCells } from './dormant-cells.js'
+import { DORMANCY, MAX_DORMANT_KINDS } from './limits.js'
+import { MergedCursors, type PageCursor, packCell } from './packed-cells.js'
+import { ByteWriter } from './varints.js'
+
+/** A storage is idle once this many rounds have begun since its last use, so that one whole round lies between. */
+const IDLE_ROUNDS = 2
+/** The entries that are packed between two pauses, in about two milliseconds. */
+const ENTRIES_A_SLICE = 2_048
+/** The namespaces that are named after a storage and outlive their entries. */
+const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
+  CellKind.operation,
+  CellKind.provisional,
+  CellKind.duplicate,
+])
+
+/** Whoever keeps rows of entries from one turn of the event loop to another. */
+export interface RowHolder {
+  /** Whether the entry's storage must stay awake. */
+  needs(entry: EntryRow): boolean
+  /** The entry's row is about to be freed. */
+  forget(entry: EntryRow): void
+  woke(entry: EntryRow): void
+}
+
+/** Wakes the storages of a partition and puts them to sleep. It is pure: its driver supplies the time and the file. */
+export class Sleepers {
+  readonly cells: DormantCells
+  /** Whether storages may fall asleep, which needs a disk. Those that already sleep can be woken in any case. */
+  isEnabled = false
+  holder: RowHolder | undefined
+  /** Whether somebody must hear of each change to a storage, so that a merge has to wake it. */
+  isFollowed: (storage: string) => boolean = () => false
+  /** The entries of idle storages that wait for a new pack, as of the last round. */
+  idleEntries = 0
+  private readonly table: CellTable
+
+  constructor(
+    private readonly partition: Partition,
+    private readonly recount: Recount,
+  ) {
+    this.table = partition.table
+    this.cells = new DormantCells(partition.states, this.table.storages, partition.definitions)
+    this.table.wake = (storage) => {
+      const ordinal = this.cells.isEmpty ? NO_ORDINAL : this.table.storages.find(storage)
+      return ordinal !== NO_ORDINAL && this.cells.layers.has(ordinal) ? this.wake(ordinal) : undefined
+    }
+  }
+
+  /** From how many cells on a new pack is worth its cost, which grows with the pack. */
+  get worthPacking(): number {
+    return Math.max(DORMANCY.worthPackingCells, (this.cells.pack?.cells ?? 0) / 50)
+  }
+
+  get crowdedFrom(): number {
+    return Math.max(DORMANCY.crowdedCells, (this.cells.pack?.cells ?? 0) / 16)
+  }
+
+  /** Whether work in the background should wait for a new pack before it changes further storages. */
+  get isCrowded(): boolean {
+    return this.idleEntries >= this.crowdedFrom
+  }
+
+  /** Whether the cells of such a delta should join their storages asleep. */
+  takesAsleep(cells: number, isRepair: boolean): boolean {
+    if (isRepair) return !this.cells.isEmpty
+    if (!this.isEnabled || cells < DORMANCY.bulkCells || this.partition.watchers.areFollowingChanges)
+      return false
+    return !this.cells.isEmpty || this.table.rowCount >= this.worthPacking
+  }
+
+  /**
+   * Returns the entry into which a cell must be merged, or undefined if the cell has joined its storage asleep. A
+   * damaged storage takes its cells in that way too, since they would otherwise hold up all later ones.
+   */
+  entryToMerge(
+    state: ReplicaState,
+    cell: CounterCell,
+    batchRest: number,
+    hash: number,
+    mayStayAsleep: boolean,
+  ): EntryRow | undefined {
+    try {
+      const isAbsorbed = mayStayAsleep && this.isAsleep(cell) && this.cells.absorb(state, cell, batchRest)
+      return isAbsorbed ? undefined : this.table.entryFor(cell, hash)
+    } catch (error) {
+      if (!(error instanceof StorageDamagedError)) throw error
+      if (cell.number > state.known) this.cells.append(state, cell, batchRest)
+      return undefined
+    }
+  }
+
+  private isAsleep({ kind, namespace: name }: CounterCell): boolean {
+    return !this.table.awakeNamespace(kind, name) && isStorage({ kind, name }) && !this.isFollowed(name)
+  }
+
+  /** Gives a dormant storage its rows. @throws StorageDamagedError */
+  wake(ordinal: number): Namespace {
+    const { cells, table } = this
+    const { folds, watchers } = this.partition
+    const cell = cells.cellsOf(ordinal)
+    const namespace = table.addNamespace(CellKind.counter, table.storages.nameOf(ordinal))
+    const toRecount = new Set<EntryRow>()
+    while (cell.next()) {
+      const { state } = cells.writerAt(cell.writer)
+      const named = { kind: CellKind.counter, key: cell.key() }
+      const value = cell.value()
+      const isOwn = state === folds.self
+      const entry = table.entry(namespace, itemKeyOf(named))
+      const row = table.addRowFor(entry, state.index, named, isOwn)
+      table.setCounter(row, cell.number, value)
+      table.setBatchRest(row, cell.batchRest)
+      table.setUnlisted(row, true)
+      table.addToTotal(entry, counterContribution(value))
+      if (!isOwn) table.addRightsElsewhere(entry, counterContribution(value))
+      if (cell.hasLists || state.coveredBy.length > 0) toRecount.add(entry)
+      if (hasPassed(value)) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
+      namespace.packedSum = (namespace.packedSum + this.countAsleep(row, -1)) | 0
+      watchers.moved(row, 1)
+    }
+    for (const entry of toRecount)
+      this.recount.since(entry, { sum: table.total(entry), own: table.ownRights(entry) })
+    namespace.packedIn = cells.generation
+    if (this.holder) for (const entry of namespace.entries.values()) this.holder.woke(entry)
+    return namespace
+  }
+
+  /** Wakes a storage without waiting for the disk in the meantime. @throws StorageDamagedError */
+  async preload(storage: string, mayWake: () => boolean): Promise<void> {
+    const { pack } = this.cells
+    const ordinal = this.table.storages.find(storage)
+    if (ordinal !== NO_ORDINAL && pack?.index.blocks.has(ordinal) && !this.table.awakeStorage(ordinal)) {
+      const { starts } = pack.index.blocks
+      await pack.source.warm(starts[ordinal]!, starts[ordinal + 1]!)
+    }
+    if (mayWake()) this.table.findNamespace(CellKind.counter, storage)
+  }
+
+  /** Wakes the storage of a dormant cell that `forEachAfter` has given, and returns the cell's row. */
+  wakeCell(cell: PageCursor): CellRow {
+    this.wake(cell.ordinal)
+    return this.currentFormOf(this.cells.writerAt(cell.writer).state, cell) as CellRow
+  }
+
+  /** Whether the pack and the tail hold exactly the cells that the storage's rows do. */
+  isPacked({ packedIn }: Namespace): boolean {
+    return packedIn !== CHANGED && packedIn <= this.cells.generation
+  }
+
+  /** Puts a storage to sleep if it is packed and nobody needs its rows. Returns whether it did. */
+  sleep(namespace: Namespace): boolean {
+    const { partition, table } = this
+    if (namespace.isGone || !this.isPacked(namespace) || !this.maySleep(namespace)) return false
+    const entries = [...namespace.entries.values()]
+    const rows = entries.flatMap((entry) => table.cellsOf(entry))
+    // A cell that was altered in memory must stay where the check of cells finds it, and where a repair replaces it.
+    if (this.sumOf(rows) !== namespace.packedSum) {
+      namespace.packedIn = CHANGED
+      return false
+    }
+    partition.watchers.swept()
+    for (const row of rows) {
+      partition.watchers.moved(row, -1)
+      this.countAsleep(row, 1)
+      partition.dropRow(row, true)
+    }
+    for (const entry of entries) {
+      this.holder?.forget(entry)
+      partition.foldWork.delete(entry)
+      partition.swept.forget(entry)
+    }
+    table.dropNamespace(namespace)
+    return true
+  }
+
+  /**
+   * Puts the idle storages that are packed to sleep, and counts the others. With `beginsRound`, a storage that has not
+   * been used since the previous round becomes idle. It yields after each namespace.
+   */
+  *rest(beginsRound: boolean): IterableIterator<undefined> {
+    let idleEntries = 0
+    for (const namespace of this.table.awakeNamespaces()) {
+      if (beginsRound) namespace.unusedRounds += 1
+      if (namespace.unusedRounds >= IDLE_ROUNDS) idleEntries += this.restIdle(namespace)
+      yield
+    }
+    this.idleEntries = idleEntries
+    for (let rows = -1; rows !== this.table.rowCapacity; yield) {
+      rows = this.table.rowCapacity
+      this.table.shrink()
+    }
+  }
+
+  /** Returns how many entries of the namespace wait for a pack. */
+  private restIdle(namespace: Namespace): number {
+    const { entries, kind, ordinal } = namespace
+    if (ordinal === NO_ORDINAL) {
+      if (entries.size === 0 && KINDS_BY_STORAGE.has(kind)) this.table.dropNamespace(namespace)
+      return 0
+    }
+    if (entries.size === 0 && !this.cells.layers.has(ordinal)) {
+      namespace.packedIn = this.cells.generation
+      namespace.packedSum = 0
+    }
+    if (this.sleep(namespace)) return 0
+    // A changed storage is asked only once, since it may have to wait many rounds for its pack.
+    const isAsked = this.isPacked(namespace) || namespace.unusedRounds === IDLE_ROUNDS
+    if (!isAsked || this.maySleep(namespace)) return Math.max(1, entries.size)
+    namespace.unusedRounds = 0
+    return 0
+  }
+
+  private maySleep({ entries, keepers }: Namespace): boolean {
+    if (keepers > 0 || entries.size > MAX_DORMANT_KINDS) return false
+    const { folds, foldWork, isHeld } = this.partition
+    for (const entry of entries.values()) {
+      if (this.table.total(entry) < 0 || isHeld?.(entry) || this.holder?.needs(entry)) return false
+      if (foldWork.has(entry) && folds.isUnfinished(entry)) return false
+    }
+    return true
+  }
+
+  /**
+   * Packs the rows of the idle storages that have changed, and returns their blocks by ordinal. They count as packed
+   * once the next pack is adopted, unless they change again.
+   */
+  *capture(): Generator<undefined, Map<number, Buffer>> {
+    const blocks = new Map<number, Buffer>()
+    const block = new ByteWriter()
+    let written = this.beingWritten()
+    let entries = 0
+    for (const namespace of this.table.awakeNamespaces()) {
+      if (namespace.ordinal !== NO_ORDINAL && !this.isPacked(namespace)) {
+        // An attempt that failed may have captured the storage too.
+        namespace.packedIn = CHANGED
+        if (namespace.unusedRounds >= IDLE_ROUNDS && !written.has(namespace) && this.maySleep(namespace)) {
+          this.captureInto(block, namespace)
+          blocks.set(namespace.ordinal, Buffer.from(block.written))
+          entries += namespace.entries.size
+        }
+      }
+      if (++entries < ENTRIES_A_SLICE) continue
+      yield
+      entries = 0
+      written = this.beingWritten()
+    }
+    return blocks
+  }
+
+  private beingWritten(): Set<Namespace> {
+    const written = new Set<Namespace>()
+    for (const generation of this.partition.generationsUnderWay())
+      for (const { entry } of generation) written.add(this.table.namespaceOf(entry))
+    return written
+  }
+
+  private captureInto(block: ByteWriter, namespace: Namespace): void {
+    const { cells, table } = this
+    const rows = [...namespace.entries.values()].flatMap((entry) => table.cellsOf(entry))
+    block.clear()
+    for (const row of rows) {
+      const { key, number, value } = table.export(row) as CounterCell
+      const writer = cells.writerOf(this.partition.stateAt(table.replicaOf(row))).number
+      packCell(block, cells.vocabulary, { writer, number, batchRest: table.batchRestOf(row), key, value })
+    }
+    cells.replacing(namespace.ordinal)
+    namespace.packedIn = cells.generation + 1
+    namespace.packedSum = this.sumOf(rows)
+  }
+
+  /**
+   * Visits all cells of a replica above a number, except its operation cells, in ascending order until `visit` returns
+   * false. A dormant cell comes as a cursor, which is valid during the call. Nothing is woken.
+   * @throws StorageDamagedError
+   */
+  forEachAfter(
+    state: ReplicaState,
+    above: number,
+    visit: (number: number, cell: CellRow | PageCursor) => boolean,
+    readsPack = true,
+  ): void {
+    const writer = this.cells.findWriter(state)
+    const cursors =
+      writer && this.cells.layers.cursors(writer.number, Math.max(above, state.removedTo), readsPack)
+    if (!cursors?.length) {
+      state.log.forEachAfter(above, visit)
+      return
+    }
+    const merged = new MergedCursors(cursors)
+    let packed = merged.next()
+    let goesOn = true
+    const visitPackedBelow = (limit: number): boolean => {
+      while (packed && packed.number < limit) {
+        const cell = this.currentFormOf(state, packed)
+        goesOn = cell === undefined || visit(packed.number, cell)
+        if (!goesOn) return false
+        packed = merged.next()
+      }
+      return true
+    }
+    state.log.forEachAfter(above, (number, row) => {
+      goesOn = visitPackedBelow(number) && visit(number, row)
+      return goesOn
+    })
+    if (goesOn) visitPackedBelow(Number.POSITIVE_INFINITY)
+  }
+
+  /** Returns undefined if the cell has been overwritten, or if its replica's log lists it too. */
+  private currentFormOf(state: ReplicaState, packed: PageCursor): CellRow | PageCursor | undefined {
+    const { table } = this
+    const namespace = table.awakeStorage(packed.ordinal)
+    if (!namespace) return this.cells.layers.isCurrent(packed.ordinal, packed) ? packed : undefined
+    const { unusedRounds } = namespace
+    const named = { kind: CellKind.counter, key: packed.key() }
+    const entry = table.find(namespace, itemKeyOf(named))
+    // Feeding a peer is no use of the storage.
+    namespace.unusedRounds = unusedRounds
+    const row = entry === undefined ? NO_CELL : table.findRowFor(entry, state.index, named)
+    return row !== NO_CELL && table.numberOf(row) === packed.number && table.isUnlisted(row) ? row : undefined
+  }
+
+  /** Adds a row's cell to the sums of the dormant cells (1) or takes it away (-1). Returns its hash. */
+  private countAsleep(row: CellRow, sign: 1 | -1): number {
+    const { table } = this
+    const writer = this.cells.writerOf(this.partition.stateAt(table.replicaOf(row)))
+    const hash = table.hashOf(row)
+    writer.cells += sign
+    addToSums(writer.sums, table.entryHashOf(table.entryOf(row)), sign * hash)
+    return hash
+  }
+
+  private sumOf(rows: readonly CellRow[]): number {
+    return rows.reduce((sum, row) => (sum + this.table.hashOf(row)) | 0, 0)
+  }
+}

@@ -1,0 +1,83 @@
+import { CellKind, type CounterValue } from '../model/cell.js'
+import { addQuantities } from '../model/quantity.js'
+import { counterContribution, type Quantity } from '../model/rights.js'
+import type { ReplicaState } from '../partition/replica-state.js'
+import { hasPassed } from '../table/counter-cells.js'
+import { itemKeyOf } from '../table/grant-pages.js'
+import type { Dictionary, PackedCells } from './packed-cells.js'
+
+/** What a server remembers of a dormant storage, so that listing and searching storages reads no block. */
+export interface Summary {
+  readonly totalItems: Quantity
+  readonly totalKinds: number
+  /** The `bitOf` each writer that has a cell. */
+  readonly writers: number
+  /** The `bitOf` each replica that a cell grants rights or passes items to, and `IS_ZEROING`. */
+  readonly receivers: number
+}
+
+/** Set among the receivers if a used-up item still has grants or passes, which garbage collection must zero. */
+export const IS_ZEROING = 1 << 30
+
+/** Replicas share 30 bits. In a larger mesh, a search therefore also wakes some storages that it does not need. */
+export function bitOf(number: number): number {
+  return 1 << (number % 30)
+}
+
+interface SummedCell {
+  readonly state: ReplicaState
+  readonly number: number
+  readonly value: CounterValue
+  /** False for a page of grants. */
+  readonly isMain: boolean
+}
+
+export function summarize(
+  cells: PackedCells,
+  stateOf: (writer: number) => ReplicaState,
+  receiverNames: Dictionary,
+): Summary {
+  const byItem = new Map<string, SummedCell[]>()
+  let writers = 0
+  while (cells.next()) {
+    const key = cells.key()
+    const item = itemKeyOf({ kind: CellKind.counter, key })
+    const state = stateOf(cells.writer)
+    const cell = { state, number: cells.number, value: cells.value(), isMain: item === key }
+    if (!byItem.get(item)?.push(cell)) byItem.set(item, [cell])
+    writers |= bitOf(cells.writer)
+  }
+  let totalItems: Quantity = 0
+  let totalKinds = 0
+  let receivers = 0
+  for (const ofItem of byItem.values()) {
+    let total: Quantity = 0
+    let hasGrants = false
+    for (const cell of ofItem) {
+      const { value } = cell
+      if (!isFolded(cell, ofItem)) total = addQuantities(total, counterContribution(value))
+      for (const [receiver, amount] of value.granted) {
+        receivers |= bitOf(receiverNames.numberOf(receiver))
+        hasGrants ||= amount > 0
+      }
+      if (!hasPassed(value)) continue
+      receivers |= IS_ZEROING
+      for (const { receiver } of value.passed ?? []) receivers |= bitOf(receiverNames.numberOf(receiver))
+    }
+    if (total === 0 && hasGrants) receivers |= IS_ZEROING
+    if (total <= 0) continue
+    totalItems = addQuantities(totalItems, total)
+    totalKinds += 1
+  }
+  return { totalItems, totalKinds, writers, receivers }
+}
+
+/** The opposite of `FoldIndex.counts`, for cells that have no rows. */
+function isFolded({ state }: SummedCell, ofItem: readonly SummedCell[]): boolean {
+  return (
+    state.coveredBy.length > 0 &&
+    state.coveredBy.some(({ above, by }) =>
+      ofItem.some((other) => other.isMain && other.state === by && other.number > above),
+    )
+  )
+}

@@ -1,0 +1,124 @@
+import { Float64Column, Int32Column } from '../table/column.js'
+import { hashNumber } from '../table/hash.js'
+import { HashSlots, NO_SLOT } from '../table/hash-slots.js'
+import { SparseColumn } from '../table/sparse-column.js'
+import { DORMANCY } from './limits.js'
+import { type CellToPack, type PackedCells, type Pages, packCell, type Vocabulary } from './packed-cells.js'
+import { ByteWriter } from './varints.js'
+
+/** A cell's position is the number of its page, followed by its start in that page. */
+const START_BITS = 15
+const START_MASK = (1 << START_BITS) - 1
+/** Room for the usual last cell of a page, which begins before `pageBytes` and ends after it. */
+const SPARE_BYTES = 64
+const LONG_CHAIN = 256
+
+interface TailPages extends Pages {
+  readonly lastNumbers: number[]
+  /** The numbers of the writer's pages among all pages of the tail. */
+  readonly numbers: number[]
+}
+
+/**
+ * What has happened to dormant storages since their pack was written: the cells that arrived for them, in the format
+ * of pages, and which older cells those replace. A cell takes about 23 bytes here, a fifth of what its row would.
+ * The next pack takes the whole tail in, and `MAX_TAIL_CELLS` makes that pack urgent.
+ */
+export class Tail {
+  /** The keys of the large items that the cells name. */
+  readonly largeKeys = new Set<string>()
+  /** By writer. */
+  readonly pages: (TailPages | undefined)[] = []
+  prunedCells = 0
+  private readonly allPages: ByteWriter[] = []
+  /** The cells of a storage form a chain from its newest one. A link is the index of a cell plus 1. */
+  private readonly newest = new SparseColumn(Int32Array)
+  private readonly older = new Int32Column()
+  private readonly positions = new Int32Column()
+  /** 1 for each storage that has lost a cell to garbage collection. */
+  private readonly pruned = new SparseColumn(Int32Array)
+  /** The sequence numbers of the replaced cells, found by the hash of writer and number. */
+  private readonly replacedNumbers = new Float64Column()
+  private readonly replacedSlots = new HashSlots()
+
+  constructor(private readonly vocabulary: Vocabulary) {}
+
+  get cells(): number {
+    return this.positions.length
+  }
+
+  get isEmpty(): boolean {
+    return this.cells + this.prunedCells === 0
+  }
+
+  /** Appends a cell whose number is above all that its writer has here. */
+  add(ordinal: number, cell: CellToPack): void {
+    const pages = this.pagesOf(cell.writer)
+    const last = pages.numbers.at(-1)
+    if (last === undefined || this.allPages[last]!.length >= DORMANCY.pageBytes) {
+      // A writer's first page begins small, because most writers of a large mesh add few cells.
+      const page = last === undefined ? new ByteWriter() : new ByteWriter(DORMANCY.pageBytes + SPARE_BYTES)
+      pages.numbers.push(this.allPages.push(page) - 1)
+    }
+    const number = pages.numbers.at(-1)!
+    const page = this.allPages[number]!
+    page.uint(ordinal)
+    this.positions.push((number << START_BITS) | page.length)
+    packCell(page, this.vocabulary, cell)
+    pages.lastNumbers[pages.numbers.length - 1] = cell.number
+    this.newest.set(ordinal, this.older.push(this.newest.get(ordinal)) + 1)
+  }
+
+  /** Notes that a cell in this tail replaces that older one. */
+  replace({ number, writer }: PackedCells): void {
+    this.replacedSlots.add(hashNumber(writer, number), this.replacedNumbers.push(number))
+  }
+
+  /** For one number, different writers have different hashes, so equal numbers under one hash have one writer. */
+  replaces(ordinal: number, { number, writer }: PackedCells): boolean {
+    if (this.replacedNumbers.length === 0 || this.newest.get(ordinal) === 0) return false
+    const slots = this.replacedSlots
+    const hash = hashNumber(writer, number)
+    for (let slot = slots.first(hash); slot !== NO_SLOT; slot = slots.next(hash, slot))
+      if (this.replacedNumbers.get(slots.valueAt(hash, slot)) === number) return true
+    return false
+  }
+
+  prune(ordinal: number): void {
+    this.pruned.set(ordinal, 1)
+    this.prunedCells += 1
+  }
+
+  /** Whether the storage is no longer what its block says. */
+  concerns(ordinal: number): boolean {
+    return this.newest.get(ordinal) !== 0 || this.pruned.get(ordinal) !== 0
+  }
+
+  /** Whether the storage changes so often that it is cheaper awake. */
+  isLongChain(ordinal: number): boolean {
+    let length = 0
+    for (let link = this.newest.get(ordinal); link !== 0; link = this.older.get(link - 1))
+      if (++length > LONG_CHAIN) return true
+    return false
+  }
+
+  /** Moves `cell` over the storage's cells from the oldest on, and calls `visit` at each. */
+  forEachOf(ordinal: number, cell: PackedCells, visit: () => void): void {
+    const chain: number[] = []
+    for (let link = this.newest.get(ordinal); link !== 0; link = this.older.get(link - 1))
+      chain.push(this.positions.get(link - 1))
+    for (const position of chain.reverse()) {
+      cell.moveTo(this.allPages[position >>> START_BITS]!.bytes, position & START_MASK)
+      visit()
+    }
+  }
+
+  private pagesOf(writer: number): TailPages {
+    const known = this.pages[writer]
+    if (known) return known
+    const numbers: number[] = []
+    const pages = { lastNumbers: [], numbers, page: (at: number) => this.allPages[numbers[at]!]!.written }
+    this.pages[writer] = pages
+    return pages
+  }
+}
