@@ -2,8 +2,8 @@ import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
 import { crowd } from './crowd.js'
 import { gameApi } from './game-api.js'
-import { large } from './large.js'
 import { local } from './local.js'
+import { million } from './million.js'
 import { network } from './network.js'
 import { paced } from './paced.js'
 import { propagation } from './propagation.js'
@@ -19,8 +19,8 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['backends', backends],
   ['crowd', crowd],
   ['game-api', gameApi],
-  ['large', large],
   ['local', local],
+  ['million', million],
   ['network', network],
   ['paced', paced],
   ['propagation', propagation],

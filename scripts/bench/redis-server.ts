@@ -8,20 +8,22 @@ import type { Workplace } from './workplace.js'
 /** How Redis keeps its data: only in memory, synced once a second, or each write synced before it answers. */
 export type RedisDurability = 'none' | 'fsync-everysec' | 'fsync-always'
 
-const START_TIMEOUT_MS = 10_000
+const START_TIMEOUT_MS = 60_000
 const RETRY_MS = 20
 
 export interface RedisServer {
   readonly port: number
+  readonly directory: string
 }
 
 /** Starts a Redis of its own that ends with the workplace; undefined when there is no redis-server here. */
 export async function startRedis(
   workplace: Workplace,
   durability: RedisDurability,
+  formerDirectory?: string,
 ): Promise<RedisServer | undefined> {
   const port = await freePort()
-  const directory = await workplace.directory('redis')
+  const directory = formerDirectory ?? (await workplace.directory('redis'))
   const append =
     durability === 'none'
       ? ['--appendonly', 'no']
@@ -39,7 +41,7 @@ export async function startRedis(
     await ended
   })
   await answers(port)
-  return { port }
+  return { port, directory }
 }
 
 async function hasStarted(server: ChildProcess): Promise<boolean> {

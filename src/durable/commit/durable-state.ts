@@ -184,6 +184,11 @@ export class DurableState {
     return this.isCopy || (this.current?.elsewhere?.length ?? 0) > 0
   }
 
+  /** Whether a pack or a snapshot is being written. */
+  get isSnapshotting(): boolean {
+    return this.snapshotting !== undefined
+  }
+
   get journalStatus(): JournalStatus {
     return this.openJournal.status
   }

@@ -85,13 +85,10 @@ export class Dormancy {
       try {
         const file = await this.shelf.repack(partition, mayGoOn)
         if (!file) continue
-        const facts = {
-          partition: partition.name,
-          bytes: file.size,
-          cells: partition.sleepers.cells.pack!.cells,
-        }
-        logger.info({ ...facts, tookMs: Math.round(this.nowMs - beganMs) }, 'dormant storages packed')
-        environment.probe?.storagesPacked?.(facts)
+        const { cells, index } = partition.sleepers.cells.pack!
+        const facts = { partition: partition.name, file: file.path }
+        logger.info({ ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) }, 'dormant storages packed')
+        environment.probe?.storagesPacked?.({ ...facts, cellBytes: [index.blocks.starts[0]!, file.name.indexStart] })
         this.scheduleOf(partition).pausedUntilMs = this.nowMs + DORMANCY.pauseFactor * (this.nowMs - beganMs)
         await inSlices(environment, partition.sleepers.rest(false), () => undefined, this.stopped.signal)
       } catch (error) {

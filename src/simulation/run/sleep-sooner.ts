@@ -33,6 +33,20 @@ export function sleepSooner(limits: DormancyLimits | undefined): () => void {
   }
 }
 
+/**
+ * Flips a bit in a block or page of some packs as soon as they are written, which the other copy of those cells must
+ * repair. Runs that flip bits at random are spared, since both copies could be hit.
+ */
+export function damageSomePacks(run: Run): void {
+  if (!run.options.dormancy || run.options.faults.some(({ kind }) => kind === 'flip-bit')) return
+  const random = run.cluster.kernel.random.fork('damaged packs')
+  run.probes.on('storagesPacked', ({ cellBytes: [from, to], file }, server) => {
+    if (from === to || !random.chance(0.1)) return
+    run.cluster.servers[server]!.machine.disk.get(file).flipBit(random.integer(from, to - 1), random.integer(0, 7))
+    run.coverage.count('dormancy', 'pack damaged')
+  })
+}
+
 /** Wakes every storage of a table, and returns all its namespaces. */
 export function allNamespaces(table: CellTable): Iterable<Namespace> {
   for (let ordinal = 0; ordinal < table.storages.count; ordinal++)

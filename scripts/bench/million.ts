@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto'
+import type { Benchmark, BenchmarkContext } from './benchmark.js'
+import { Child } from './child.js'
+import { importCpuMs } from './import-cost.js'
+import { KINDS, quantityOf, writeFormerDirectory } from './million-data.js'
+import { REDIS_SETTINGS, restartRedis } from './million-redis.js'
+import type { MillionServerChild, Players } from './million-server.js'
+import { rounded } from './report.js'
+
+const STORAGES = Number(process.env.SILO_BENCH_STORAGES ?? 100_000)
+/** Below this size, the limits at which storages are packed shrink with the state, so that a short run does every step. */
+const FULL_SCALE_STORAGES = 100_000
+const OPERATIONS_BEFORE_A_RESTART = 200_000
+/** A longer turn takes a noticeable part of a game's tick. */
+const TURN_LIMIT_MS = 20
+const SERVER = new URL(import.meta.resolve('./million-server.js'))
+
+type Figures = Record<string, number | null>
+
+/** What a large state costs a journalled server. It runs each step once, however many seconds are asked for. */
+export const million: Benchmark = {
+  description: 'restart, memory and stalls with 100,000 storages, or as many as SILO_BENCH_STORAGES says',
+  defaultSeconds: 60,
+  run,
+}
+
+async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
+  if (!Number.isSafeInteger(STORAGES) || STORAGES < 100)
+    throw new Error('SILO_BENCH_STORAGES must be one whole number of at least 100')
+  const figures: Figures = { storages: STORAGES }
+  // Each figure is printed as soon as it is known, because the whole run takes a while.
+  const note = (key: string, label: string, value: number | undefined) => {
+    const unit = key.split('_').at(-1)!
+    figures[key] = value === undefined ? null : rounded(value, unit === 'mb' ? 0 : 2)
+    report.line(`  ${label.padEnd(58)}  ${figures[key] ?? 'not measured:'} ${unit === 'mb' ? 'MB' : unit}`)
+  }
+  const scale = Math.min(1, STORAGES / FULL_SCALE_STORAGES)
+  const mesh = { clusterId: 'bench', secret: Uint8Array.from(randomBytes(32)) }
+  const holder = { ...mesh, serverId: 'holder', dataDir: await workplace.directory('holder') }
+  const launch = () => Child.start<MillionServerChild>(workplace, SERVER)
+  const start = async (options: typeof holder & { peers?: string[] }) => {
+    const server = launch()
+    return { server, address: await server.ask('start', { ...options, scale }) }
+  }
+  const share = (percent: number, first: number): Players => {
+    const count = Math.floor((STORAGES * percent) / 100)
+    return { first, count, step: Math.floor(STORAGES / count) }
+  }
+  const online = { players: share(1, 1), operations: Math.ceil(OPERATIONS_BEFORE_A_RESTART * scale) }
+
+  figures.cells = await writeFormerDirectory(holder, STORAGES)
+  report.line(
+    `${STORAGES.toLocaleString('en')} storages of ${KINDS} kinds, a third of them written by two servers: ` +
+      `${figures.cells.toLocaleString('en')} cells. All times but that of a first touch are CPU time.`,
+  )
+
+  let { server } = await start(holder)
+  await server.ask('untilPacked')
+  note('upgrade_cpu_s', 'the first start after an upgrade, until all is packed', await server.ask('cpuSeconds'))
+  note('upgrade_peak_mb', '  its peak memory', await server.ask('peakMb'))
+  await server.ask('play', online)
+  await server.ask('stop')
+  await server.stop()
+
+  ;({ server } = await start(holder))
+  note('clean_start_cpu_s', 'start until the first withdrawal, after a clean stop', await server.ask('firstWithdrawal'))
+  await server.ask('play', online)
+  note('resident_mb', 'resident memory with 1 % of the storages in use', await server.ask('residentMb'))
+  server.kill()
+  await server.stop()
+
+  const restarted = await start(holder)
+  server = restarted.server
+  note('killed_start_cpu_s', 'start until the first withdrawal, after a kill', await server.ask('firstWithdrawal'))
+  note('first_touch_ms', 'first touch of a storage, median', await server.ask('touch', share(1, 2)))
+
+  const changed = share(10, 3)
+  await server.ask('play', { players: changed, operations: changed.count })
+  const beforePacking = await server.ask('cpuSeconds')
+  await server.ask('watchTurns', TURN_LIMIT_MS)
+  await server.ask('untilPacked')
+  note('packing_turn_ms', 'longest turn while packing, with 10 % changed', (await server.ask('turns')).longestMs)
+  note('packing_cpu_s', '  the whole packing', (await server.ask('cpuSeconds')) - beforePacking)
+
+  const goal = await server.ask('contents')
+  const dataDir = await workplace.directory('fresh')
+  await server.ask('watchTurns', TURN_LIMIT_MS)
+  const { server: fresh } = await start({ ...mesh, serverId: 'fresh', dataDir, peers: [restarted.address] })
+  await fresh.ask('watchTurns', TURN_LIMIT_MS)
+  await fresh.ask('caughtUp', goal.versionVector)
+  await fresh.ask('untilPacked')
+  note('new_peer_cpu_s', 'a new peer, until it has loaded and packed everything', await fresh.ask('cpuSeconds'))
+  note('new_peer_peak_mb', '  its peak memory', await fresh.ask('peakMb'))
+  note('new_peer_turn_ms', '  its longest turn', (await fresh.ask('turns')).longestMs)
+  note('feeding_turn_ms', '  the longest turn of the server that feeds it', (await server.ask('turns')).longestMs)
+
+  const beforeAudit = await fresh.ask('cpuSeconds')
+  const held = await fresh.ask('audited')
+  note('audit_cpu_s', 'an audit of all its items', (await fresh.ask('cpuSeconds')) - beforeAudit)
+  let expected = 2 * online.operations + changed.count - 2
+  for (let storage = 0; storage < STORAGES; storage++)
+    for (let kind = 0; kind < KINDS; kind++) expected += quantityOf(storage, kind)
+  if (held !== BigInt(expected)) throw new Error(`the new peer holds ${held} items instead of ${expected}`)
+  for (const each of [fresh, server]) await each.stop()
+
+  const redis = await restartRedis(workplace, STORAGES)
+  report.line(`Redis with the same quantities: ${REDIS_SETTINGS}`)
+  note('redis_start_cpu_s', 'start until the first withdrawal', redis?.cpuSeconds)
+  note('redis_resident_mb', 'resident memory', redis?.residentMb)
+  note('start_to_redis_x', "our start after a kill, as a multiple of Redis's", redis && figures.killed_start_cpu_s! / redis.cpuSeconds)
+  note('resident_to_redis_x', "our memory, as a multiple of Redis's", redis && figures.resident_mb! / redis.residentMb)
+
+  const { bareMs, packageMs } = await importCpuMs()
+  report.line('A process that does nothing else:')
+  note('import_cpu_ms', 'importing the package', packageMs)
+  note('bare_node_cpu_ms', 'Node alone', bareMs)
+  return figures
+}
