@@ -28,6 +28,7 @@ const sleepers = () => coreOf(node).durableState.partitions.shared.sleepers
 
 async function start({ scale, ...options }: MeshNodeOptions & { readonly scale: number }): Promise<string> {
   for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const) DORMANCY[limit] *= scale
+  const log=(l:string)=>(f:any,m:string)=>console.log(options.serverId,l,m,JSON.stringify(f).slice(0,200)); if (process.env.DBG) { (options as any).logger={debug(){},info:log('i'),warn:log('w'),error:log('e')}; setInterval(()=>node&&console.log(options.serverId,coreOf(node).partition('')!.table.entryCount,sleepers().idleEntries,sleepers().cells.tailCells,Math.round(process.memoryUsage.rss()/1e6)),3000) } //DBG
   node = await MeshNode.start({ listen: { host: '127.0.0.1', port: 0 }, ...options })
   await node.ready
   return node.address

@@ -4,8 +4,8 @@ import type { CellRow } from '../../state/model/rows.js'
 import { bucketOf } from '../../state/partition/bucket-sums.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
-import { itemKeyOf, pageOf } from '../../state/table/grant-pages.js'
-import { entryHashFor, hashCounterValue } from '../../state/table/hash.js'
+import { itemKeyOf } from '../../state/table/grant-pages.js'
+import { entryHashFor, hashCounterCell } from '../../state/table/hash.js'
 
 /**
  * The most cells that are listed to locate a difference. A mismatch is a rare defect, so the rest is not examined.
@@ -89,8 +89,8 @@ export class CellScan {
     const cell = this.partition.sleepers.cells.export(packed, packed.ordinal)
     const entryHash = entryHashFor(cell)
     if (!this.wanted.has(bucketOf(entryHash))) return undefined
-    const { kind, namespace, number, value } = cell
-    const hash = hashCounterValue(entryHash + pageOf(cell), number, value)
+    const { kind, namespace, number } = cell
+    const hash = hashCounterCell(entryHash, cell)
     return { kind, namespace, key: itemKeyOf(cell), number, hash }
   }
 }

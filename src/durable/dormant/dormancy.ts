@@ -18,9 +18,10 @@ export interface DormancyOptions {
 }
 
 interface Schedule {
+  /** When the last round began. */
   roundAtMs: number
-  /** Until then, only crowded memory is a reason to pack. */
-  pausedUntilMs: number
+  /** When the last packing ended, and how long it took. */
+  packed: { readonly atMs: number; readonly tookMs: number }
   /** The cells that had joined dormant storages by the last step, and whether they were pouring in. */
   absorbed: number
   isLoading: boolean
@@ -89,7 +90,7 @@ export class Dormancy {
         const facts = { partition: partition.name, file: file.path }
         logger.info({ ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) }, 'dormant storages packed')
         environment.probe?.storagesPacked?.({ ...facts, cellBytes: [index.blocks.starts[0]!, file.name.indexStart] })
-        this.scheduleOf(partition).pausedUntilMs = this.nowMs + DORMANCY.pauseFactor * (this.nowMs - beganMs)
+        this.scheduleOf(partition).packed = { atMs: this.nowMs, tookMs: this.nowMs - beganMs }
         await inSlices(environment, partition.sleepers.rest(false), () => undefined, this.stopped.signal)
       } catch (error) {
         logger.warn({ error }, 'packing dormant storages failed; they stay in memory')
@@ -126,8 +127,8 @@ export class Dormancy {
       const schedule = this.scheduleOf(partition)
       schedule.isLoading = sleepers.cells.absorbed - schedule.absorbed >= DORMANCY.worthPackingCells / 50
       schedule.absorbed = sleepers.cells.absorbed
-      if (this.nowMs < schedule.roundAtMs && table.rowCount < sleepers.crowdedFrom) continue
-      schedule.roundAtMs = this.nowMs + DORMANCY.idleMs
+      if (this.nowMs < schedule.roundAtMs + DORMANCY.idleMs && table.rowCount < sleepers.crowdedFrom) continue
+      schedule.roundAtMs = this.nowMs
       await inSlices(this.options.environment, sleepers.rest(true), () => undefined, this.stopped.signal)
     }
     this.steppedAtMs = this.nowMs
@@ -135,7 +136,7 @@ export class Dormancy {
 
   private isDue(partition: Partition): boolean {
     const { cells, crowdedFrom, idleEntries, isCrowded, worthPacking } = partition.sleepers
-    const { isLoading, pausedUntilMs } = this.scheduleOf(partition)
+    const { isLoading, packed } = this.scheduleOf(partition)
     const { pack, tailCells } = cells
     if (!this.options.isEnabled || pack?.health === 'damaged') return false
     if (isCrowded || pack?.health === 'repaired') return true
@@ -143,7 +144,8 @@ export class Dormancy {
     if (isLoading)
       return tailCells >= Math.min(MAX_TAIL_CELLS, Math.max(DORMANCY.longTailCells, (pack?.cells ?? 0) / 2))
     const unpacked = idleEntries + tailCells + cells.voidCells
-    return unpacked >= (this.nowMs < pausedUntilMs ? crowdedFrom : worthPacking)
+    const isPausing = this.nowMs < packed.atMs + DORMANCY.pauseFactor * packed.tookMs
+    return unpacked >= (isPausing ? crowdedFrom : worthPacking)
   }
 
   /** Checks a little more of the pack, so that damage is repaired before the other copy of those cells decays too. */
@@ -161,7 +163,7 @@ export class Dormancy {
   private scheduleOf(partition: Partition): Schedule {
     const known = this.schedules.get(partition)
     if (known) return known
-    const schedule = { roundAtMs: 0, pausedUntilMs: 0, absorbed: 0, isLoading: false, scrub: undefined }
+    const schedule = { roundAtMs: Number.NEGATIVE_INFINITY, packed: { atMs: 0, tookMs: 0 }, absorbed: 0, isLoading: false, scrub: undefined }
     this.schedules.set(partition, schedule)
     return schedule
   }

@@ -40,7 +40,7 @@ export function* encodeIndex(packed: Packed, { storages, vocabulary }: PackNames
   }
   const texts = (all: readonly string[]) => list(all.length, (position) => out.text(all[position]!))
 
-  yield* texts(vocabulary.keys.texts.map((key, number) => (usedKeys.has(number) ? key : '')).slice(1))
+  yield* texts(vocabulary.keys.texts.map((key, number) => (usedKeys[number] ? key : '')).slice(1))
   yield* texts(vocabulary.receivers.texts.map((each) => (usedReceivers.has(each) ? each : '')).slice(1))
   yield* texts([...largeKeys])
   out.uint(blocks.starts[0]!)

@@ -8,8 +8,8 @@ import type { Definitions } from '../partition/definitions.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 import type { Replicas } from '../partition/replicas.js'
 import { hasPassed } from '../table/counter-cells.js'
-import { itemKeyOf, pageOf } from '../table/grant-pages.js'
-import { hashCounterValue } from '../table/hash.js'
+import { itemKeyOf } from '../table/grant-pages.js'
+import { entryHashFor, hashCounterCell } from '../table/hash.js'
 import { type StorageNames, storageHash } from '../table/storage-names.js'
 import { KeyFilter } from './key-filter.js'
 import { Layers } from './layers.js'
@@ -18,8 +18,13 @@ import { PackedCells, Vocabulary } from './packed-cells.js'
 import { bitOf, IS_ZEROING, type Summary, summarize } from './summary.js'
 import { Tail } from './tail.js'
 
-/** Finding a cell takes a scan of its storage. A storage whose cells take more than this is woken instead. */
+/** Finding a cell takes a scan of its storage. A larger storage than this is woken instead. */
 const MAX_SCANNED_BYTES = 4_096
+/**
+ * A storage is cheaper awake if one of its cells is overwritten after it got this many of the newest cells. Waking costs
+ * as much as those did, and at most 25,000 storages can be that busy at once.
+ */
+const BUSY = { cells: 8, among: 200_000 }
 
 /** A replica that has packed cells. */
 export interface Writer {
@@ -29,6 +34,15 @@ export interface Writer {
   /** The count and the hashes of its current cells in the storages that are asleep. */
   cells: number
   readonly sums: Int32Array
+}
+
+/** A cell that is being merged, for a storage that is not awake. */
+export interface Arrival {
+  readonly state: ReplicaState
+  readonly cell: CounterCell
+  readonly batchRest: number
+  readonly entryHash: number
+  readonly ordinal: number
 }
 
 /** Describes the storages that a search needs. A storage that fits any part of it is needed. */
@@ -161,7 +175,7 @@ export class DormantCells {
       if ((summary.writers & writers) !== 0 || (summary.receivers & receivers) !== 0) return true
       if (!key) return false
       const cell = this.cellsOf(ordinal)
-      while (cell.next()) if (key(itemKeyOf({ kind: CellKind.counter, key: cell.key() }))) return true
+      while (cell.next()) if (key(cell.itemKey())) return true
       return false
     }
   }
@@ -176,34 +190,34 @@ export class DormantCells {
    * Merges a cell into a dormant storage without waking it. Returns false, and changes nothing, if the storage has to
    * wake for it. @throws StorageDamagedError
    */
-  absorb(state: ReplicaState, cell: CounterCell, batchRest: number): boolean {
+  absorb(arrival: Arrival): boolean {
+    const { cell, entryHash, ordinal, state } = arrival
     // Zeroing waits for passes to be acknowledged, which only a row keeps track of.
     if (hasPassed(cell.value)) return false
-    const ordinal = this.names.of(cell.namespace)
     const writer = this.writerOf(state)
-    const held = this.find(ordinal, writer.number, cell.key)
+    const held = this.find(arrival, writer.number)
     if (held === 'too many') return false
     if (held && held.number >= cell.number)
       return held.number > cell.number || haveSameValue(cell, this.export(held, ordinal))
     // The tail is in the order of the numbers, so it cannot take a cell that a repair brings late.
     if (cell.number <= state.known) return false
+    if (held && this.tail.hasAtLeast(ordinal, BUSY.cells, BUSY.among)) return false
     if (held) {
-      this.count(writer, storageHash(cell.namespace), this.export(held, ordinal), -1)
+      this.count(writer, entryHash, this.export(held, ordinal), -1)
       this.tail.replace(held)
     }
-    this.append(state, cell, batchRest)
+    this.append(arrival)
     return true
   }
 
   /** Adds a cell to the tail, without looking for one that it replaces. */
-  append(state: ReplicaState, cell: CounterCell, batchRest: number): void {
-    const { key, namespace, number, value } = cell
+  append({ batchRest, cell, entryHash, ordinal, state }: Arrival): void {
+    const { key, number, value } = cell
     const { tail } = this
-    const ordinal = this.names.of(namespace)
     const writer = this.writerOf(state)
     tail.add(ordinal, { writer: writer.number, number, batchRest, key, value })
-    this.filter.add(ordinal, writer.number, key)
-    this.count(writer, storageHash(namespace), cell, 1)
+    this.filter.add(ordinal, writer.number, entryHash)
+    this.count(writer, entryHash, cell, 1)
     this.absorbed += 1
     if (definitionHash(key) === undefined || tail.largeKeys.has(itemKeyOf(cell))) return
     const kept = Buffer.from(itemKeyOf(cell)).toString()
@@ -214,7 +228,7 @@ export class DormantCells {
   /** Removes an empty cell of a dormant storage. The caller must raise its replica's `removedTo` over it. */
   prune(cell: PackedCells, ordinal: number): void {
     const exported = this.export(cell, ordinal)
-    this.count(this.writerAt(cell.writer), storageHash(exported.namespace), exported, -1)
+    this.count(this.writerAt(cell.writer), entryHashFor(exported), exported, -1)
     this.tail.prune(ordinal)
   }
 
@@ -278,15 +292,16 @@ export class DormantCells {
     return this.layers.tails.at(-1)!
   }
 
-  private find(ordinal: number, writer: number, key: string): PackedCells | 'too many' | undefined {
+  private find({ cell: { key, namespace }, entryHash, ordinal }: Arrival, writer: number): PackedCells | 'too many' | undefined {
     const { filter } = this
-    if (filter.knows(ordinal) && !filter.mayHave(ordinal, writer, key)) return undefined
-    if (this.layers.tails.some((tail) => tail.isLongChain(ordinal))) return 'too many'
+    const isKnown = filter.knows(ordinal)
+    if (isKnown && !filter.mayHave(ordinal, writer, entryHash)) return undefined
     const block = this.layers.blockOf(ordinal)
     if (block.length > MAX_SCANNED_BYTES) return 'too many'
-    if (!filter.knows(ordinal)) {
+    if (!isKnown) {
+      const seed = storageHash(namespace)
       const cell = new PackedCells(this.vocabulary, block)
-      while (cell.next()) filter.add(ordinal, cell.writer, cell.key())
+      while (cell.next()) filter.add(ordinal, cell.writer, hashString(seed, cell.itemKey()))
       filter.setKnown(ordinal, true)
     }
     const cell = new PackedCells(this.vocabulary, block)
@@ -294,12 +309,13 @@ export class DormantCells {
     return undefined
   }
 
-  private count(writer: Writer, seed: number, cell: CounterCell, sign: 1 | -1): void {
+  private count(writer: Writer, entryHash: number, cell: CounterCell, sign: 1 | -1): void {
     const { state } = writer
-    const hash = addCellToSums(writer.sums, seed, cell, sign)
+    const hash = sign * hashCounterCell(entryHash, cell)
+    addToSums(writer.sums, entryHash, hash)
     writer.cells += sign
     state.cellCount += sign
-    state.checksum = (state.checksum + sign * hash) | 0
+    state.checksum = (state.checksum + hash) | 0
     state.agreedAt = 0
   }
 
@@ -315,17 +331,4 @@ export class DormantCells {
       this.isLive(writer) ? this.writerAt(writer).state.removedTo : Number.POSITIVE_INFINITY,
     )
   }
-}
-
-/** Adds the hash of a cell in the storage with that `storageHash` to `sums`, or takes it away. Returns the hash. */
-export function addCellToSums(
-  sums: Int32Array,
-  seed: number,
-  cell: Pick<CounterCell, 'kind' | 'key' | 'number' | 'value'>,
-  sign: 1 | -1,
-): number {
-  const entryHash = hashString(seed, itemKeyOf(cell))
-  const hash = hashCounterValue(entryHash + pageOf(cell), cell.number, cell.value)
-  addToSums(sums, entryHash, sign * hash)
-  return hash
 }

@@ -1,11 +1,11 @@
-import { hashString } from '../../base/util/text-hash.js'
+import { mix } from '../../base/util/text-hash.js'
 import { SparseColumn } from '../table/sparse-column.js'
 
 /** A storage's filter has 256 bits, of which each cell sets two. With 40 cells, 7 % of the answers are a false yes. */
 const WORDS = 8
 
 /**
- * A Bloom filter for each storage, which tells that a writer has no cell under a key there. Nearly every cell of a bulk
+ * A Bloom filter for each storage, which tells that a writer has no cell of an item there. Nearly every cell of a bulk
  * load is new, and the filter spares it a read of its storage's block. It is discarded when the load is over.
  */
 export class KeyFilter {
@@ -21,14 +21,14 @@ export class KeyFilter {
     this.filled.set(ordinal, Number(isKnown))
   }
 
-  add(ordinal: number, writer: number, key: string): void {
-    const hash = hashString(writer, key)
+  add(ordinal: number, writer: number, entryHash: number): void {
+    const hash = mix(entryHash + writer)
     this.set(ordinal, hash & 0xff)
     this.set(ordinal, (hash >>> 8) & 0xff)
   }
 
-  mayHave(ordinal: number, writer: number, key: string): boolean {
-    const hash = hashString(writer, key)
+  mayHave(ordinal: number, writer: number, entryHash: number): boolean {
+    const hash = mix(entryHash + writer)
     return this.isSet(ordinal, hash & 0xff) && this.isSet(ordinal, (hash >>> 8) & 0xff)
   }
 

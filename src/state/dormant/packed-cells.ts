@@ -11,13 +11,14 @@
 
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { Heap } from '../../base/util/heap.js'
-import type { CounterValue } from '../model/cell.js'
+import { CellKind, type CounterValue } from '../model/cell.js'
 import { counterContribution } from '../model/rights.js'
 import { hasPassed, NO_GRANTS } from '../table/counter-cells.js'
+import { itemKeyOf } from '../table/grant-pages.js'
 import { ByteReader, ByteWriter } from './varints.js'
 
 /** The most item keys that get a number. Further keys, and long ones, are spelled out in each of their cells. */
-const MAX_NUMBERED_KEYS = 65_535
+export const MAX_NUMBERED_KEYS = 65_535
 const LONGEST_NUMBERED_KEY = 160
 const SPELLED_OUT = 0
 
@@ -182,6 +183,10 @@ export class PackedCells {
   key(): string {
     this.reader.at = this.keyAt
     return this.keyNumber === SPELLED_OUT ? this.reader.text() : this.vocabulary.keys.texts[this.keyNumber]!
+  }
+
+  itemKey(): string {
+    return itemKeyOf({ kind: CellKind.counter, key: this.key() })
   }
 
   value(): CounterValue {

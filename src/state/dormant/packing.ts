@@ -1,13 +1,15 @@
 import { CellKind } from '../model/cell.js'
-import { emptySums } from '../partition/bucket-sums.js'
+import { addToSums, emptySums } from '../partition/bucket-sums.js'
 import type { Partition } from '../partition/partition.js'
 import { itemKeyOf } from '../table/grant-pages.js'
+import { hashCounterCell } from '../table/hash.js'
+import { hashString } from '../../base/util/text-hash.js'
 import { storageHash } from '../table/storage-names.js'
-import { addCellToSums, type DormantCells } from './dormant-cells.js'
+import { type DormantCells } from './dormant-cells.js'
 import type { Layers } from './layers.js'
 import { DORMANCY } from './limits.js'
 import { BlockIndex, type PackedWriter, type PackIndex } from './pack.js'
-import { MergedCursors, NO_BYTES, PackedCells, PageCursor } from './packed-cells.js'
+import { MAX_NUMBERED_KEYS, MergedCursors, NO_BYTES, PackedCells, PageCursor } from './packed-cells.js'
 import { bitOf } from './summary.js'
 import { ByteWriter } from './varints.js'
 
@@ -32,7 +34,8 @@ export interface FrameSink {
 
 /** The index of a new pack, and which numbers of the vocabulary its cells use. */
 export interface Packed extends PackIndex {
-  readonly usedKeys: ReadonlySet<number>
+  /** 1 at the number of each key that is used. */
+  readonly usedKeys: Uint8Array
   readonly usedReceivers: ReadonlySet<string>
 }
 
@@ -51,7 +54,7 @@ export class Packing {
   /** By writer, the captured cells in sorted runs. */
   private readonly runs: (PageCursor[] | undefined)[] = []
   private readonly largeKeys = new Set<string>()
-  private readonly usedKeys = new Set<number>()
+  private readonly usedKeys = new Uint8Array(MAX_NUMBERED_KEYS + 1)
   private readonly usedReceivers = new Set<string>()
 
   constructor(
@@ -151,13 +154,9 @@ export class Packing {
     for (const cell = new PackedCells(this.cells.vocabulary, block); cell.next(); ) {
       const sums = this.sums[cell.writer] ?? emptySums()
       this.sums[cell.writer] = sums
-      const { number } = cell
-      addCellToSums(
-        sums,
-        seed,
-        { kind: CellKind.counter, number, key: cell.key(), value: cell.value() },
-        sign,
-      )
+      const named = { kind: CellKind.counter, number: cell.number, key: cell.key(), value: cell.value() }
+      const entryHash = hashString(seed, itemKeyOf(named))
+      addToSums(sums, entryHash, sign * hashCounterCell(entryHash, named))
     }
   }
 
@@ -183,12 +182,12 @@ export class Packing {
     let emptyCells = 0
     let work = 0
     for (let cell = merged.next(); cell; cell = merged.next()) {
-      work += runs.has(cell) ? 4 : 1
+      const fate = fates[cell.ordinal]
+      work += fate === COPIED ? 1 : 3
       if (work >= COPIED_A_SLICE) {
         work = 0
         yield oldStarts?.[cursors[0]!.position]
       }
-      const fate = fates[cell.ordinal]
       const isKept =
         fate === COPIED || (fate === REPLACED_BY_ROWS ? runs.has(cell) : layers.isCurrent(cell.ordinal, cell))
       if (!isKept) continue
@@ -206,8 +205,8 @@ export class Packing {
   }
 
   private noteNames(cell: PackedCells): void {
-    this.usedKeys.add(cell.keyNumber)
-    if (cell.isLargeItem) this.largeKeys.add(itemKeyOf({ kind: CellKind.counter, key: cell.key() }))
+    this.usedKeys[cell.keyNumber] = 1
+    if (cell.isLargeItem) this.largeKeys.add(cell.itemKey())
     if (!cell.hasLists) return
     const { granted, passed = [] } = cell.value()
     for (const [receiver] of granted) this.usedReceivers.add(receiver)

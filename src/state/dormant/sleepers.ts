@@ -27,6 +27,8 @@ import { ByteWriter } from './varints.js'
 
 /** A storage is idle once this many rounds have begun since its last use, so that one whole round lies between. */
 const IDLE_ROUNDS = 2
+/** A state that is smaller than this many bulk deltas is simply kept in rows. */
+const SMALL_STATE_DELTAS = 16
 /** The entries that are packed between two pauses, in about two milliseconds. */
 const ENTRIES_A_SLICE = 2_048
 /** The namespaces that are named after a storage and outlive their entries. */
@@ -88,7 +90,8 @@ export class Sleepers {
     if (isRepair) return !this.cells.isEmpty
     if (!this.isEnabled || cells < DORMANCY.bulkCells || this.partition.watchers.areFollowingChanges)
       return false
-    return !this.cells.isEmpty || this.table.rowCount >= this.worthPacking
+    // A load in scattered order soon has a cell of every storage, so it must not begin awake for long.
+    return !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
   }
 
   /**
@@ -99,21 +102,27 @@ export class Sleepers {
     state: ReplicaState,
     cell: CounterCell,
     batchRest: number,
-    hash: number,
+    entryHash: number,
     mayStayAsleep: boolean,
   ): EntryRow | undefined {
+    const { cells, table } = this
+    const { kind, namespace: name } = cell
     try {
-      const isAbsorbed = mayStayAsleep && this.isAsleep(cell) && this.cells.absorb(state, cell, batchRest)
-      return isAbsorbed ? undefined : this.table.entryFor(cell, hash)
+      if (mayStayAsleep && isStorage({ kind, name })) {
+        // On a busy server most cells have a row, which is found sooner than the storage's name.
+        const entry = table.findByHash(entryHash, kind, name, itemKeyOf(cell))
+        if (entry !== undefined) return entry
+        const ordinal = table.storages.of(name)
+        const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name)
+        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal })) return undefined
+      }
+      return table.entryFor(cell, entryHash)
     } catch (error) {
       if (!(error instanceof StorageDamagedError)) throw error
-      if (cell.number > state.known) this.cells.append(state, cell, batchRest)
+      if (cell.number > state.known)
+        cells.append({ state, cell, batchRest, entryHash, ordinal: table.storages.of(name) })
       return undefined
     }
-  }
-
-  private isAsleep({ kind, namespace: name }: CounterCell): boolean {
-    return !this.table.awakeNamespace(kind, name) && isStorage({ kind, name }) && !this.isFollowed(name)
   }
 
   /** Gives a dormant storage its rows. @throws StorageDamagedError */

@@ -11,7 +11,6 @@ const START_BITS = 15
 const START_MASK = (1 << START_BITS) - 1
 /** Room for the usual last cell of a page, which begins before `pageBytes` and ends after it. */
 const SPARE_BYTES = 64
-const LONG_CHAIN = 256
 
 interface TailPages extends Pages {
   readonly lastNumbers: number[]
@@ -94,12 +93,11 @@ export class Tail {
     return this.newest.get(ordinal) !== 0 || this.pruned.get(ordinal) !== 0
   }
 
-  /** Whether the storage changes so often that it is cheaper awake. */
-  isLongChain(ordinal: number): boolean {
-    let length = 0
-    for (let link = this.newest.get(ordinal); link !== 0; link = this.older.get(link - 1))
-      if (++length > LONG_CHAIN) return true
-    return false
+  /** Whether the storage has got that many cells among the newest `among` of all. */
+  hasAtLeast(ordinal: number, cells: number, among = this.cells): boolean {
+    let link = this.newest.get(ordinal)
+    for (let seen = 1; seen < cells && link !== 0; seen++) link = this.older.get(link - 1)
+    return link !== 0 && link > this.cells - among
   }
 
   /** Moves `cell` over the storage's cells from the oldest on, and calls `visit` at each. */

@@ -93,6 +93,8 @@ export class ByteReader {
   }
 
   list<Item>(read: () => Item): Item[] {
-    return Array.from({ length: this.uint() }, read)
+    const items: Item[] = []
+    for (let left = this.uint(); left > 0; left--) items.push(read())
+    return items
   }
 }

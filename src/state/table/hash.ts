@@ -1,7 +1,7 @@
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { hashString, mix } from '../../base/util/text-hash.js'
-import { type Cell, CellKind, type CounterValue } from '../model/cell.js'
-import { itemKeyOf } from './grant-pages.js'
+import { type Cell, CellKind, type CounterCell, type CounterValue } from '../model/cell.js'
+import { itemKeyOf, pageOf } from './grant-pages.js'
 
 /**
  * Hashes for the checksum that servers compare per replica. They detect defects and bit rot, not attackers, so
@@ -44,9 +44,11 @@ export function hashCounter(
   return hash
 }
 
-export function hashCounterValue(seed: number, number: number, value: CounterValue): number {
-  const { compensated, deposited, granted, withdrawn } = value
-  return hashPassed(hashCounter(seed, number, deposited, withdrawn, compensated, granted), value)
+/** What `CellTable.hashOf` returns for the row of this cell. */
+export function hashCounterCell(entryHash: number, cell: Omit<CounterCell, 'namespace'>): number {
+  const { compensated, deposited, granted, withdrawn } = cell.value
+  const hash = hashCounter(entryHash + pageOf(cell), cell.number, deposited, withdrawn, compensated, granted)
+  return hashPassed(hash, cell.value)
 }
 
 /** What a counter has passed and taken, on top of its other hash. */

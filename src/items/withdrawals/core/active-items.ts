@@ -45,7 +45,7 @@ export class ActiveItems {
 
   /** Whether a withdrawal of the item has yet to be added to its demand. */
   wasJustTaken(entry: EntryRow): boolean {
-    return this.taken.get(entry) !== 0
+    return entry < this.taken.length && this.taken.get(entry) !== 0
   }
 
   /** Drops an item's state. The rights that it has asked for still arrive. */
