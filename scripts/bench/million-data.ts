@@ -1,32 +1,14 @@
-import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { openJournal } from '../../src/durable/journal/open-journal.js'
+import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
 import type { CounterCell, CounterValue } from '../../src/state/model/cell.js'
+import { isTakenElsewhere, itemName, KINDS, STOCK, storageName, TAKEN_ELSEWHERE } from './million-storages.js'
 
-export const KINDS = 30
-const ALL_KINDS = 1_000
-const STOCK = 1_000
-/** Players who roam have this many kinds of which they took some on a second server, with rights granted by the first. */
-const KINDS_TAKEN_ELSEWHERE = 5
-const TAKEN_ELSEWHERE = 10
 const CELLS_A_DELTA = 1_000
 /** A prime that divides no count of cells, so that its multiples visit every cell once, far apart. */
 const STRIDE = 7_368_787
 const SECOND_REPLICA = `second@${'0'.repeat(31)}1`
-
-export const storageName = (number: number): string => `player:${number.toString(16).padStart(16, '0')}`
-export const itemName = (storage: number, kind: number): string =>
-  `minecraft:item_${(storage * 7 + kind * 33) % ALL_KINDS}`
-
-const isRoaming = (storage: number): boolean => storage % 3 === 0
-const isTakenElsewhere = (storage: number, kind: number): boolean =>
-  isRoaming(storage) && kind < KINDS_TAKEN_ELSEWHERE
-
-export function quantityOf(storage: number, kind: number): number {
-  if (isTakenElsewhere(storage, kind)) return STOCK - TAKEN_ELSEWHERE
-  return isRoaming(storage) ? STOCK + 1 : STOCK
-}
 
 /**
  * Writes the data directory of a server without dormant storages, as earlier releases leave it, and returns its number of
@@ -47,10 +29,26 @@ export async function writeFormerDirectory(options: MeshNodeOptions, storages: n
       const cells = Array.from({ length: Math.min(CELLS_A_DELTA, count - first) }, (_, offset) => {
         const { storage, kind, value } = cellAt(((first + offset) * STRIDE) % count)
         const number = after + first + offset + 1
-        return { kind: 0, number, namespace: storageName(storage), key: itemName(storage, kind), value } as const
+        return {
+          kind: 0,
+          number,
+          namespace: storageName(storage),
+          key: itemName(storage, kind),
+          value,
+        } as const
       })
       const to = cells.at(-1)!.number
-      journal.append([encodeDelta({ partition: '', replica: writer, from: after + first, to, horizon: to, repair: false, cells })])
+      journal.append([
+        encodeDelta({
+          partition: '',
+          replica: writer,
+          from: after + first,
+          to,
+          horizon: to,
+          repair: false,
+          cells,
+        }),
+      ])
       if (first % (50 * CELLS_A_DELTA) === 0) await journal.whenDurable(journal.appended)
     }
     return count

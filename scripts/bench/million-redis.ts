@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { itemName, KINDS, quantityOf, storageName } from './million-data.js'
+import { itemName, KINDS, quantityOf, storageName } from './million-storages.js'
 import { encodeCommand, RedisClient } from './redis-client.js'
 import { startRedis } from './redis-server.js'
 import type { Workplace } from './workplace.js'
@@ -20,7 +20,10 @@ export async function restartRedis(
   for (let from = 0; from < storages; from += STORAGES_A_PIPELINE) {
     const commands = Array.from({ length: Math.min(STORAGES_A_PIPELINE, storages - from) }, (_, offset) => {
       const storage = from + offset
-      const fields = Array.from({ length: KINDS }, (_, kind) => [itemName(storage, kind), quantityOf(storage, kind)])
+      const fields = Array.from({ length: KINDS }, (_, kind) => [
+        itemName(storage, kind),
+        quantityOf(storage, kind),
+      ])
       return encodeCommand(['HSET', storageName(storage), ...fields.flat()])
     })
     await writer.pipeline(commands.join(''), commands.length)
@@ -31,7 +34,8 @@ export async function restartRedis(
 
   const second = (await startRedis(workplace, 'none', first.directory))!
   const reader = await RedisClient.connect(second.port)
-  const figure = async (name: string) => Number(new RegExp(`^${name}:(.+)$`, 'm').exec(String(await reader.command('INFO')))![1])
+  const figure = async (name: string) =>
+    Number(new RegExp(`^${name}:(.+)$`, 'm').exec(String(await reader.command('INFO')))![1])
   const left = await reader.command('HINCRBY', storageName(0), itemName(0, 0), -1)
   if (left !== quantityOf(0, 0) - 1) throw new Error(`Redis has ${left} items after its restart`)
   const cpuSeconds = (await figure('used_cpu_sys')) + (await figure('used_cpu_user'))

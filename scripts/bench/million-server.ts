@@ -1,10 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
-import { coreOf } from '../../src/node/internals.js'
-import { DORMANCY } from '../../src/state/dormant/limits.js'
+import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { serveParent } from './child.js'
-import { itemName, KINDS, storageName } from './million-data.js'
+import { itemName, KINDS, storageName } from './million-storages.js'
 import { type Turns, TurnWatch } from './turn-watch.js'
 
 const POLL_MS = 50
@@ -22,14 +20,27 @@ export interface Players {
   readonly count: number
 }
 
-const numbersOf = ({ count, first, step }: Players) => Array.from({ length: count }, (_, at) => first + at * step)
+const numbersOf = ({ count, first, step }: Players) =>
+  Array.from({ length: count }, (_, at) => first + at * step)
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6
-const sleepers = () => coreOf(node).durableState.partitions.shared.sleepers
 
-async function start({ scale, ...options }: MeshNodeOptions & { readonly scale: number }): Promise<string> {
-  for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const) DORMANCY[limit] *= scale
-  const log=(l:string)=>(f:any,m:string)=>console.log(options.serverId,l,m,JSON.stringify(f).slice(0,200)); if (process.env.DBG) { (options as any).logger={debug(){},info:log('i'),warn:log('w'),error:log('e')}; setInterval(()=>node&&console.log(options.serverId,coreOf(node).partition('')!.table.entryCount,sleepers().idleEntries,sleepers().cells.tailCells,Math.round(process.memoryUsage.rss()/1e6)),3000) } //DBG
-  node = await MeshNode.start({ listen: { host: '127.0.0.1', port: 0 }, ...options })
+/**
+ * Starts a node from the bundle, as applications do. With a `scale` for the limits of packing, the node comes from the
+ * single modules instead, which load more slowly and whose internals this process can reach.
+ */
+async function start({
+  scale,
+  ...options
+}: MeshNodeOptions & { readonly scale: number | undefined }): Promise<string> {
+  if (scale !== undefined) {
+    const { DORMANCY } = await import('../../src/state/dormant/limits.js')
+    for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const)
+      DORMANCY[limit] *= scale
+  }
+  const library: { MeshNode: typeof MeshNode } = await import(
+    `../../${scale === undefined ? 'bundle' : 'src'}/index.js`
+  )
+  node = await library.MeshNode.start({ listen: { host: '127.0.0.1', port: 0 }, ...options })
   await node.ready
   return node.address
 }
@@ -67,10 +78,13 @@ async function play({ operations, players }: { players: Players; operations: num
 
 /** Waits until nothing that is worth packing is left in memory, without waiting half a minute for storages to be idle. */
 async function untilPacked(): Promise<void> {
+  const { DORMANCY } = await import('../../src/state/dormant/limits.js')
+  const { coreOf } = await import('../../src/node/internals.js')
   Object.assign(DORMANCY, { idleMs: DORMANCY.crowdedIdleMs, pauseFactor: 0 })
   const { durableState } = coreOf(node)
-  const inMemory = () => sleepers().cells.tailCells + durableState.partitions.shared.table.entryCount
-  while (inMemory() >= sleepers().worthPacking || durableState.isSnapshotting) await delay(POLL_MS)
+  const { sleepers, table } = durableState.partitions.shared
+  while (sleepers.cells.tailCells + table.entryCount >= sleepers.worthPacking || durableState.isSnapshotting)
+    await delay(POLL_MS)
 }
 
 function contents(): { versionVector: Readonly<Record<string, number>>; checksum: number } {

@@ -2,9 +2,10 @@ import { randomBytes } from 'node:crypto'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
 import { importCpuMs } from './import-cost.js'
-import { KINDS, quantityOf, writeFormerDirectory } from './million-data.js'
+import { writeFormerDirectory } from './million-data.js'
 import { REDIS_SETTINGS, restartRedis } from './million-redis.js'
 import type { MillionServerChild, Players } from './million-server.js'
+import { KINDS, quantityOf } from './million-storages.js'
 import { rounded } from './report.js'
 
 const STORAGES = Number(process.env.SILO_BENCH_STORAGES ?? 100_000)
@@ -37,10 +38,12 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   const scale = Math.min(1, STORAGES / FULL_SCALE_STORAGES)
   const mesh = { clusterId: 'bench', secret: Uint8Array.from(randomBytes(32)) }
   const holder = { ...mesh, serverId: 'holder', dataDir: await workplace.directory('holder') }
-  const launch = () => Child.start<MillionServerChild>(workplace, SERVER)
-  const start = async (options: typeof holder & { peers?: string[] }) => {
-    const server = launch()
-    return { server, address: await server.ask('start', { ...options, scale }) }
+  const start = async (options: typeof holder & { peers?: string[] }, usesBundle = false) => {
+    const server = Child.start<MillionServerChild>(workplace, SERVER)
+    return {
+      server,
+      address: await server.ask('start', { ...options, scale: usesBundle ? undefined : scale }),
+    }
   }
   const share = (percent: number, first: number): Players => {
     const count = Math.floor((STORAGES * percent) / 100)
@@ -56,30 +59,50 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
 
   let { server } = await start(holder)
   await server.ask('untilPacked')
-  note('upgrade_cpu_s', 'the first start after an upgrade, until all is packed', await server.ask('cpuSeconds'))
+  note(
+    'upgrade_cpu_s',
+    'the first start after an upgrade, until all is packed',
+    await server.ask('cpuSeconds'),
+  )
   note('upgrade_peak_mb', '  its peak memory', await server.ask('peakMb'))
   await server.ask('play', online)
   await server.ask('stop')
   await server.stop()
 
-  ;({ server } = await start(holder))
-  note('clean_start_cpu_s', 'start until the first withdrawal, after a clean stop', await server.ask('firstWithdrawal'))
+  ;({ server } = await start(holder, true))
+  note(
+    'clean_start_cpu_s',
+    'start until the first withdrawal, after a clean stop',
+    await server.ask('firstWithdrawal'),
+  )
   await server.ask('play', online)
   note('resident_mb', 'resident memory with 1 % of the storages in use', await server.ask('residentMb'))
   server.kill()
   await server.stop()
 
-  const restarted = await start(holder)
-  server = restarted.server
-  note('killed_start_cpu_s', 'start until the first withdrawal, after a kill', await server.ask('firstWithdrawal'))
+  ;({ server } = await start(holder, true))
+  note(
+    'killed_start_cpu_s',
+    'start until the first withdrawal, after a kill',
+    await server.ask('firstWithdrawal'),
+  )
   note('first_touch_ms', 'first touch of a storage, median', await server.ask('touch', share(1, 2)))
 
+  await server.ask('stop')
+  await server.stop()
+
+  const restarted = await start(holder)
+  server = restarted.server
   const changed = share(10, 3)
   await server.ask('play', { players: changed, operations: changed.count })
   const beforePacking = await server.ask('cpuSeconds')
   await server.ask('watchTurns', TURN_LIMIT_MS)
   await server.ask('untilPacked')
-  note('packing_turn_ms', 'longest turn while packing, with 10 % changed', (await server.ask('turns')).longestMs)
+  note(
+    'packing_turn_ms',
+    'longest turn while packing, with 10 % changed',
+    (await server.ask('turns')).longestMs,
+  )
   note('packing_cpu_s', '  the whole packing', (await server.ask('cpuSeconds')) - beforePacking)
 
   const goal = await server.ask('contents')
@@ -89,10 +112,18 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   await fresh.ask('watchTurns', TURN_LIMIT_MS)
   await fresh.ask('caughtUp', goal.versionVector)
   await fresh.ask('untilPacked')
-  note('new_peer_cpu_s', 'a new peer, until it has loaded and packed everything', await fresh.ask('cpuSeconds'))
+  note(
+    'new_peer_cpu_s',
+    'a new peer, until it has loaded and packed everything',
+    await fresh.ask('cpuSeconds'),
+  )
   note('new_peer_peak_mb', '  its peak memory', await fresh.ask('peakMb'))
   note('new_peer_turn_ms', '  its longest turn', (await fresh.ask('turns')).longestMs)
-  note('feeding_turn_ms', '  the longest turn of the server that feeds it', (await server.ask('turns')).longestMs)
+  note(
+    'feeding_turn_ms',
+    '  the longest turn of the server that feeds it',
+    (await server.ask('turns')).longestMs,
+  )
 
   const beforeAudit = await fresh.ask('cpuSeconds')
   const held = await fresh.ask('audited')
@@ -107,8 +138,16 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   report.line(`Redis with the same quantities: ${REDIS_SETTINGS}`)
   note('redis_start_cpu_s', 'start until the first withdrawal', redis?.cpuSeconds)
   note('redis_resident_mb', 'resident memory', redis?.residentMb)
-  note('start_to_redis_x', "our start after a kill, as a multiple of Redis's", redis && figures.killed_start_cpu_s! / redis.cpuSeconds)
-  note('resident_to_redis_x', "our memory, as a multiple of Redis's", redis && figures.resident_mb! / redis.residentMb)
+  note(
+    'start_to_redis_x',
+    "our start after a kill, as a multiple of Redis's",
+    redis && figures.killed_start_cpu_s! / redis.cpuSeconds,
+  )
+  note(
+    'resident_to_redis_x',
+    "our memory, as a multiple of Redis's",
+    redis && figures.resident_mb! / redis.residentMb,
+  )
 
   const { bareMs, packageMs } = await importCpuMs()
   report.line('A process that does nothing else:')

@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Redis } from 'ioredis'
 import { serveParent } from './child.js'
-import { TurnWatch } from './turn-watch.js'
 import { NetworkLoad, PLAYERS } from './network-load.js'
 import { fill, node, start, total } from './stocked-node.js'
 import { processCpuMs, threadCpuMs } from './thread-time.js'
+import { TurnWatch } from './turn-watch.js'
 
 export const TICK_MS = 50
 export const OPERATIONS_A_TICK = 100

@@ -83,7 +83,11 @@ export interface ProbeEvents {
   /** The journal was replaced by a snapshot of that size and what follows it. */
   journalSnapshotWritten: { readonly bytes: number }
   /** A partition reads a new pack of dormant storages, which no snapshot names yet. Its cells lie within `cellBytes`. */
-  storagesPacked: { readonly partition: string; readonly file: string; readonly cellBytes: readonly [from: number, to: number] }
+  storagesPacked: {
+    readonly partition: string
+    readonly file: string
+    readonly cellBytes: readonly [from: number, to: number]
+  }
 
   /** A message of a link, by its type in docs/reference/protocol.md. */
   messageReceived: { readonly peer: string; readonly type: number; readonly bytes: number }

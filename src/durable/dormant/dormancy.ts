@@ -88,8 +88,14 @@ export class Dormancy {
         if (!file) continue
         const { cells, index } = partition.sleepers.cells.pack!
         const facts = { partition: partition.name, file: file.path }
-        logger.info({ ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) }, 'dormant storages packed')
-        environment.probe?.storagesPacked?.({ ...facts, cellBytes: [index.blocks.starts[0]!, file.name.indexStart] })
+        logger.info(
+          { ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) },
+          'dormant storages packed',
+        )
+        environment.probe?.storagesPacked?.({
+          ...facts,
+          cellBytes: [index.blocks.starts[0]!, file.name.indexStart],
+        })
         this.scheduleOf(partition).packed = { atMs: this.nowMs, tookMs: this.nowMs - beganMs }
         await inSlices(environment, partition.sleepers.rest(false), () => undefined, this.stopped.signal)
       } catch (error) {
@@ -163,7 +169,13 @@ export class Dormancy {
   private scheduleOf(partition: Partition): Schedule {
     const known = this.schedules.get(partition)
     if (known) return known
-    const schedule = { roundAtMs: Number.NEGATIVE_INFINITY, packed: { atMs: 0, tookMs: 0 }, absorbed: 0, isLoading: false, scrub: undefined }
+    const schedule = {
+      roundAtMs: Number.NEGATIVE_INFINITY,
+      packed: { atMs: 0, tookMs: 0 },
+      absorbed: 0,
+      isLoading: false,
+      scrub: undefined,
+    }
     this.schedules.set(partition, schedule)
     return schedule
   }

@@ -16,8 +16,8 @@ import { ByteReader, ByteWriter } from '../../state/dormant/varints.js'
 import { emptySums } from '../../state/partition/bucket-sums.js'
 import type { StorageNames } from '../../state/table/storage-names.js'
 
-/** About 3,000 storages, which are read or written in two milliseconds. */
-const FRAME_BYTES = 96 * 1024
+/** About 1,000 storages, which are read or written in two milliseconds. */
+const FRAME_BYTES = 32 * 1024
 
 /** What the numbers in a pack stand for. */
 export interface PackNames {

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { DORMANCY } from '../../state/dormant/limits.js'
 import { Pack } from '../../state/dormant/pack.js'
 import { Packing } from '../../state/dormant/packing.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -8,6 +9,8 @@ import { newMark } from '../journal/header.js'
 import { isPackFile, PackFile, type PackName, PackWriter } from './pack-file.js'
 import { decodeIndex, encodeIndex, type PackNames } from './pack-index.js'
 import { encodePackRecord, type PackRecord } from './pack-records.js'
+
+const SLICES_A_TURN_IN_A_LOAD = 6
 
 export interface PackShelfOptions {
   readonly environment: Pick<Environment, 'disk' | 'random' | 'scheduler'>
@@ -63,10 +66,14 @@ export class PackShelf {
     const old = this.inUse.get(partition)
     const mark = newMark(environment.random)
     const writer = await PackWriter.create(environment.disk, directory, mark)
+    const absorbedBefore = cells.absorbed
+    let slices = 0
     const pause = async (readsNext?: number): Promise<boolean> => {
       await writer.drain()
       if (readsNext !== undefined) await old?.readAhead(readsNext)
-      await nextTurn(environment.scheduler)
+      // A load fills the new tail in every turn of the event loop. If packing fell behind, that tail would grow too long.
+      const isBehind = cells.absorbed - absorbedBefore > DORMANCY.worthPackingCells
+      if (!isBehind || ++slices % SLICES_A_TURN_IN_A_LOAD === 0) await nextTurn(environment.scheduler)
       return mayGoOn()
     }
     let file: PackFile | undefined

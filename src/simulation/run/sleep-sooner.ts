@@ -42,7 +42,10 @@ export function damageSomePacks(run: Run): void {
   const random = run.cluster.kernel.random.fork('damaged packs')
   run.probes.on('storagesPacked', ({ cellBytes: [from, to], file }, server) => {
     if (from === to || !random.chance(0.1)) return
-    run.cluster.servers[server]!.machine.disk.get(file).flipBit(random.integer(from, to - 1), random.integer(0, 7))
+    run.cluster.servers[server]!.machine.disk.get(file).flipBit(
+      random.integer(from, to - 1),
+      random.integer(0, 7),
+    )
     run.coverage.count('dormancy', 'pack damaged')
   })
 }

@@ -292,7 +292,10 @@ export class DormantCells {
     return this.layers.tails.at(-1)!
   }
 
-  private find({ cell: { key, namespace }, entryHash, ordinal }: Arrival, writer: number): PackedCells | 'too many' | undefined {
+  private find(
+    { cell: { key, namespace }, entryHash, ordinal }: Arrival,
+    writer: number,
+  ): PackedCells | 'too many' | undefined {
     const { filter } = this
     const isKnown = filter.knows(ordinal)
     if (isKnown && !filter.mayHave(ordinal, writer, entryHash)) return undefined

@@ -4,7 +4,7 @@ export const DORMANCY = {
   idleMs: 30_000,
   /** That period while memory is crowded, and the interval at which a server looks for work. */
   crowdedIdleMs: 1_000,
-  /** A new pack is worth its cost from this many unpacked cells on, or from a fiftieth of the packed ones. */
+  /** The first pack is worth its cost from this many idle cells on. A later one is from a fifth of that, or 1 % of its cells. */
   worthPackingCells: 250_000,
   /** From this many cells in memory on, or from a sixteenth of the packed ones, packing does not wait for its pause. */
   crowdedCells: 1_500_000,

@@ -1,11 +1,11 @@
+import { hashString } from '../../base/util/text-hash.js'
 import { CellKind } from '../model/cell.js'
 import { addToSums, emptySums } from '../partition/bucket-sums.js'
 import type { Partition } from '../partition/partition.js'
 import { itemKeyOf } from '../table/grant-pages.js'
 import { hashCounterCell } from '../table/hash.js'
-import { hashString } from '../../base/util/text-hash.js'
 import { storageHash } from '../table/storage-names.js'
-import { type DormantCells } from './dormant-cells.js'
+import type { DormantCells } from './dormant-cells.js'
 import type { Layers } from './layers.js'
 import { DORMANCY } from './limits.js'
 import { BlockIndex, type PackedWriter, type PackIndex } from './pack.js'
@@ -14,9 +14,9 @@ import { bitOf } from './summary.js'
 import { ByteWriter } from './varints.js'
 
 /** The work between two pauses, each two or three milliseconds: copying cells, decoding them, and sorting them. */
-const COPIED_A_SLICE = 24_576
-const DECODED_BYTES_A_SLICE = 32_768
-const SORTED_A_SLICE = 4_096
+const COPIED_A_SLICE = 8_192
+const DECODED_BYTES_A_SLICE = 12_288
+const SORTED_A_SLICE = 2_048
 /** Decoding a block costs about as much as copying this many. */
 const DECODING_FACTOR = 12
 

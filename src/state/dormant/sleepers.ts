@@ -30,7 +30,8 @@ const IDLE_ROUNDS = 2
 /** A state that is smaller than this many bulk deltas is simply kept in rows. */
 const SMALL_STATE_DELTAS = 16
 /** The entries that are packed between two pauses, in about two milliseconds. */
-const ENTRIES_A_SLICE = 2_048
+const ENTRIES_A_SLICE = 512
+const ENTRIES_A_STEP = 4
 /** The namespaces that are named after a storage and outlive their entries. */
 const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.operation,
@@ -73,7 +74,8 @@ export class Sleepers {
 
   /** From how many cells on a new pack is worth its cost, which grows with the pack. */
   get worthPacking(): number {
-    return Math.max(DORMANCY.worthPackingCells, (this.cells.pack?.cells ?? 0) / 50)
+    const { pack } = this.cells
+    return pack ? Math.max(DORMANCY.worthPackingCells / 5, pack.cells / 100) : DORMANCY.worthPackingCells
   }
 
   get crowdedFrom(): number {
@@ -206,14 +208,15 @@ export class Sleepers {
 
   /**
    * Puts the idle storages that are packed to sleep, and counts the others. With `beginsRound`, a storage that has not
-   * been used since the previous round becomes idle. It yields after each namespace.
+   * been used since the previous round becomes idle. It yields about every ten microseconds.
    */
   *rest(beginsRound: boolean): IterableIterator<undefined> {
     let idleEntries = 0
     for (const namespace of this.table.awakeNamespaces()) {
       if (beginsRound) namespace.unusedRounds += 1
-      if (namespace.unusedRounds >= IDLE_ROUNDS) idleEntries += this.restIdle(namespace)
-      yield
+      const entries = namespace.unusedRounds >= IDLE_ROUNDS ? namespace.entries.size : -1
+      if (entries >= 0) idleEntries += this.restIdle(namespace)
+      for (let step = -1; step <= entries; step += ENTRIES_A_STEP) yield
     }
     this.idleEntries = idleEntries
     for (let rows = -1; rows !== this.table.rowCapacity; yield) {
