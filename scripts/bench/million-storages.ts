@@ -19,4 +19,3 @@ export function quantityOf(storage: number, kind: number): number {
   if (isTakenElsewhere(storage, kind)) return STOCK - TAKEN_ELSEWHERE
   return isRoaming(storage) ? STOCK + 1 : STOCK
 }
-

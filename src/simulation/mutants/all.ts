@@ -3,6 +3,7 @@ import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
 import { definitionMutants } from './definitions.js'
+import { dormancyMutants } from './dormancy.js'
 import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
 import { expiryMutants } from './expiry.js'
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...foldMutants,
   ...retirementMutants,
   ...freeingMutants,
+  ...dormancyMutants,
   ...transferMutants,
   ...renameMutants,
   ...retryMutants,

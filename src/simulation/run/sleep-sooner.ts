@@ -8,6 +8,18 @@ import type { Run } from './run.js'
 
 export type DormancyLimits = typeof DORMANCY
 
+/** Limits under which a storage is packed and asleep a moment after each use. */
+export const RESTLESS: DormancyLimits = {
+  idleMs: 20,
+  crowdedIdleMs: 20,
+  worthPackingCells: 1,
+  crowdedCells: 1_000,
+  longTailCells: 10,
+  pauseFactor: 0,
+  bulkCells: 1,
+  pageBytes: 32,
+}
+
 /** Limits under which the few storages of a run fall asleep between two uses. Undefined lets none sleep. */
 export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
   if (random.chance(0.25)) return undefined
@@ -15,7 +27,7 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
   return {
     idleMs,
     crowdedIdleMs: idleMs,
-    worthPackingCells: 1,
+    worthPackingCells: RESTLESS.worthPackingCells,
     crowdedCells: random.pick([20, 1_000]),
     longTailCells: random.pick([10, 1_000]),
     pauseFactor: random.pick([0, 20]),
