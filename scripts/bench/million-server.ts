@@ -33,7 +33,7 @@ async function start({
   ...options
 }: MeshNodeOptions & { readonly scale: number | undefined }): Promise<string> {
   if (scale !== undefined) {
-    const { DORMANCY } = await import('../../src/state/dormant/limits.js')
+    const { DORMANCY } = await import('../../src/state/packed/limits.js')
     for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const)
       DORMANCY[limit] *= scale
   }
@@ -78,7 +78,7 @@ async function play({ operations, players }: { players: Players; operations: num
 
 /** Waits until nothing that is worth packing is left in memory, without waiting half a minute for storages to be idle. */
 async function untilPacked(): Promise<void> {
-  const { DORMANCY } = await import('../../src/state/dormant/limits.js')
+  const { DORMANCY } = await import('../../src/state/packed/limits.js')
   const { coreOf } = await import('../../src/node/internals.js')
   Object.assign(DORMANCY, { idleMs: DORMANCY.crowdedIdleMs, pauseFactor: 0 })
   const { durableState } = coreOf(node)

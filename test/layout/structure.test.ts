@@ -58,7 +58,7 @@ const BUILT_INS: Readonly<
 > = {
   'node:events': { where: /^node\//, names: /^EventEmitter$/, why: 'calls listeners, nothing else' },
   'node:zlib': {
-    where: /^(durable\/(journal|ledger)\/|backends\/nats\/table-codec)/,
+    where: /^(durable\/(dormant|journal|ledger)\/|backends\/nats\/table-codec)/,
     names: /^(crc32|(de|in)flateRawSync)$/,
     why: 'a function of its argument',
   },
@@ -325,7 +325,7 @@ t.test('checkers read the probe, and replace no method of the product', async (t
 })
 
 t.test('the folders of state import only those before them', async (t) => {
-  const order = ['model', 'table', 'codec', 'partition', 'operations', 'gc', 'counter']
+  const order = ['model', 'table', 'codec', 'packed', 'partition', 'operations', 'gc', 'counter']
   const rankOf = (path: string) => order.indexOf(path.split('/')[1]!)
   for (const source of SOURCES.filter(({ path }) => folderOf(path) === 'state')) {
     t.not(rankOf(source.path), -1, `${source.path} is in one of them`)

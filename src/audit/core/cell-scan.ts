@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { PageCursor } from '../../state/dormant/packed-cells.js'
 import type { CellRow } from '../../state/model/rows.js'
+import type { PageCursor } from '../../state/packed/packed-cells.js'
 import { bucketOf } from '../../state/partition/bucket-sums.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'

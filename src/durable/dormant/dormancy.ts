@@ -2,9 +2,9 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
-import { despiteDamage } from '../../state/dormant/damage.js'
-import { DORMANCY, MAX_TAIL_CELLS } from '../../state/dormant/limits.js'
-import type { Pack } from '../../state/dormant/pack.js'
+import { despiteDamage } from '../../state/packed/damage.js'
+import { DORMANCY, MAX_TAIL_CELLS } from '../../state/packed/limits.js'
+import type { Pack } from '../../state/packed/pack.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { PackShelf } from './pack-shelf.js'
 
@@ -31,6 +31,7 @@ interface Schedule {
 /** Decides when storages fall asleep and when they are packed. Its owner follows each packing with a snapshot. */
 export class Dormancy {
   readonly shelf: PackShelf
+  /** One for each partition, which goes with the partition. */
   private readonly schedules = new WeakMap<Partition, Schedule>()
   private readonly stopped = new AbortController()
   private steppedAtMs: number

@@ -20,10 +20,10 @@ import {
 } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { AppendFile, Disk, ReadFile } from '../../base/ports/environment.js'
-import { CHECKSUM_BYTES, type PackSource } from '../../state/dormant/pack.js'
-import { NO_BYTES } from '../../state/dormant/packed-cells.js'
-import type { FrameSink } from '../../state/dormant/packing.js'
-import { ByteWriter } from '../../state/dormant/varints.js'
+import { CHECKSUM_BYTES, type PackSource } from '../../state/packed/pack.js'
+import { NO_BYTES } from '../../state/packed/packed-cells.js'
+import { ByteWriter } from '../../state/packed/varints.js'
+import type { FrameSink } from '../../state/partition/dormant/packing.js'
 
 export const PACK_FORMAT_VERSION = 1
 const MAGIC = 'SILOPACK'

@@ -9,11 +9,11 @@
  * Blocks and pages follow each other without gaps, so their lengths give their positions.
  */
 
-import { BlockIndex, type PackedWriter, type PackIndex } from '../../state/dormant/pack.js'
-import { NO_BYTES, type Vocabulary } from '../../state/dormant/packed-cells.js'
-import type { Packed } from '../../state/dormant/packing.js'
-import { ByteReader, ByteWriter } from '../../state/dormant/varints.js'
+import { BlockIndex, type PackedWriter, type PackIndex } from '../../state/packed/pack.js'
+import { NO_BYTES, type Vocabulary } from '../../state/packed/packed-cells.js'
+import { ByteReader, ByteWriter } from '../../state/packed/varints.js'
 import { emptySums } from '../../state/partition/bucket-sums.js'
+import type { Packed } from '../../state/partition/dormant/packing.js'
 import type { StorageNames } from '../../state/table/storage-names.js'
 
 /** About 1,000 storages, which are read or written in two milliseconds. */

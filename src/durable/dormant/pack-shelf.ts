@@ -1,9 +1,9 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
-import { DORMANCY } from '../../state/dormant/limits.js'
-import { Pack } from '../../state/dormant/pack.js'
-import { Packing } from '../../state/dormant/packing.js'
+import { DORMANCY } from '../../state/packed/limits.js'
+import { Pack } from '../../state/packed/pack.js'
+import { Packing } from '../../state/partition/dormant/packing.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { newMark } from '../journal/header.js'
 import { isPackFile, PackFile, type PackName, PackWriter } from './pack-file.js'
@@ -89,7 +89,7 @@ export class PackShelf {
       await writer.finish()
       if (!mayGoOn()) return undefined
       file = await this.open(partition, { mark, indexStart })
-      cells.adopt(new Pack(step.value, file, cells.vocabulary))
+      cells.adopt(new Pack(step.value, file, cells.vocabulary), step.value)
     } finally {
       if (!file) {
         cells.thaw()

@@ -1,8 +1,8 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
-import { rowsWithGrants } from '../../state/dormant/scans.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
+import { rowsWithGrants } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
 
 /** A retired server that this server must fold in a partition, and whose writes it holds completely. */

@@ -1,7 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { inSlices } from '../../base/util/slices.js'
-import type { Wanted } from '../../state/dormant/dormant-cells.js'
 import type { EntryRow } from '../../state/model/rows.js'
+import type { Wanted } from '../../state/partition/dormant/dormant-cells.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeCore } from '../node-core.js'
 import { countInTransit, listStorages, scanStorages } from './storage-scan.js'

@@ -81,8 +81,8 @@ export function dotsUsedOnce(run: Run): Checker {
           (isReplaced ? number === cell.number : number < cell.number && atUs > newest.atUs),
       )
       if (reuse) reused(reuse)
-      // The workload that alters a cell checks that no server takes it.
-      else if (isReplaced && !run.alterations.isAltered(cell.key))
+      // The workload that alters a cell checks that no server takes it. It may be repaired while a delta has it.
+      else if (isReplaced && !run.alterations.hasMade(cell))
         run.fail('I2', `${delta.replica} never wrote that as ${cell.number}`, undefined)
     }
   }

@@ -20,6 +20,14 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   'Replicas.byReplica': 1,
   'Replicas.places': 1,
   'ReplicaLog.segments': 1,
+  // Its number and its pages among the packed cells, and its name as a receiver of grants.
+  'DormantCells.writers': 1,
+  'DormantCells.writersByIndex': 1,
+  'Pack.index.writers': 1,
+  'Pack.index.writers[].lastNumbers': 6,
+  'Pack.index.writers[].starts': 7,
+  'Dictionary.texts': 1,
+  'Dictionary.numbers': 1,
   // The number and the row of up to four writes.
   'ReplicaLog.few': 8,
   'Peer.vectors[]': 1,

@@ -1,10 +1,13 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { type Cell, isCounterCell } from '../../state/model/cell.js'
 import type { CellRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from './run.js'
+
+const ALTERED_BY = 1_000
 
 /** A deposit whose cell is altered on one server. Nothing else is written on its item. */
 export interface AlteredDeposit {
@@ -36,6 +39,13 @@ export class Alterations {
     return altered.length > 0 && this.#wrongOf(altered) !== undefined
   }
 
+  /** Whether the cell has the very value that an alteration gave it. */
+  hasMade(cell: Cell): boolean {
+    const isMade = ({ amount, item }: AlteredDeposit) =>
+      isCounterCell(cell) && cell.key === item && cell.value.deposited === amount + ALTERED_BY
+    return this.#all.some(isMade)
+  }
+
   /**
    * Alters the cell, with the checksum that fits it or without. Returns whether that happened: some server may still
    * need the cell, and would take the altered one.
@@ -48,7 +58,7 @@ export class Alterations {
     const { table } = partition
     const state = partition.replica(deposit.replica)!
     const before = table.hashOf(row)
-    table.setCounter(row, number, { ...table.counterValue(row), deposited: deposit.amount + 1_000 })
+    table.setCounter(row, number, { ...table.counterValue(row), deposited: deposit.amount + ALTERED_BY })
     if (withChecksum) state.checksum = (state.checksum - before + table.hashOf(row)) | 0
     this.#all.push(deposit)
     return true

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { inspect } from '../../node/inspect.js'
-import { DORMANCY } from '../../state/dormant/limits.js'
 import { CellKind } from '../../state/model/cell.js'
+import { DORMANCY } from '../../state/packed/limits.js'
 import type { CellTable } from '../../state/table/cell-table.js'
 import type { Namespace } from '../../state/table/namespace.js'
 import type { Run } from './run.js'

@@ -15,9 +15,9 @@
  * docs/internals/garbage-collection.md gives the reasons and the counterexamples.
  */
 
-import { rowsWithGrants } from '../dormant/scans.js'
 import { CellKind } from '../model/cell.js'
 import type { CellRow } from '../model/rows.js'
+import { rowsWithGrants } from '../partition/dormant/scans.js'
 import type { Partition } from '../partition/partition.js'
 import { addsUp } from '../partition/recount.js'
 import { markToValue } from '../partition/watermark-pruner.js'

@@ -1,10 +1,10 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { packedRows, rowsWithGrants } from '../dormant/scans.js'
 import { CellKind } from '../model/cell.js'
 import { isUpTo } from '../model/fold.js'
 import { addQuantities, subtractQuantities } from '../model/quantity.js'
 import { lesser, type Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
+import { packedRows, rowsWithGrants } from '../partition/dormant/scans.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 

@@ -13,7 +13,6 @@
 
 import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import { Sleepers } from '../dormant/sleepers.js'
 import {
   type BatchSpan,
   type Cell,
@@ -36,6 +35,7 @@ import { CellZeroing } from './cell-zeroing.js'
 import { CounterWrites } from './counter-writes.js'
 import { Definitions } from './definitions.js'
 import { deltaSince } from './delta-since.js'
+import { Sleepers } from './dormant/sleepers.js'
 import type { EntryBooks } from './fold-index.js'
 import { numberedCell } from './numbered-cell.js'
 import { changeAsCell, numberGeneration, numberingOrder } from './numbering.js'
@@ -476,6 +476,7 @@ export class Partition {
     )
     for (const state of gone) {
       this.watchers.dropped(state)
+      this.sleepers.cells.dropped(state)
       this.clocks.dropped(state.replica)
     }
     return gone.map(({ replica }) => replica)

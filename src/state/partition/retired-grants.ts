@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import { rowsWithGrants } from '../dormant/scans.js'
 import type { CounterValue } from '../model/cell.js'
 import type { EntryRow } from '../model/rows.js'
+import { rowsWithGrants } from './dormant/scans.js'
 import type { FoldIndex } from './fold-index.js'
 import type { Partition } from './partition.js'
 

@@ -1,10 +1,10 @@
 import { FrameError } from '../../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import { despiteDamage } from '../../../state/dormant/damage.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities } from '../../../state/model/quantity.js'
 import type { Quantity } from '../../../state/model/rights.js'
 import { type EntryRow, NO_CELL } from '../../../state/model/rows.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import {

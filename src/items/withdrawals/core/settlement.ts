@@ -14,11 +14,11 @@
 
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
-import { despiteDamage } from '../../../state/dormant/damage.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import {

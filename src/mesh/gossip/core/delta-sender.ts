@@ -1,6 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { encodeDelta } from '../../../state/codec/delta-encoder.js'
-import { despiteDamage } from '../../../state/dormant/damage.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { DefinitionExchange } from './definition-exchange.js'
 import type { Peer } from './peer.js'

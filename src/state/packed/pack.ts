@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Quantity } from '../model/rights.js'
 import { Quantities } from '../table/column.js'
 import { NO_BYTES, PackedCells, PageCursor, type Pages, type Vocabulary } from './packed-cells.js'
-import type { Summary } from './summary.js'
 import { ByteWriter } from './varints.js'
 
 /** Each block and page ends in a checksum of this length. */
@@ -19,6 +19,16 @@ export interface PackSource {
   damaged(start: number, frames: number, lost: number): void
   /** Returns the error for a call that needs a frame which could not be rebuilt. */
   lossOf(start: number, ordinal?: number): Error
+}
+
+/** What a server remembers of a dormant storage, so that listing and searching storages reads no block. */
+export interface Summary {
+  readonly totalItems: Quantity
+  readonly totalKinds: number
+  /** The `bitOf` each writer that has a cell. */
+  readonly writers: number
+  /** The `bitOf` each replica that a cell grants rights or passes items to, and `IS_ZEROING`. */
+  readonly receivers: number
 }
 
 /** The position and summary of each storage's block, by ordinal, in 28 bytes a storage. */

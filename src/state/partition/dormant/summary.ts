@@ -1,20 +1,11 @@
-import { CellKind, type CounterValue } from '../model/cell.js'
-import { addQuantities } from '../model/quantity.js'
-import { counterContribution, type Quantity } from '../model/rights.js'
-import type { ReplicaState } from '../partition/replica-state.js'
-import { hasPassed } from '../table/counter-cells.js'
-import { itemKeyOf } from '../table/grant-pages.js'
-import type { Dictionary, PackedCells } from './packed-cells.js'
-
-/** What a server remembers of a dormant storage, so that listing and searching storages reads no block. */
-export interface Summary {
-  readonly totalItems: Quantity
-  readonly totalKinds: number
-  /** The `bitOf` each writer that has a cell. */
-  readonly writers: number
-  /** The `bitOf` each replica that a cell grants rights or passes items to, and `IS_ZEROING`. */
-  readonly receivers: number
-}
+import { CellKind, type CounterValue } from '../../model/cell.js'
+import { addQuantities } from '../../model/quantity.js'
+import { counterContribution, type Quantity } from '../../model/rights.js'
+import type { Summary } from '../../packed/pack.js'
+import type { Dictionary, PackedCells } from '../../packed/packed-cells.js'
+import { hasPassed } from '../../table/counter-cells.js'
+import { itemKeyOf } from '../../table/grant-pages.js'
+import type { ReplicaState } from '../replica-state.js'
 
 /** Set among the receivers if a used-up item still has grants or passes, which garbage collection must zero. */
 export const IS_ZEROING = 1 << 30

@@ -7,23 +7,24 @@
  * must wait until a new pack holds it. docs/internals/dormant-storages.md describes the whole design.
  */
 
-import { StorageDamagedError } from '../../base/model/errors.js'
-import { CellKind, type CounterCell } from '../model/cell.js'
-import { counterContribution } from '../model/rights.js'
-import { type CellRow, type EntryRow, NO_CELL } from '../model/rows.js'
-import { addToSums } from '../partition/bucket-sums.js'
-import type { Partition } from '../partition/partition.js'
-import type { Recount } from '../partition/recount.js'
-import type { ReplicaState } from '../partition/replica-state.js'
-import type { CellTable } from '../table/cell-table.js'
-import { hasPassed } from '../table/counter-cells.js'
-import { itemKeyOf } from '../table/grant-pages.js'
-import { CHANGED, isStorage, type Namespace } from '../table/namespace.js'
-import { NO_ORDINAL } from '../table/storage-names.js'
+import { StorageDamagedError } from '../../../base/model/errors.js'
+import { CellKind, type CounterCell } from '../../model/cell.js'
+import { addQuantities } from '../../model/quantity.js'
+import { counterContribution, type Quantity } from '../../model/rights.js'
+import { type CellRow, type EntryRow, NO_CELL } from '../../model/rows.js'
+import { DORMANCY, MAX_DORMANT_KINDS } from '../../packed/limits.js'
+import { MergedCursors, type PageCursor, packCell } from '../../packed/packed-cells.js'
+import { ByteWriter } from '../../packed/varints.js'
+import type { CellTable } from '../../table/cell-table.js'
+import { hasPassed } from '../../table/counter-cells.js'
+import { itemKeyOf } from '../../table/grant-pages.js'
+import { CHANGED, isStorage, type Namespace } from '../../table/namespace.js'
+import { NO_ORDINAL } from '../../table/storage-names.js'
+import { addToSums } from '../bucket-sums.js'
+import type { Partition } from '../partition.js'
+import { addsUp, type Recount } from '../recount.js'
+import type { ReplicaState } from '../replica-state.js'
 import { DormantCells } from './dormant-cells.js'
-import { DORMANCY, MAX_DORMANT_KINDS } from './limits.js'
-import { MergedCursors, type PageCursor, packCell } from './packed-cells.js'
-import { ByteWriter } from './varints.js'
 
 /** A storage is idle once this many rounds have begun since its last use, so that one whole round lies between. */
 const IDLE_ROUNDS = 2
@@ -267,7 +268,7 @@ export class Sleepers {
       if (namespace.ordinal !== NO_ORDINAL && !this.isPacked(namespace)) {
         // An attempt that failed may have captured the storage too.
         namespace.packedIn = CHANGED
-        if (namespace.unusedRounds >= IDLE_ROUNDS && !written.has(namespace) && this.maySleep(namespace)) {
+        if (namespace.unusedRounds >= IDLE_ROUNDS && !written.has(namespace) && this.mayPack(namespace)) {
           this.captureInto(block, namespace)
           blocks.set(namespace.ordinal, Buffer.from(block.written))
           entries += namespace.entries.size
@@ -279,6 +280,22 @@ export class Sleepers {
       written = this.beingWritten()
     }
     return blocks
+  }
+
+  /** A cell that was altered in memory no longer adds up, and must not become durable (invariant S1). */
+  private mayPack(namespace: Namespace): boolean {
+    const { table } = this
+    const isPlainSum = (entry: EntryRow) =>
+      table
+        .cellsOf(entry)
+        .reduce<Quantity>((sum, row) => addQuantities(sum, table.counters.contribution(row)), 0) ===
+      table.total(entry)
+    const isSound = [...namespace.entries.values()].every(
+      (entry) => isPlainSum(entry) || addsUp(this.partition, entry),
+    )
+    if (isSound && this.maySleep(namespace)) return true
+    namespace.unusedRounds = 0
+    return false
   }
 
   private beingWritten(): Set<Namespace> {
@@ -293,8 +310,10 @@ export class Sleepers {
     const rows = [...namespace.entries.values()].flatMap((entry) => table.cellsOf(entry))
     block.clear()
     for (const row of rows) {
+      const state = this.partition.stateAt(table.replicaOf(row))
+      if (this.partition.replica(state.replica) !== state) continue
       const { key, number, value } = table.export(row) as CounterCell
-      const writer = cells.writerOf(this.partition.stateAt(table.replicaOf(row))).number
+      const writer = cells.writerOf(state).number
       packCell(block, cells.vocabulary, { writer, number, batchRest: table.batchRestOf(row), key, value })
     }
     cells.replacing(namespace.ordinal)

@@ -1,22 +1,22 @@
-import type { ReplicaId } from '../../base/model/identity.js'
-import { definitionHash } from '../../base/model/items/large-item.js'
-import { hashString } from '../../base/util/text-hash.js'
-import { CellKind, type CounterCell } from '../model/cell.js'
-import { haveSameValue } from '../model/same-cell.js'
-import { addToSums, emptySums, totalOf } from '../partition/bucket-sums.js'
-import type { Definitions } from '../partition/definitions.js'
-import type { ReplicaState } from '../partition/replica-state.js'
-import type { Replicas } from '../partition/replicas.js'
-import { hasPassed } from '../table/counter-cells.js'
-import { itemKeyOf } from '../table/grant-pages.js'
-import { entryHashFor, hashCounterCell } from '../table/hash.js'
-import { type StorageNames, storageHash } from '../table/storage-names.js'
-import { KeyFilter } from './key-filter.js'
-import { Layers } from './layers.js'
-import type { Pack } from './pack.js'
-import { PackedCells, Vocabulary } from './packed-cells.js'
-import { bitOf, IS_ZEROING, type Summary, summarize } from './summary.js'
-import { Tail } from './tail.js'
+import type { ReplicaId } from '../../../base/model/identity.js'
+import { definitionHash } from '../../../base/model/items/large-item.js'
+import { hashString } from '../../../base/util/text-hash.js'
+import { CellKind, type CounterCell } from '../../model/cell.js'
+import { haveSameValue } from '../../model/same-cell.js'
+import { KeyFilter } from '../../packed/key-filter.js'
+import { Layers } from '../../packed/layers.js'
+import type { Pack, Summary } from '../../packed/pack.js'
+import { PackedCells, Vocabulary } from '../../packed/packed-cells.js'
+import { Tail } from '../../packed/tail.js'
+import { hasPassed } from '../../table/counter-cells.js'
+import { itemKeyOf } from '../../table/grant-pages.js'
+import { entryHashFor, hashCounterCell } from '../../table/hash.js'
+import { type StorageNames, storageHash } from '../../table/storage-names.js'
+import { addToSums, emptySums, totalOf } from '../bucket-sums.js'
+import type { Definitions } from '../definitions.js'
+import type { ReplicaState } from '../replica-state.js'
+import type { Replicas } from '../replicas.js'
+import { bitOf, IS_ZEROING, summarize } from './summary.js'
 
 /** Finding a cell takes a scan of its storage. A larger storage than this is woken instead. */
 const MAX_SCANNED_BYTES = 4_096
@@ -45,6 +45,13 @@ export interface Arrival {
   readonly ordinal: number
 }
 
+/** Which names of the vocabulary the cells of a new pack use. */
+export interface UsedNames {
+  /** 1 at the number of each key that is used. */
+  readonly usedKeys: Uint8Array
+  readonly usedReceivers: ReadonlySet<string>
+}
+
 /** Describes the storages that a search needs. A storage that fits any part of it is needed. */
 export interface Wanted {
   readonly writer?: (state: ReplicaState) => boolean
@@ -67,10 +74,10 @@ export class DormantCells {
   generation = 1
   /** Counts the cells that have joined a dormant storage. A scan that must miss none starts again when it changes. */
   absorbed = 0
-  /** By number. The next start frees the number of a replica that the pack no longer names. */
+  /** By number. A dropped replica is removed with the last pack that has cells of it. */
   private readonly writers: (Writer | undefined)[] = []
   private readonly vacantWriters: number[] = []
-  /** By the index of their replicas, which a later replica may reuse. */
+  /** By the index of their replicas. Each is removed with its replica. */
   private readonly writersByIndex: (Writer | undefined)[] = []
   private filter = new KeyFilter()
 
@@ -252,13 +259,27 @@ export class DormantCells {
   }
 
   /** Switches to the pack that was written from the frozen layers. */
-  adopt(pack: Pack): void {
+  adopt(pack: Pack, used: UsedNames): void {
     const { tail } = this
     for (const key of pack.index.largeKeys) this.definitions.added(key)
     this.releaseDefinitions(this.layers.tails.slice(0, -1))
     this.layers = this.layersOf(pack, [tail])
     this.generation += 1
-    if (tail.isEmpty) this.filter = new KeyFilter()
+    if (!tail.isEmpty) return
+    this.filter = new KeyFilter()
+    this.vocabulary.keys.retain((_, number) => used.usedKeys[number] === 1)
+    this.vocabulary.receivers.retain((receiver) => used.usedReceivers.has(receiver))
+    this.vacantWriters.length = 0
+    for (const number of this.writers.keys()) {
+      if (this.isLive(number) || pack.index.writers[number]) continue
+      this.writers[number] = undefined
+      this.vacantWriters.push(number)
+    }
+  }
+
+  /** Called when the last row of a dropped replica is gone. */
+  dropped({ index }: ReplicaState): void {
+    this.writersByIndex[index] = undefined
   }
 
   /** Takes over the pack of an earlier run, before any cell is merged. `dropped` names writers whose cells are void. */

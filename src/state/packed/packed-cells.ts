@@ -30,11 +30,12 @@ const FLAGS = 8
 export const NO_BYTES = Buffer.alloc(0)
 
 /**
- * Numbers the texts that many cells repeat, from 1 on. A text keeps its number while the server runs. The next start
- * forgets the texts that no packed cell uses.
+ * Numbers the texts that many cells repeat, from 1 on. A text is forgotten when a new pack, with no tail behind it,
+ * does not use it.
  */
 export class Dictionary {
   readonly texts: string[] = ['']
+  /** At most `most`. `retain` removes those that are no longer used. */
   private readonly numbers = new Map<string, number>()
   private readonly vacant: number[] = []
 
@@ -53,6 +54,15 @@ export class Dictionary {
   restore(text: string): void {
     if (text === '') this.vacant.push(this.texts.push('') - 1)
     else this.assign(this.texts.length, text)
+  }
+
+  retain(isUsed: (text: string, number: number) => boolean): void {
+    for (const [text, number] of this.numbers) {
+      if (isUsed(text, number)) continue
+      this.numbers.delete(text)
+      this.texts[number] = ''
+      this.vacant.push(number)
+    }
   }
 
   private assign(number: number, text: string): number {

@@ -1,17 +1,23 @@
-import { hashString } from '../../base/util/text-hash.js'
-import { CellKind } from '../model/cell.js'
-import { addToSums, emptySums } from '../partition/bucket-sums.js'
-import type { Partition } from '../partition/partition.js'
-import { itemKeyOf } from '../table/grant-pages.js'
-import { hashCounterCell } from '../table/hash.js'
-import { storageHash } from '../table/storage-names.js'
-import type { DormantCells } from './dormant-cells.js'
-import type { Layers } from './layers.js'
-import { DORMANCY } from './limits.js'
-import { BlockIndex, type PackedWriter, type PackIndex } from './pack.js'
-import { MAX_NUMBERED_KEYS, MergedCursors, NO_BYTES, PackedCells, PageCursor } from './packed-cells.js'
+import { hashString } from '../../../base/util/text-hash.js'
+import { CellKind } from '../../model/cell.js'
+import type { Layers } from '../../packed/layers.js'
+import { DORMANCY } from '../../packed/limits.js'
+import { BlockIndex, type PackedWriter, type PackIndex } from '../../packed/pack.js'
+import {
+  MAX_NUMBERED_KEYS,
+  MergedCursors,
+  NO_BYTES,
+  PackedCells,
+  PageCursor,
+} from '../../packed/packed-cells.js'
+import { ByteWriter } from '../../packed/varints.js'
+import { itemKeyOf } from '../../table/grant-pages.js'
+import { hashCounterCell } from '../../table/hash.js'
+import { storageHash } from '../../table/storage-names.js'
+import { addToSums, emptySums } from '../bucket-sums.js'
+import type { Partition } from '../partition.js'
+import type { DormantCells, UsedNames } from './dormant-cells.js'
 import { bitOf } from './summary.js'
-import { ByteWriter } from './varints.js'
 
 /** The work between two pauses, each two or three milliseconds: copying cells, decoding them, and sorting them. */
 const COPIED_A_SLICE = 8_192
@@ -32,12 +38,7 @@ export interface FrameSink {
   add(frame: Buffer): void
 }
 
-/** The index of a new pack, and which numbers of the vocabulary its cells use. */
-export interface Packed extends PackIndex {
-  /** 1 at the number of each key that is used. */
-  readonly usedKeys: Uint8Array
-  readonly usedReceivers: ReadonlySet<string>
-}
+export type Packed = PackIndex & UsedNames
 
 /** At each pause, packing names the place in the old pack from which it will read next. */
 type Slices<Result> = Generator<number | undefined, Result>
@@ -53,8 +54,10 @@ export class Packing {
   private readonly sums: (Int32Array | undefined)[] = []
   /** By writer, the captured cells in sorted runs. */
   private readonly runs: (PageCursor[] | undefined)[] = []
+  /** The large items that the cells name. The set goes with the new pack. */
   private readonly largeKeys = new Set<string>()
   private readonly usedKeys = new Uint8Array(MAX_NUMBERED_KEYS + 1)
+  /** A part of the vocabulary, which goes when the packing ends. */
   private readonly usedReceivers = new Set<string>()
 
   constructor(

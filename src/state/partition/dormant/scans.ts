@@ -3,16 +3,16 @@
  * event loop, while storages wake and fall asleep.
  */
 
-import { StorageDamagedError } from '../../base/model/errors.js'
-import type { ReplicaId } from '../../base/model/identity.js'
-import { CellKind } from '../model/cell.js'
-import type { Quantity } from '../model/rights.js'
-import type { CellRow } from '../model/rows.js'
-import type { Partition } from '../partition/partition.js'
-import type { Namespace } from '../table/namespace.js'
-import { NO_ORDINAL } from '../table/storage-names.js'
+import { StorageDamagedError } from '../../../base/model/errors.js'
+import type { ReplicaId } from '../../../base/model/identity.js'
+import { CellKind } from '../../model/cell.js'
+import type { Quantity } from '../../model/rights.js'
+import type { CellRow } from '../../model/rows.js'
+import { WAKING_COST } from '../../packed/limits.js'
+import type { Namespace } from '../../table/namespace.js'
+import { NO_ORDINAL } from '../../table/storage-names.js'
+import type { Partition } from '../partition.js'
 import type { Wanted } from './dormant-cells.js'
-import { WAKING_COST } from './limits.js'
 
 /** Passing over this many storages by their summaries counts as one step of a scan. */
 const SKIPS_A_STEP = 32
