@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
+import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkJava } from './java.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
@@ -47,6 +48,9 @@ t.test('programs and data', async (t) => {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   }
+  t.test(`a large directory of ${third.name} falls asleep, and feeds a server of that release`, (t) =>
+    checkDormancy(t, third, current),
+  )
   for (const service of SERVICES)
     t.test(`${service.backend.type} as ${SECOND} wrote it is read and shared`, { skip: service.skip }, (t) =>
       checkBackend(t, service, second, current),

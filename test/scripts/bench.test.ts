@@ -125,16 +125,18 @@ t.test('every benchmark describes itself and has a time of its own', async (t) =
   }
 })
 
-t.test('the short form of the large benchmark goes through every step', async (t) => {
+t.test('the short form of the benchmark of a million storages goes through every step', async (t) => {
   const program = fileURLToPath(import.meta.resolve('../../scripts/bench.js'))
-  const { stdout } = await promisify(execFile)(process.execPath, [program, 'large', '--json'], {
-    env: { ...process.env, SILO_BENCH_STORAGES: '150' },
+  const { stdout } = await promisify(execFile)(process.execPath, [program, 'million', '--json'], {
+    env: { ...process.env, SILO_BENCH_STORAGES: '300' },
   })
   const figures = JSON.parse(stdout) as Record<string, number>
-  t.equal(figures.entries, 4_500)
+  t.equal(figures.cells, 12_000)
   t.same(
     Object.keys(figures).filter((name) => name.endsWith('_turn_ms')),
-    ['empty_start_turn_ms', 'load_turn_ms', 'snapshot_turn_ms', 'catch_up_turn_ms', 'serve_turn_ms'],
+    ['packing_turn_ms', 'new_peer_turn_ms', 'feeding_turn_ms'],
   )
-  for (const [name, value] of Object.entries(figures)) t.ok(Number.isFinite(value), name)
+  // Without a redis-server, its figures are null.
+  for (const [name, value] of Object.entries(figures))
+    t.ok(Number.isFinite(value) || /redis/.test(name), name)
 })

@@ -1,0 +1,149 @@
+import t, { type Test } from 'tap'
+import { type MeshNode, StorageDamagedError } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import type { TestMesh } from '../../../src/testing.js'
+import {
+  awakeStorages,
+  contents,
+  diskOf,
+  ORE,
+  packsOf,
+  passUntil,
+  sharedOf,
+  sleepyMesh,
+  stock,
+  stocked,
+  untilAsleep,
+  VAULTS,
+  vault,
+} from './vaults.js'
+
+/** A server whose vaults sleep in a pack, and which has then durably taken one ore from each. */
+async function changedAfterPacking(t: Test): Promise<[TestMesh, MeshNode]> {
+  const mesh = sleepyMesh(t)
+  const node = await mesh.start('a')
+  stock(node)
+  await untilAsleep(mesh, node)
+  for (let number = 0; number < VAULTS; number++) node.storage(vault(number)).tryWithdraw(ORE, 1)
+  await mesh.passUntil(node.flush())
+  return [mesh, node]
+}
+
+/** Lets time pass in steps that are shorter than a call of the disk, until packing has lasted that many of them. */
+async function intoPacking(mesh: TestMesh, node: MeshNode, steps: number): Promise<boolean> {
+  const { durableState } = coreOf(node)
+  while (!durableState.isSnapshotting) await mesh.pass(1)
+  for (let step = 0; step < steps && durableState.isSnapshotting; step++) await mesh.pass(0.25)
+  return durableState.isSnapshotting
+}
+
+function flipBit(node: MeshNode, position: number): void {
+  diskOf(node)
+    .get(`/data/${packsOf(node)[0]}`)
+    .flipBit(position, 3)
+}
+
+const indexOf = (node: MeshNode) => sharedOf(node).sleepers.cells.pack!.index
+
+for (const fault of ['a kill', 'a loss of power', 'a full disk', 'a stop'] as const) {
+  t.test(`${fault} at any step of packing and of its snapshot loses nothing`, async (t) => {
+    const seenFiles = new Set<string>()
+    for (let steps = 0, isUnderWay = true; isUnderWay; steps++) {
+      await t.test(`after ${steps} steps`, async (t) => {
+        const [mesh, node] = await changedAfterPacking(t)
+        isUnderWay = await intoPacking(mesh, node, steps)
+        const disk = diskOf(node)
+        seenFiles.add(
+          disk
+            .list('/data')
+            .join()
+            .replace(/[0-9a-f]{8,}/g, ''),
+        )
+        if (fault === 'a full disk') {
+          disk.full = true
+          await mesh.pass(500)
+          t.same(contents(node), stocked(1))
+          disk.full = false
+        }
+        if (fault === 'a stop') await mesh.passUntil(node.stop())
+        else mesh.crash('a', { losePower: fault !== 'a kill' })
+        const restarted = await mesh.start('a')
+        t.same(contents(restarted), stocked(1))
+        await untilAsleep(mesh, restarted)
+        t.equal(packsOf(restarted).length, 1, 'no unfinished or replaced pack stays')
+      })
+    }
+    t.ok(seenFiles.size >= 5, 'the steps met the directory in all its stages')
+  })
+}
+
+t.test('a damaged block or page is rebuilt from the other copy, and the pack is written anew', async (t) => {
+  for (const part of ['block', 'page'] as const) {
+    await t.test(part, async (t) => {
+      const [mesh, node] = await changedAfterPacking(t)
+      await untilAsleep(mesh, node)
+      const [damaged] = packsOf(node)
+      const { blocks, writers } = indexOf(node)
+      const starts = part === 'block' ? blocks.starts : writers[0]!.starts
+      for (const frame of [2, 3]) flipBit(node, starts[frame]! + 1)
+      mesh.crash('a')
+      const restarted = await mesh.start('a')
+      t.same(contents(restarted), stocked(1))
+      const peer = await mesh.start('b')
+      await mesh.passUntil(peer.ready)
+      t.same(contents(peer), stocked(1))
+      await passUntil(mesh, () => !packsOf(restarted).includes(damaged!))
+    })
+  }
+})
+
+t.test('a server finds damage that no call has met', async (t) => {
+  const [mesh, node] = await changedAfterPacking(t)
+  await untilAsleep(mesh, node)
+  const [damaged] = packsOf(node)
+  flipBit(node, indexOf(node).blocks.starts[7]!)
+  mesh.crash('a')
+  const restarted = await mesh.start('a')
+  await passUntil(mesh, () => !packsOf(restarted).includes(damaged!))
+  t.same(awakeStorages(restarted), [])
+  t.same(contents(restarted), stocked(1))
+})
+
+t.test('with both copies damaged, calls on that storage fail and the others go on', async (t) => {
+  const [mesh, node] = await changedAfterPacking(t)
+  const peer = await mesh.start('b')
+  await mesh.passUntil(peer.ready)
+  await untilAsleep(mesh, node)
+  const { blocks, writers } = indexOf(node)
+  flipBit(node, blocks.starts[0]!)
+  for (const start of writers[0]!.starts.slice(0, -1)) flipBit(node, start)
+  mesh.crash('a')
+  const restarted = await mesh.start('a')
+  const refusal = { code: 'STORAGE_DAMAGED', storage: vault(0), message: /rejoin/ }
+  const lost = restarted.storage(vault(0))
+  t.throws(() => lost.quantity(ORE), refusal)
+  t.throws(() => lost.deposit(ORE, 1), StorageDamagedError)
+  await t.rejects(mesh.passUntil(lost.preload()), refusal)
+
+  peer.storage(vault(0)).deposit(ORE, 5)
+  peer.storage(vault(0)).withdrawNow(ORE, 50)
+  peer.storage(vault(1)).deposit(ORE, 5)
+  await passUntil(mesh, () => restarted.storage(vault(1)).quantity(ORE) === 105n)
+  t.throws(() => lost.quantity(ORE), refusal, 'cells from a peer do not make it look small')
+  t.match(await mesh.passUntil(peer.storage(vault(2)).take(ORE, 10)), { amount: 10n })
+  t.not((await mesh.passUntil(restarted.audit.mesh())).outcome, 'balanced')
+})
+
+t.test('a pack that is missing, or whose index is damaged, stops the start', async (t) => {
+  for (const fault of ['missing', 'index'] as const) {
+    await t.test(fault, async (t) => {
+      const [mesh, node] = await changedAfterPacking(t)
+      await untilAsleep(mesh, node)
+      const path = `/data/${packsOf(node)[0]}`
+      if (fault === 'missing') diskOf(node).remove(path)
+      else flipBit(node, diskOf(node).get(path).size - 9)
+      mesh.crash('a')
+      await t.rejects(mesh.start('a'), { code: 'JOURNAL_DAMAGED', file: path })
+    })
+  }
+})

@@ -1,0 +1,70 @@
+import type { Test } from 'tap'
+import type { MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import { type DormancyLimits, RESTLESS, sleepSooner } from '../../../src/simulation/run/sleep-sooner.js'
+import { TestMesh } from '../../../src/testing.js'
+import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
+
+export const VAULTS = 12
+export const ORE = 'minecraft:iron_ore'
+export const GOLD = 'minecraft:gold_ingot'
+export const BOOK = `minecraft:written_book{pages:"${'long '.repeat(400)}"}`
+export const FORTUNE = 10n ** 30n
+
+export const vault = (number: number) => `vault-${number}`
+export const sharedOf = (node: MeshNode) => coreOf(node).durableState.partitions.shared
+export const diskOf = (node: MeshNode) => (coreOf(node).environment.disk as ProcessDisk).store
+export const packsOf = (node: MeshNode) =>
+  diskOf(node)
+    .list('/data')
+    .filter((name) => name.includes('.pack'))
+
+/** A mesh in virtual time whose storages fall asleep within a fraction of a second. */
+export function sleepyMesh(t: Test, limits: Partial<DormancyLimits> = {}): TestMesh {
+  const mesh = new TestMesh()
+  const restore = sleepSooner({ ...RESTLESS, idleMs: 100, crowdedIdleMs: 100, ...limits })
+  t.teardown(() => mesh.stop().finally(restore))
+  return mesh
+}
+
+export function stock(node: MeshNode): void {
+  for (let number = 0; number < VAULTS; number++) {
+    const storage = node.storage(vault(number))
+    storage.deposit(ORE, 100 + number, { operationId: `first-${number}` })
+    storage.deposit(GOLD, FORTUNE)
+    storage.deposit(BOOK, 1)
+  }
+}
+
+/** What `stock` has put in, less the ore that was taken from each vault. */
+export function stocked(taken = 0): bigint[][] {
+  return Array.from({ length: VAULTS }, (_, number) => [BigInt(100 + number - taken), FORTUNE, 1n])
+}
+
+export function contents(node: MeshNode): bigint[][] {
+  return Array.from({ length: VAULTS }, (_, number) =>
+    [ORE, GOLD, BOOK].map((item) => node.storage(vault(number)).quantity(item)),
+  )
+}
+
+export function awakeStorages(node: MeshNode): string[] {
+  return [...sharedOf(node).table.awakeNamespaces()].flatMap(({ name, ordinal }) =>
+    ordinal < 0 ? [] : [name],
+  )
+}
+
+export async function passUntil(mesh: TestMesh, holds: () => boolean): Promise<void> {
+  for (let steps = 0; !holds(); steps++) {
+    if (steps === 3_000) throw new Error(`never came true: ${holds}`)
+    await mesh.pass(100)
+  }
+}
+
+/** Waits until every storage of these servers sleeps in a pack that a snapshot names. */
+export function untilAsleep(mesh: TestMesh, ...nodes: MeshNode[]): Promise<void> {
+  const sleeps = (node: MeshNode) =>
+    awakeStorages(node).length === 0 &&
+    sharedOf(node).sleepers.cells.tailCells === 0 &&
+    !coreOf(node).durableState.isSnapshotting
+  return passUntil(mesh, () => nodes.every(sleeps))
+}
