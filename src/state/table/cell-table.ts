@@ -222,10 +222,10 @@ export class CellTable implements EntryRows {
     const key = itemKeyOf(cell)
     const found = this.findByHash(hash, kind, namespace, key)
     if (found !== undefined) return found
-    const awake = this.awakeNamespace(kind, namespace)
-    if (!awake) return this.entry(this.namespace(kind, namespace), key)
-    this.use(awake)
-    return this.addEntry(awake, key, hash)
+    const wasAwake = this.awakeNamespace(kind, namespace) !== undefined
+    const home = this.namespace(kind, namespace)
+    const woken = wasAwake ? undefined : this.findByHash(hash, kind, namespace, key)
+    return woken ?? this.addEntry(home, key, hash)
   }
 
   /** Returns the entry under which an operation id is written. The caller must write it in this turn. */

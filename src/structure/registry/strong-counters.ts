@@ -16,6 +16,9 @@ import { putText, text } from './values.js'
 /** The most calls on this server that may wait for a strong counter. */
 export const MAX_WAITING_INCREMENTS = 10_000
 
+/** A write times out this much before its callers do, because only its error can say that nothing has changed, and why. */
+const HEAD_START_MS = 10
+
 interface Call {
   readonly delta: bigint
   readonly untilMs: number
@@ -102,7 +105,8 @@ export class StrongCounters {
     try {
       for (const call of calls) call.isSent = true
       const untilMs = calls.reduce((latest, call) => Math.max(latest, call.untilMs), 0)
-      const timeoutMs = untilMs - this.parts.environment.clock.monotonicMs()
+      const leftMs = untilMs - this.parts.environment.clock.monotonicMs()
+      const timeoutMs = Math.max(leftMs / 2, leftMs - HEAD_START_MS)
       await change(this.parts, `counter ${JSON.stringify(key)}`, { timeoutMs }, () => {
         const { plan, results } = this.plan(key, calls)
         outcomes = results

@@ -138,7 +138,7 @@ t.test('a server that leaves hands over the rights in its dormant storages', asy
   stock(b)
   await mesh.passUntil(b.flush('STRONG'))
   await untilAsleep(mesh, a, b)
-  await mesh.passUntil(b.members.leave())
+  await mesh.passUntil(b.stop({ depart: true }))
   t.same(
     vaults.map((id) => a.storage(id).tryWithdraw(ORE, 100)?.amount),
     vaults.map(() => 100n),
