@@ -97,11 +97,12 @@ async function caughtUp(goal: Readonly<Record<string, number>>): Promise<void> {
   while (Object.entries(goal).some(isBehind)) await delay(POLL_MS)
 }
 
-/** The sum over all storages, read from their cells. */
-async function audited(): Promise<bigint> {
-  let total = 0n
-  for await (const { quantity } of node.audit.items()) total += quantity
-  return total
+/** The sum over all storages, for which each of them wakes and falls asleep again. */
+async function supply(): Promise<number> {
+  const { coreOf } = await import('../../src/node/internals.js')
+  const { countSupply } = await import('../../src/node/status/supply-count.js')
+  const { items } = await countSupply(coreOf(node), new AbortController().signal)
+  return [...items.values()].reduce((sum, { total }) => sum + Number(total), 0)
 }
 
 const handlers = {
@@ -112,7 +113,7 @@ const handlers = {
   untilPacked,
   contents,
   caughtUp,
-  audited,
+  supply,
   cpuSeconds,
   stop: () => node.stop(),
   residentMb: (): number => process.memoryUsage.rss() / 1e6,

@@ -125,13 +125,13 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
     (await server.ask('turns')).longestMs,
   )
 
-  const beforeAudit = await fresh.ask('cpuSeconds')
-  const held = await fresh.ask('audited')
-  note('audit_cpu_s', 'an audit of all its items', (await fresh.ask('cpuSeconds')) - beforeAudit)
+  const beforeSupply = await fresh.ask('cpuSeconds')
+  const held = await fresh.ask('supply')
+  note('supply_cpu_s', 'counting the supply of all items', (await fresh.ask('cpuSeconds')) - beforeSupply)
   let expected = 2 * online.operations + changed.count - 2
   for (let storage = 0; storage < STORAGES; storage++)
     for (let kind = 0; kind < KINDS; kind++) expected += quantityOf(storage, kind)
-  if (held !== BigInt(expected)) throw new Error(`the new peer holds ${held} items instead of ${expected}`)
+  if (held !== expected) throw new Error(`the new peer holds ${held} items instead of ${expected}`)
   for (const each of [fresh, server]) await each.stop()
 
   const redis = await restartRedis(workplace, STORAGES)

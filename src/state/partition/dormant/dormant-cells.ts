@@ -22,9 +22,9 @@ import { bitOf, IS_ZEROING, summarize } from './summary.js'
 const MAX_SCANNED_BYTES = 4_096
 /**
  * A storage is cheaper awake if one of its cells is overwritten after it got this many of the newest cells. Waking costs
- * as much as those did, and at most 25,000 storages can be that busy at once.
+ * about twice as much as those did, and at most 20,000 storages can be that busy at once.
  */
-const BUSY = { cells: 8, among: 200_000 }
+const BUSY = { cells: 4, among: 80_000 }
 
 /** A replica that has packed cells. */
 export interface Writer {
