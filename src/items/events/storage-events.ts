@@ -48,7 +48,12 @@ export class StorageEvents {
     for (const partition of partitions) {
       if (this.followed.has(partition)) continue
       const world = worldOfPartition(partition.name)
-      const changes = new StorageChanges(partition, this.options.names, (more) => this.take(more, world))
+      const changes = new StorageChanges(
+        partition,
+        this.options.names,
+        (more) => this.take(more, world),
+        this.options.missed,
+      )
       this.followed.set(partition, changes)
     }
   }

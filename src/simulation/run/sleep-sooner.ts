@@ -17,6 +17,7 @@ export const RESTLESS: DormancyLimits = {
   longTailCells: 10,
   pauseFactor: 0,
   bulkCells: 1,
+  unreportedWrites: DORMANCY.unreportedWrites,
   pageBytes: 32,
 }
 
@@ -32,6 +33,7 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
     longTailCells: random.pick([10, 1_000]),
     pauseFactor: random.pick([0, 20]),
     bulkCells: random.pick([1, 1, 4, 256]),
+    unreportedWrites: RESTLESS.unreportedWrites,
     pageBytes: random.pick([32, 16_384]),
   }
 }

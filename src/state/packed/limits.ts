@@ -14,6 +14,8 @@ export const DORMANCY = {
   pauseFactor: 20,
   /** A delta with this many cells is a bulk load, whose cells join their dormant storages without waking them. */
   bulkCells: 256,
+  /** With this many writes of a replica still to come, a load is not reported to subscribers change by change. */
+  unreportedWrites: 250_000,
   /** About the size of a page. */
   pageBytes: 16 * 1024,
 }

@@ -13,6 +13,8 @@ export interface CellWatcher {
   entered(row: CellRow): void
   /** The unchanged cell has got this row because its storage woke (1), or is about to lose it to sleep (-1). */
   moved?(row: CellRow, sign: 1 | -1): void
+  /** A cell of this replica has joined a dormant storage, without any of the calls above. */
+  missed?(state: ReplicaState): void
   /** Everything up to `state.known` has been taken in. */
   advanced(state: ReplicaState): void
   /** Swept cells were removed, or a storage falls asleep. Entries may go next, and the rows be given to other items. */
@@ -52,6 +54,10 @@ export class CellWatchers implements CellWatcher {
 
   moved(row: CellRow, sign: 1 | -1): void {
     for (const watcher of this.watchers) watcher.moved?.(row, sign)
+  }
+
+  missed(state: ReplicaState): void {
+    for (const watcher of this.watchers) watcher.missed?.(state)
   }
 
   advanced(state: ReplicaState): void {

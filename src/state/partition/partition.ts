@@ -174,7 +174,7 @@ export class Partition {
     if (delta.to <= state.known && !delta.repair) return 'known'
     const restAt = batchRests(delta.batches)
     const { cells } = delta
-    const mayStayAsleep = this.sleepers.takesAsleep(cells.length, delta.repair)
+    const mayStayAsleep = this.sleepers.takesAsleep(delta)
     let hashes: number[] = []
     for (let position = 0; position < cells.length; position++) {
       if (position % RUN_CELLS === 0) hashes = lookAheadOfCells(this.table, cells, position)
@@ -390,7 +390,7 @@ export class Partition {
     for (const cell of delta.cells) {
       if (isOperationCell(cell) || cell.number > state.known) continue
       const entry = isCounterCell(cell)
-        ? this.sleepers.entryToMerge(state, cell, 0, entryHashFor(cell), this.sleepers.takesAsleep(1, true))
+        ? this.sleepers.entryToMerge(state, cell, 0, entryHashFor(cell), this.sleepers.takesAsleep(delta))
         : table.entryFor(cell)
       if (entry === undefined) continue
       const row = table.findRowFor(entry, state.index, cell)

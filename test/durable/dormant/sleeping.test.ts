@@ -117,6 +117,36 @@ t.test('a watched storage reports a change that arrives while it sleeps', async 
   t.match((await mesh.passUntil(changes.next())).value, { item: ORE, quantity: 103n })
 })
 
+t.test('a subscriber is told to read again after a load that is too long to report', async (t) => {
+  const mesh = sleepyMesh(t, { unreportedWrites: 2_000 })
+  const a = await mesh.start('a')
+  const b = await mesh.start('b')
+  await mesh.passUntil(b.ready)
+  const types: string[] = []
+  const totalsAtGaps: number[] = []
+  b.events.listen({
+    types: ['STORAGE_DEPOSIT'],
+    onEvent: ({ type }) => {
+      types.push(type)
+      if (type === 'STORAGE_SYNC_FULL') totalsAtGaps.push(b.storageIds().length)
+    },
+  })
+  a.storage('first').deposit(ORE, 1)
+  await mesh.pass(1_000)
+  await untilAsleep(mesh, b)
+  t.same(types, ['STORAGE_DEPOSIT'])
+  mesh.cut('a', 'b')
+  await mesh.pass(40_000)
+  for (let number = 0; number < 8_000; number++) a.storage(vault(number)).deposit(ORE, 1)
+  await mesh.pass(1_000)
+  mesh.heal()
+  await passUntil(mesh, () => b.storageIds().length === 8_001)
+  await mesh.pass(1_000)
+  const reported = types.filter((type) => type === 'STORAGE_DEPOSIT').length
+  t.ok(reported < 4_000, 'most storages were not woken for an event')
+  t.ok(totalsAtGaps.at(-1)! + reported >= 8_001, 'what came after the last gap was reported')
+})
+
 t.test('an audit leaves the storages asleep', async (t) => {
   const mesh = sleepyMesh(t)
   const node = await mesh.start('a')

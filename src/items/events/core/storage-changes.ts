@@ -4,6 +4,7 @@ import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../../state/model/rights.js'
 import { type CellRow, type EntryRow, NO_CELL } from '../../../state/model/rows.js'
+import { DORMANCY } from '../../../state/packed/limits.js'
 import type { CellWatcher } from '../../../state/partition/cell-watchers.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import { isStorage } from '../../../state/table/namespace.js'
@@ -41,11 +42,15 @@ export class StorageChanges implements CellWatcher {
   /** Entries that the present delta has touched, with their sums before it. It is emptied when the delta has been merged. */
   private readonly before = new Map<EntryRow, Amounts>()
   private writer: ReplicaState | undefined
+  /** The replicas that are being loaded without reports. Each is removed when its reports resume. */
+  private readonly unreported = new Set<ReplicaState>()
 
   constructor(
     private readonly partition: Partition,
     private readonly names: ItemNames,
     private readonly report: (changes: readonly StorageChange[]) => void,
+    /** Called when a long load begins to go unreported, and again when reports resume. */
+    private readonly reportGap: () => void = () => undefined,
   ) {
     partition.watchers.add(this)
   }
@@ -68,15 +73,23 @@ export class StorageChanges implements CellWatcher {
     // The sums are compared when the delta is in.
   }
 
-  advanced(): void {
+  missed(state: ReplicaState): void {
+    if (this.unreported.size === 0) this.reportGap()
+    this.unreported.add(state)
+  }
+
+  advanced(state: ReplicaState): void {
     this.settle()
+    const isNearItsEnd = state.horizon - state.known < DORMANCY.unreportedWrites
+    if (isNearItsEnd && this.unreported.delete(state)) this.reportGap()
   }
 
   swept(): void {
     this.settle()
   }
 
-  dropped(): void {
+  dropped(state: ReplicaState): void {
+    if (this.unreported.delete(state)) this.reportGap()
     this.settle()
   }
 

@@ -8,7 +8,7 @@
  */
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
-import { CellKind, type CounterCell } from '../../model/cell.js'
+import { CellKind, type CounterCell, type Delta } from '../../model/cell.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
 import { type CellRow, type EntryRow, NO_CELL } from '../../model/rows.js'
@@ -88,11 +88,11 @@ export class Sleepers {
     return this.idleEntries >= this.crowdedFrom
   }
 
-  /** Whether the cells of such a delta should join their storages asleep. */
-  takesAsleep(cells: number, isRepair: boolean): boolean {
-    if (isRepair) return !this.cells.isEmpty
-    if (!this.isEnabled || cells < DORMANCY.bulkCells || this.partition.watchers.areFollowingChanges)
-      return false
+  /** Whether the cells of this delta should join their storages asleep. */
+  takesAsleep({ cells, horizon, repair, to }: Delta): boolean {
+    if (repair) return !this.cells.isEmpty
+    if (!this.isEnabled || cells.length < DORMANCY.bulkCells) return false
+    if (this.partition.watchers.areFollowingChanges && horizon - to < DORMANCY.unreportedWrites) return false
     // A load in scattered order soon has a cell of every storage, so it must not begin awake for long.
     return !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
   }
@@ -117,7 +117,10 @@ export class Sleepers {
         if (entry !== undefined) return entry
         const ordinal = table.storages.of(name)
         const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name)
-        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal })) return undefined
+        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal })) {
+          if (cell.number > state.known) this.partition.watchers.missed(state)
+          return undefined
+        }
       }
       return table.entryFor(cell, entryHash)
     } catch (error) {
