@@ -3,11 +3,11 @@ import { dirname, join } from 'node:path'
 import type { Command } from 'commander'
 import t from 'tap'
 import ts from 'typescript'
-import { CONFIG_KEYS } from '../../src/cli/config-file.js'
+import { CONFIG_KEYS, FILE_OPTIONS } from '../../src/cli/config-file.js'
 import { EXIT_CODE_HELP } from '../../src/cli/exit-codes.js'
 import { createProgram } from '../../src/cli/program.js'
 import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
-import { describeOptions } from '../../src/node/config/option-table.js'
+import { describeOptions, snakeCase } from '../../src/node/config/option-table.js'
 import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { MUTANTS } from '../../src/simulation/mutants/all.js'
 import { ROOT } from '../project.js'
@@ -220,12 +220,26 @@ t.test('the command line is described as it is', async (t) => {
         meaning!.replace(/\s+/g, ' '),
       ]),
     ),
-    keys: table(
-      ['key', 'meaning'],
-      Object.entries(CONFIG_KEYS).map(([key, meaning]) => [`\`${key}\``, meaning]),
-    ),
+    keys: table(['key', 'difference'], differencesOfFile()),
   })
 })
+
+/** The rows in which config.json differs from the options of a node, which have a page of their own. */
+function differencesOfFile(): string[][] {
+  const meanings = new Map(
+    describeOptions(NODE_OPTIONS).map(({ name, meaning }) => [snakeCase(name), meaning]),
+  )
+  const differing = describeOptions(FILE_OPTIONS, { nameOf: snakeCase })
+    .filter(({ name, meaning }) => !isOfSecondBackend(name) && meaning !== meanings.get(name))
+    .map(({ name }) => [`\`${name}\``, CONFIG_KEYS[name]!])
+  const absent = [...meanings.keys()].filter((key) => !(key in CONFIG_KEYS) && !key.includes('.'))
+  return [...differing, [absent.map((key) => `\`${key}\``).join(', '), 'not in this file']]
+}
+
+/** These fields repeat those of `backend`. */
+function isOfSecondBackend(name: string): boolean {
+  return /^second_?backend\./i.test(name)
+}
 
 t.test('the options of a node are described as they are', async (t) => {
   holdTables(t, 'docs/reference/options.md', {
@@ -235,9 +249,9 @@ t.test('the options of a node are described as they are', async (t) => {
 })
 
 function optionTable(options: Parameters<typeof describeOptions>[0]): string {
-  const rows = describeOptions(options).map(({ name, default: otherwise, meaning }) => {
-    return [`\`${name}\``, otherwise, meaning]
-  })
+  const rows = describeOptions(options)
+    .filter(({ name }) => !isOfSecondBackend(name))
+    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, meaning])
   return table(['option', 'default', 'meaning'], rows)
 }
 

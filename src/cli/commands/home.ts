@@ -10,13 +10,13 @@ gone for good. See docs/guide/backends.md.`
 
 export function addHome(program: Command, context: CommandContext): void {
   const home = program.command('home').description('Manage where anchors, transfers and locks are')
-  const show = home.command('show').description('Show where they are')
+  const show = home.command('show').description('Show where anchors, transfers and locks are')
   addClientOptions(show).action(async (options: CommonOptions) =>
     print(context, options, await ask(context, options, 'home', {})),
   )
   const move = home
     .command('move')
-    .description('Move them to the mesh, or to a backend')
+    .description('Move anchors, transfers and locks to another place')
     .argument('<place>', 'mesh, or the name of a backend')
     .option(
       '--accept-data-loss',

@@ -168,7 +168,10 @@ export interface MeshNodeOptions {
   readonly keepProcessAlive?: boolean
   /** Whether large frames are compressed. Default true. */
   readonly compression?: boolean
-  /** Receives the node's log messages, and may be a pino logger. By default nothing is logged. */
+  /**
+   * Receives the node's log messages, and may be a pino logger. Without one, only failed saves and misuse are reported,
+   * as process warnings.
+   */
   readonly logger?: Logger
   /** Time, randomness, network and disk; default the real ones. The simulator passes its own. */
   readonly environment?: Environment

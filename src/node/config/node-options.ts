@@ -268,7 +268,7 @@ export const NODE_OPTIONS = {
     fields: BACKEND_OPTIONS,
     instance: v.custom<Backend>(isBackend),
     inFile: true,
-    meaning: 'a second backend, used while migrating from one to another',
+    meaning: 'a second backend, with the same fields, used while migrating from one to another',
   },
   strongKeys: {
     schema: v.picklist(['backend', 'mesh']),
@@ -420,7 +420,8 @@ export const NODE_OPTIONS = {
       `must have the methods ${LOG_LEVELS.join(', ')}`,
     ),
     default: silentLogger,
-    meaning: 'receives the log messages, and may be a pino logger; without it, nothing is logged',
+    meaning:
+      'receives the log messages, and may be a pino logger; without it, only failed saves and misuse are reported, as process warnings',
   },
   environment: {
     schema: v.custom<Environment>((value) => typeof value === 'object' && value !== null),
