@@ -49,11 +49,10 @@ const node = await MeshNode.start({
   found: true, // On exactly one server. The others name it in `peers`.
   ledger: {}, // Records who moved what.
 })
-await node.ready
+// Awaiting this would keep the game from starting while its peers are down.
+node.ready.catch((error) => log('cannot join the mesh:', error.message))
 
-const kick = (id: string, reason: string) => log('kick', id, reason)
-
-async function logIn(id: string, disconnected?: AbortSignal) {
+async function logIn(id: string, connection?: { closed: AbortSignal; kick(reason: string): void }) {
   const bag = new Bag()
   const session = await node.saves.open<Items>(
     { player: id },
@@ -66,18 +65,21 @@ async function logIn(id: string, disconnected?: AbortSignal) {
         if (saved) bag.items = saved
         else give('emerald', 100) // The first login.
       },
-      signal: disconnected,
+      signal: connection?.closed,
     },
   )
-  // The session also ends when the player logs in elsewhere, and when the node stops.
-  session.signal.addEventListener('abort', () => kick(id, session.signal.reason.message))
+  // The signal fires when the player logs in again, when the node stops, and also at an ordinary logout.
+  session.signal.addEventListener('abort', () => {
+    if (connection && !connection.closed.aborted) connection.kick(session.signal.reason.message)
+  })
   return { bag, session }
 }
 
 const id = 'steve'
-const { bag, session } = await logIn(id).catch((error) => {
-  if (error instanceof SaveOwnerUnavailableError) kick(id, `Please wait for server ${error.serverId}.`)
-  else kick(id, 'Your inventory cannot be loaded. Please try again.')
+const connection = { closed: new AbortController().signal, kick: (reason: string) => log('kicked:', reason) }
+const { bag, session } = await logIn(id, connection).catch((error) => {
+  if (error instanceof SaveOwnerUnavailableError) connection.kick(`Please wait for server ${error.serverId}.`)
+  else connection.kick('Your inventory cannot be loaded. Please try again.')
   throw error
 })
 
@@ -86,8 +88,9 @@ const stored = vault.insert('emerald', 64) // What the player has and what fits,
 const taken = await vault.take('emerald', 4) // What there is and what fits.
 log('stored', stored.amount, 'taken', taken.amount)
 
-// Repeating the same definition is harmless, so every server may do this at its start.
-await node.storages.create({ id: 'guild', capacity: { items: 3_456, kinds: 54 } })
+// `get` reads this server's copy, whereas even a repeated `create` needs a majority of the Raft group.
+if (!(await node.storages.get('guild')))
+  await node.storages.create({ id: 'guild', capacity: { items: 3_456, kinds: 54 } })
 
 const chest = session.storage('guild')
 const onClickInInventory = (item: string) => chest.insert(item, 64).amount

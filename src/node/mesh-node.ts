@@ -213,8 +213,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
 
   /**
    * Resolves when this server has caught up with the first peer that it reached, or at once when it has no peers to
-   * wait for. Rejects with LinkRefusedError when peers refuse the name of this server, and with NotRunningError when the
-   * node stops before.
+   * wait for. It stays pending while no peer answers or the secret is wrong. Rejects with LinkRefusedError when peers
+   * refuse the name of this server, and with NotRunningError when the node stops before.
    */
   get ready(): Promise<void> {
     return this.#core.ready

@@ -102,6 +102,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,
+    /^kicked: .*player:steve/m,
     /^alex has \{ 'minecraft:emerald': 135, 'minecraft:diamond': 1 \}$/m,
   ],
   'registries.ts': [

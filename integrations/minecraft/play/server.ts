@@ -94,7 +94,8 @@ await installSharedChest(server, {
 
 const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
   async furnish() {
-    await node.storages.create({ id: STORAGE, capacity: { items: 100_000, kinds: 10_000 } })
+    if (!(await node.storages.get(STORAGE)))
+      await node.storages.create({ id: STORAGE, capacity: { items: 100_000, kinds: 10_000 } })
     const anchor = await node.anchors.create({ storage: STORAGE, world: name, position: CHEST })
     for (const [world, { position, transfer }] of Object.entries(MACHINES))
       await node.containerTransfers.create({ anchor: anchor.id, world, position, ...transfer })
