@@ -192,7 +192,7 @@ function readDescription(value: Uint8Array) {
   }
 }
 
-/** What another program wrote under these keys, or a later version, counts as absent. */
+/** A value that cannot be decoded, because another program or a later version wrote it, counts as absent. */
 function readable<Value>(read: () => Value | undefined, otherwise: Value): Value {
   try {
     return read() ?? otherwise

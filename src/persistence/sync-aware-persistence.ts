@@ -150,7 +150,7 @@ export class SyncAwarePersistence<State> {
     })
   }
 
-  /** Brings the copies of all servers together with what is held, and writes down what has changed. */
+  /** Merges the copies of all servers into the held state, and saves the result where it differs. */
   async #merge(problems: unknown[], source: MergedState<State>['source']): Promise<MergedState<State>> {
     const { local, codec, serverId } = this.#options
     const before = this.#held

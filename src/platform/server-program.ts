@@ -102,7 +102,7 @@ export class ServerProgram {
   }
 }
 
-/** Runs a program to its end, and returns what it has written. @throws Error with what it has complained about */
+/** Runs a program to its end, and returns its standard output. @throws Error with its standard error */
 export function runProgram(program: string, words: readonly string[], user?: SystemUser): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(program, words, { ...user }, (error, output, complaint) => {

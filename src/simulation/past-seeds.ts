@@ -44,7 +44,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [112370523822410, 'mixed', 'a number whose first write nobody holds any more'],
   [62646426659983, 'mixed', 'servers that nobody has introduced to each other cannot converge'],
   [62787547553269, 'withdrawals', 'a memory-only server that has left and lost its memory comes by itself'],
-  [30469899428181, 'mixed', 'a memory-only server is back, and its new card does not come'],
+  [30469899428181, 'mixed', 'a memory-only server is back, and its new record does not come'],
   [102174086786104, 'mixed', 'a slow disk takes a write only after everybody had agreed'],
   [90947731857414, 'mixed', 'a backup knows few others'],
   [8941688040019, 'mixed', 'a backup knows few others'],

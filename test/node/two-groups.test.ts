@@ -9,7 +9,7 @@ const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
 const groupOf = (node: MeshNode) => node.raft.view()?.groupId
 /** As its group has counted; a member without a disk counts 1. */
-const hasTwoDisks = (node: MeshNode) => (coreOf(node).groups.sign().members ?? 0) >= 2 * 65_536
+const hasTwoDisks = (node: MeshNode) => (coreOf(node).groups.advertisement().members ?? 0) >= 2 * 65_536
 const LONG = { timeoutMs: 20_000 }
 
 t.test('two founded groups meet: one ends, its entries are kept, its members join the other', async (t) => {
@@ -91,7 +91,7 @@ t.test('of two groups without disks the one with more members goes on', async (t
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.startInMemory('b', { raft, peers: [a.address] })
   const c = await mesh.startInMemory('c', { raft, peers: [a.address] })
-  await until(() => coreOf(b).groups.sign().members === 3)
+  await until(() => coreOf(b).groups.advertisement().members === 3)
   await until(() => b.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
   const groupId = groupOf(b)
   const kept = await b.anchors.create(at(1), LONG)

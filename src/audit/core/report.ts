@@ -33,7 +33,7 @@ export interface ServerFindings {
  */
 export type AuditOutcome = 'balanced' | 'mismatch' | 'incomplete'
 
-/** What follows from this server's own books and from what was found about all others. */
+/** Derives the audit's outcome from this server's own verdict and the findings about all others. */
 export function concludeAudit(own: OwnVerdict | undefined, others: readonly ServerFindings[]): AuditOutcome {
   const verdicts = [own, ...others.map(({ verdict }) => verdict)]
   const isWrong = verdicts.some(

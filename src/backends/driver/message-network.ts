@@ -50,8 +50,8 @@ interface Dial {
 }
 
 /**
- * Channels between servers over the messages of a backend. So links, with their hello and all that goes over them, need not know
- * what carries them. A channel is as safe as the backend: what it carries is neither encrypted nor signed.
+ * Provides channels between servers over the messages of a backend, so that links work as on any other
+ * transport. A channel is as safe as the backend: what it carries is neither encrypted nor signed.
  */
 export class MessageNetwork implements Network {
   /** By server and id. A conversation removes itself at its end. Beyond `MAX_CONVERSATIONS`, further ones are refused. */

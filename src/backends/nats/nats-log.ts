@@ -36,7 +36,7 @@ interface Ends {
   readonly last: number
 }
 
-/** What a batch has besides its commands. */
+/** The bytes that a batch takes in addition to its commands. */
 const OVERHEAD_BYTES = 1_024
 const OVERHEAD_PER_COMMAND_BYTES = 5
 

@@ -21,13 +21,13 @@ export const MessageType = {
   leave: 14,
   /** Asks another server for rights to items. */
   borrow: 17,
-  /** What has been granted to the asker in all. */
+  /** The cumulative rights that the sender has granted to the asker. */
   borrowAnswer: 18,
   /** Asks what the other side's journal holds by now, for a read at a consistency level. */
   positionsRequest: 21,
-  /** What the sender's journal holds, asked for by a number. */
+  /** The sender's durable positions, in answer to a numbered request. */
   positions: 22,
-  /** What the sender holds of replicas that write no more, and lacks the end of. */
+  /** The sender's checksums of former replicas whose last writes it lacks. */
   formerSums: 23,
   /** A message between members of the Raft group, directly or by way of a server linked with both. */
   raft: 16,
@@ -67,7 +67,7 @@ export const MessageType = {
   checksumsHash: 40,
   /** Asks another server to go over its books, and for what it has found so far. */
   audit: 19,
-  /** What it has found. */
+  /** The findings of that audit so far. */
   auditAnswer: 20,
   /** Journal only: the replica that the server writes as from here on. */
   incarnation: 64,

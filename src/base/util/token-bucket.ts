@@ -43,7 +43,7 @@ export class TokenBucket {
     this.credit -= count * TOKEN
   }
 
-  /** When the next whole token is there; not before the last time at which anybody asked. */
+  /** Returns when the next whole token will be available, which is never before the last refill. */
   readyAtUs(): number {
     return this.atUs + Math.max(0, Math.ceil((TOKEN - this.credit) / this.perSecond))
   }

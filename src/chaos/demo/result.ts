@@ -57,7 +57,7 @@ export interface DemoResult {
   readonly converged: boolean
   readonly convergenceMs: number
   readonly tally: Tally
-  /** What the judge holds against the run. */
+  /** The violations that the judge has found in the run. */
   readonly findings: readonly string[]
   readonly structure: StructureFigures
   readonly leaderChanges: number

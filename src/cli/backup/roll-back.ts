@@ -22,7 +22,7 @@ export interface RollBackOptions extends TimedOptions {
 
 interface Held {
   readonly key: string
-  /** What a deposit needs, which differs from the key for a large item. */
+  /** The item's full text, which a deposit needs because the key of a large item is only a hash. */
   readonly text: string
   readonly quantity: bigint
 }

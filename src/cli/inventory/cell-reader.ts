@@ -35,7 +35,7 @@ export class CellReader {
     return row
   }
 
-  /** What shows only once all rows have been read. */
+  /** Returns the problems that can be judged only once all rows have been read. */
   problemsOfFile(): { line: number; problem: string }[] {
     if (!this.rounded || this.hasAllDigits || this.options.literal) return []
     const { line, name } = this.rounded

@@ -20,7 +20,7 @@ export interface NewSave<State> extends StoredSave<State> {
   readonly mark: string
 }
 
-/** What every callback that may be asynchronous is told. */
+/** The context that every asynchronous callback receives. */
 export interface SaveCallContext {
   /**
    * Fires when the session has stopped waiting for this call. For a `write` that does not compare and swap it fires only
@@ -29,7 +29,7 @@ export interface SaveCallContext {
   readonly signal: AbortSignal
 }
 
-/** What `apply` is told. */
+/** The context of `apply`. */
 export interface SaveApplyContext extends SaveCallContext {
   /**
    * Gives items to the session's inventory once `apply` has returned, or takes them away if the amount is negative. Whatever is not
@@ -38,7 +38,7 @@ export interface SaveApplyContext extends SaveCallContext {
   readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
 }
 
-/** What `write` is told besides the save itself. */
+/** The context of `write`. */
 export interface SaveWriteContext {
   /**
    * The mark of the stored save that this write replaces, or null if there is none. A store that can compare and swap

@@ -29,7 +29,7 @@ export class Batches implements TransactionPorts {
   constructor(
     readonly place: BatchPlace,
     private readonly parts: PartitionParts,
-    private readonly named: IdempotentCalls,
+    private readonly idempotent: IdempotentCalls,
     private readonly scoped: ScopedWrites,
   ) {}
 
@@ -56,7 +56,7 @@ export class Batches implements TransactionPorts {
     const items = rightsNeeded(this.place, writes)
     // The caller may reuse its array and objects while this call waits.
     const copied = writes.map((write) => ({ ...write }))
-    const known = this.named.receipt(this.callOf(copied, operation), 0)
+    const known = this.idempotent.receipt(this.callOf(copied, operation), 0)
     return (
       known ??
       withdrawals.acquisitions.acquire({ items, acceptsFewer: false }, limit, () =>
@@ -108,7 +108,7 @@ export class Batches implements TransactionPorts {
   ): Receipt {
     const { host, partition, recorder, withdrawals } = this.parts
     const call = this.callOf(writes, options)
-    const known = this.named.receipt(call, 0)
+    const known = this.idempotent.receipt(call, 0)
     if (known) return known
     if (simulate) {
       checkBatch(this.place, writes, this.spendable)
@@ -116,7 +116,7 @@ export class Batches implements TransactionPorts {
     }
     const prepared = prepareBatch(this.place, writes, this.spendable)
     const noted = this.scoped.noted(prepared, options)
-    partition.own.batch(call ? [...noted, this.named.record(call)] : noted)
+    partition.own.batch(call ? [...noted, this.idempotent.record(call)] : noted)
     for (const { entry, withdrawn } of prepared) {
       if (withdrawn) withdrawals.took(entry, withdrawn)
       host.changedHere(partition, entry)

@@ -60,7 +60,7 @@ export class Storage {
   readonly #lookup: ItemLookup
   #madeView: ItemView | undefined
   #madeBatches: Batches | undefined
-  #madeNamed: IdempotentCalls | undefined
+  #madeIdempotent: IdempotentCalls | undefined
   #madeScoped: ScopedWrites | undefined
 
   /** @internal */
@@ -97,16 +97,16 @@ export class Storage {
     this.#madeBatches ??= new Batches(
       { partition, entries: withdrawals.entries, world, storage: this.id, ...settings },
       this.#shared,
-      this.#named,
+      this.#idempotent,
       this.#scoped,
     )
     return this.#madeBatches
   }
 
-  get #named(): IdempotentCalls {
+  get #idempotent(): IdempotentCalls {
     const { host, operations, partition, withdrawals } = this.#shared
-    this.#madeNamed ??= new IdempotentCalls(this.id, partition, host, withdrawals, operations)
-    return this.#madeNamed
+    this.#madeIdempotent ??= new IdempotentCalls(this.id, partition, host, withdrawals, operations)
+    return this.#madeIdempotent
   }
 
   get #scoped(): ScopedWrites {
@@ -149,11 +149,11 @@ export class Storage {
       content: `deposit ${quantity} ${this.#lookup.key(item)}`,
       isReversible: options.scope === undefined,
     }
-    const known = this.#named.receipt(call, quantity)
+    const known = this.#idempotent.receipt(call, quantity)
     if (known) return known
     const entry = this.#lookup.enter(item)
     const deposit = this.#scoped.noted([{ entry, deposited: quantity }], options)
-    this.#partition.own.batch([...deposit, this.#named.record(call)])
+    this.#partition.own.batch([...deposit, this.#idempotent.record(call)])
     return this.#deposited(entry, quantity, options)
   }
 
@@ -172,14 +172,14 @@ export class Storage {
     checkOperationOptions('insert', options)
     this.#requireWritable('deposit', item, offered, options)
     const call = this.#callOf('insert', item, offered, options)
-    const known = this.#named.receipt(call, offered)
+    const known = this.#idempotent.receipt(call, offered)
     if (known) return known
     const room = this.#batches.roomIn(this.id)
     const quantity = narrowQuantity(room.fits(this.#lookup.presentKey(item), BigInt(offered)))
     if (quantity === 0) return Receipt.ofNothing(this.#host)
     const entry = this.#lookup.enter(item)
     const deposit = this.#scoped.noted([{ entry, deposited: quantity }], options)
-    this.#partition.own.batch(call ? [...deposit, this.#named.record(call, '', quantity)] : deposit)
+    this.#partition.own.batch(call ? [...deposit, this.#idempotent.record(call, '', quantity)] : deposit)
     this.#host.changedHere(this.#partition, entry)
     return this.#deposited(entry, quantity, options)
   }
@@ -204,9 +204,10 @@ export class Storage {
     const call = this.#callOf('take', key, amount, operation)
     const entry = this.#lookup.find(key)
     const wanted = { items: entry === undefined ? [] : [{ entry, amount }], acceptsFewer: true }
-    const takeNow = () => this.#named.withdrawal(call, amount) ?? this.#takeHeld(key, amount, operation, call)
+    const takeNow = () =>
+      this.#idempotent.withdrawal(call, amount) ?? this.#takeHeld(key, amount, operation, call)
     const withdrawal =
-      this.#named.withdrawal(call, amount) ??
+      this.#idempotent.withdrawal(call, amount) ??
       (await this.#withdrawals.acquisitions.acquire(wanted, limit, takeNow))
     return whenDurable(this.#shared, withdrawal)
   }
@@ -217,7 +218,7 @@ export class Storage {
     const entry = this.#lookup.find(key)
     const quantity = entry === undefined ? 0 : narrowQuantity(lesser(most, this.#withdrawals.takeable(entry)))
     if (entry === undefined || quantity === 0) return Withdrawal.ofNothing(this.#host)
-    const record = call && (() => this.#named.record(call, '', quantity))
+    const record = call && (() => this.#idempotent.record(call, '', quantity))
     return this.#withdrawHeld(entry, quantity, options, record) ?? Withdrawal.ofNothing(this.#host)
   }
 
@@ -328,11 +329,11 @@ export class Storage {
     const operationId = options?.operationId
     const call =
       operationId === undefined ? undefined : withdrawCall(operationId, quantity, this.#lookup.key(item))
-    const known = this.#named.withdrawal(call, quantity)
+    const known = this.#idempotent.withdrawal(call, quantity)
     if (known) return known
     const entry = this.#lookup.find(item)
     if (entry === undefined) return undefined
-    const taken = this.#withdrawHeld(entry, quantity, options, call && (() => this.#named.record(call)))
+    const taken = this.#withdrawHeld(entry, quantity, options, call && (() => this.#idempotent.record(call)))
     return taken ?? (isPoll ? this.#refusePoll(entry, quantity) : undefined)
   }
 
@@ -400,24 +401,26 @@ export class Storage {
   ): Promise<Withdrawal> {
     const { mode, timeoutMs, signal } = options
     const call = withdrawCall(options.operationId, quantity, key)
-    const known = this.#named.withdrawal(call, quantity)
+    const known = this.#idempotent.withdrawal(call, quantity)
     if (known) return known
     if (signal?.aborted)
       throw new AbortedError('the signal had fired before the withdrawal; nothing was taken')
     if (mode === 'optimistic') return this.#withdrawAtOnce(key, quantity, call, options)
     const entry = this.#knownEntry(key, quantity)
-    // What no wait can mend is refused at once: a closed scope, or too few items.
+    // Waiting for rights cannot help with a closed scope or too few items, so these are refused at once.
     if (options.scope !== undefined) this.#shared.checkpoints.admit(options.scope)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
     this.#withdrawals.dryRun(place, quantity, 'optimistic')
     const wanted = { items: [{ entry, amount: quantity }], acceptsFewer: false, waitsForUnreachable: true }
-    const taken = await this.#named.alone(call, () =>
+    const taken = await this.#idempotent.alone(call, () =>
       this.#withdrawals.acquisitions.acquire(
         wanted,
         { timeoutMs: timeoutMs || ONE_ROUND_TRIP_MS, signal },
         () =>
           // Another server's attempt may arrive while this one waits for rights, often along with them.
-          call && this.#named.isUsed(call) ? undefined : this.#withdrawBacked(key, quantity, call, options),
+          call && this.#idempotent.isUsed(call)
+            ? undefined
+            : this.#withdrawBacked(key, quantity, call, options),
       ),
     )
     return taken ?? this.#withdrawInMode(key, quantity, options)
@@ -432,7 +435,7 @@ export class Storage {
   ): Withdrawal {
     this.#host.requireWritable()
     const entry = this.#knownEntry(key, quantity)
-    const taken = this.#withdrawHeld(entry, quantity, who, call && (() => this.#named.record(call)))
+    const taken = this.#withdrawHeld(entry, quantity, who, call && (() => this.#idempotent.record(call)))
     if (taken) return taken
     this.#refusePoll(entry, quantity)
     throw this.#withdrawals.notBacked(entry, quantity)
@@ -494,7 +497,7 @@ export class Storage {
   ): Withdrawal {
     const entry = this.#knownEntry(key, quantity)
     const id = this.#host.withdrawalId()
-    const record = call && (() => this.#named.record(call, id))
+    const record = call && (() => this.#idempotent.record(call, id))
     const alsoWrite = this.#scoped.alsoWrite(entry, quantity, who, record, id)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
     const made = this.#withdrawals.withdrawOptimistic(place, quantity, id, alsoWrite, withdrawalCaller(who))

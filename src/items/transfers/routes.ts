@@ -90,7 +90,7 @@ export class Routes {
       }
       return transfer !== undefined && opens(transfer.from, origin.source) && opens(transfer.to, target)
     } catch (error) {
-      // What a later version wrote may well lead there.
+      // A record of a later version cannot be read here, so assume that it still leads to the target.
       if (error instanceof FrameError) return true
       throw error
     }

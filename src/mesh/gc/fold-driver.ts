@@ -90,7 +90,7 @@ export class FoldDriver {
   private present: { readonly replica: ReplicaId; readonly sinceMs: number } | undefined
   private readonly timers: TimerScope
 
-  private readonly takeOvers: RetirementFolds
+  private readonly retirementFolds: RetirementFolds
 
   constructor(private readonly options: FoldDriverOptions) {
     this.timers = new TimerScope(options.scheduler)
@@ -99,7 +99,7 @@ export class FoldDriver {
       const row = { replica: ownReplica.replica, number }
       return this.others(name).every((server) => this.holds(server, name, row))
     }
-    this.takeOvers = new RetirementFolds({ ...options, isHeldByAll })
+    this.retirementFolds = new RetirementFolds({ ...options, isHeldByAll })
   }
 
   start(): void {
@@ -148,7 +148,7 @@ export class FoldDriver {
     const { fold, retiredGrants, rights } = this.workOf(partition)
     // Takeovers begun by this server's former replicas are known only once all of their writes have arrived.
     const mayTakeOver = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
-    this.takeOvers.begin(partition, fold, mayTakeOver)
+    this.retirementFolds.begin(partition, fold, mayTakeOver)
     if (retiredGrants.isDue && formerWrites.areKnown(partition)) retiredGrants.step(CELLS_PER_TURN)
     if (!hasFormers && partition.folds.isEmpty) {
       if (!partition.own.isEmpty) flush(partition)
@@ -165,7 +165,7 @@ export class FoldDriver {
       fold.release()
       probe?.foldReleased?.({ partition: partition.name, last: fold.last! })
     }
-    this.takeOvers.end(partition, fold)
+    this.retirementFolds.end(partition, fold)
     if (!partition.own.isEmpty) flush(partition)
   }
 

@@ -65,9 +65,9 @@ export interface GossipDriverOptions extends Pick<InquiryPorts, 'holders' | 'awa
   /** A message about the Raft group or its log, from that server. */
   readonly onRaftMessage: (server: string, tuple: WireTuple) => void
   /** The strong group advertisement that this server sends in each heartbeat. */
-  readonly groupSign: () => GroupAdvertisement
+  readonly groupAdvertisement: () => GroupAdvertisement
   /** Receives a linked server's strong group advertisement. */
-  readonly onGroupAdvertisement: (server: string, sign: GroupAdvertisement) => void
+  readonly onGroupAdvertisement: (server: string, advertisement: GroupAdvertisement) => void
   /** A message about rights, from that server. */
   readonly onBorrowMessage: (server: string, type: number, tuple: WireTuple) => void
   /** A question about this server's books, or an answer to one. */
@@ -282,7 +282,7 @@ export class GossipDriver {
       isAtBackend,
       link.remote.features.has(BUCKETS_FEATURE),
     )
-    peer.signs = link.remote.protocolVersion >= TRUST_PROTOCOL_VERSION
+    peer.signsSums = link.remote.protocolVersion >= TRUST_PROTOCOL_VERSION
     peer.routes = link.remote.protocolVersion >= ROUTING_PROTOCOL_VERSION
     this.reads.linkUp(peer)
     this.membership.linked(serverId)

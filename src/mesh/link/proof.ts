@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
-/** What both sides of one handshake know and nobody outside it can repeat. */
+/** The values that bind a proof to one handshake, so that it cannot be replayed in another. */
 export interface HandshakeBinding {
   readonly handshakeHash: Uint8Array
   readonly initiatorPublicKey: Uint8Array

@@ -52,7 +52,7 @@ export class DepartedNames {
     if (!canWrite()) return
     const nowMs = environment.clock.monotonicMs()
     const departed = [...directory.all()].filter(
-      ([, card]) => card.departed && card.memoryOnly && !gone.has(card.replica),
+      ([, record]) => record.departed && record.memoryOnly && !gone.has(record.replica),
     )
     this.sinceMs = new Map(departed.map(([, { replica }]) => [replica, this.sinceMs.get(replica) ?? nowMs]))
     if (departed.length === 0) return

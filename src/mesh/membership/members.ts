@@ -47,9 +47,9 @@ const MAX_SETTINGS_LENGTH = 4096
 const MAX_WORLDS = 1024
 const PUBLIC_KEY_BYTES = 32
 
-export function memberToValue(card: MemberRecord): ObjectValue {
-  const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = card
-  const { hub, protocolVersion, secretGeneration = 0, settings } = card
+export function memberToValue(record: MemberRecord): ObjectValue {
+  const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = record
+  const { hub, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
   if (settings !== undefined) later.push(settings)
@@ -87,9 +87,9 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
  */
 export class MemberDirectory {
   /** One record for each name that has joined, until its server is retired. */
-  private readonly cards = new Map<string, MemberRecord>()
+  private readonly records = new Map<string, MemberRecord>()
   /**
-   * The `cards` that have not departed, kept apart so that frequent queries do not slow down as departed names
+   * The `records` that have not departed, kept apart so that frequent queries do not slow down as departed names
    * accumulate.
    */
   private readonly present = new Map<string, MemberRecord>()
@@ -103,7 +103,7 @@ export class MemberDirectory {
   }
 
   all(): ReadonlyMap<string, MemberRecord> {
-    return this.cards
+    return this.records
   }
 
   /** Servers that have announced themselves, and have not departed. */
@@ -117,12 +117,12 @@ export class MemberDirectory {
   }
 
   get(server: string): MemberRecord | undefined {
-    return this.cards.get(server)
+    return this.records.get(server)
   }
 
   /** Records this server's own description at once. Its cell follows with the next flush. */
-  announced(server: string, card: MemberRecord): void {
-    this.set(server, card)
+  announced(server: string, record: MemberRecord): void {
+    this.set(server, record)
   }
 
   /**
@@ -132,7 +132,7 @@ export class MemberDirectory {
   changed(entry: EntryRow, writer: ReplicaState | undefined): void {
     if (writer === undefined) {
       const server = this.shared.table.keyOf(entry)
-      for (const cards of [this.cards, this.present]) cards.delete(server)
+      for (const records of [this.records, this.present]) records.delete(server)
       this.read(entry)
       return
     }
@@ -158,10 +158,10 @@ export class MemberDirectory {
 
   private add(server: string, value: ObjectValue): void {
     try {
-      const card = memberFromValue(value)
-      const other = this.cards.get(server)
-      if (other && incarnationOfReplica(other.replica) > incarnationOfReplica(card.replica)) return
-      this.set(intern(server), card)
+      const record = memberFromValue(value)
+      const other = this.records.get(server)
+      if (other && incarnationOfReplica(other.replica) > incarnationOfReplica(record.replica)) return
+      this.set(intern(server), record)
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
       this.logger.warn({ serverId: server, error }, 'a member cell cannot be read')
@@ -170,14 +170,14 @@ export class MemberDirectory {
 
   /** Marks newly retired servers as departed. */
   refresh(): void {
-    for (const [server, card] of this.cards) this.set(server, card)
+    for (const [server, record] of this.records) this.set(server, record)
   }
 
   private set(server: string, said: MemberRecord): void {
-    const card =
+    const record =
       !said.departed && this.shared.folds.gone.has(said.replica) ? { ...said, departed: true } : said
-    this.cards.set(server, card)
-    if (card.departed) this.present.delete(server)
-    else this.present.set(server, card)
+    this.records.set(server, record)
+    if (record.departed) this.present.delete(server)
+    else this.present.set(server, record)
   }
 }

@@ -87,9 +87,9 @@ export class MeshView {
   holders(partition: string = SHARED_PARTITION): string[] {
     const world = worldOfPartition(partition)
     const servers = [this.self]
-    for (const [server, card] of this.directory.members()) {
+    for (const [server, record] of this.directory.members()) {
       if (server === this.self) continue
-      if (world === undefined || card.worlds.includes(world)) servers.push(server)
+      if (world === undefined || record.worlds.includes(world)) servers.push(server)
     }
     return servers
   }
@@ -102,8 +102,8 @@ export class MeshView {
 
   /** Whether the server is known to have left the mesh permanently. */
   hasDeparted(server: string): boolean {
-    const card = this.directory.get(server)
-    if (card) return card.departed
+    const record = this.directory.get(server)
+    if (record) return record.departed
     return this.gone.fenced.has(server) || this.gone.retired.has(server)
   }
 
@@ -125,10 +125,10 @@ export class MeshView {
   /** The view of the membership that retirement decisions use. */
   seen(replica: ReplicaId): SeenMesh {
     const members = new Map<string, SeenMember>()
-    for (const [server, card] of this.directory.members()) {
+    for (const [server, record] of this.directory.members()) {
       if (this.isObserver(server)) continue
-      const isAlive = this.isAliveAs(server, card.replica)
-      members.set(server, { replica: card.replica, isAlive, memoryOnly: card.memoryOnly })
+      const isAlive = this.isAliveAs(server, record.replica)
+      members.set(server, { replica: record.replica, isAlive, memoryOnly: record.memoryOnly })
     }
     const memoryOnly = this.directory.get(this.self)?.memoryOnly ?? true
     members.set(this.self, { replica, isAlive: true, memoryOnly })
@@ -180,13 +180,13 @@ export class MeshView {
   serverViews(group: readonly ReplicaId[], seats?: ReadonlySet<string>): ServerView[] {
     const cardsOf = (servers: readonly string[]) =>
       [...new Set(servers)].flatMap((server) => {
-        const card = this.directory.get(server)
-        return card ? [[server, card] as const] : []
+        const record = this.directory.get(server)
+        return record ? [[server, record] as const] : []
       })
-    const cards = seats
+    const records = seats
       ? cardsOf([...seats, ...group.map(serverOfReplica), this.self])
       : [...this.directory.all()]
-    const views = cards.map(([serverId, { replica, departed, memoryOnly }]): ServerView => {
+    const views = records.map(([serverId, { replica, departed, memoryOnly }]): ServerView => {
       const neverVotes = this.roleOf(serverId) !== 'voter'
       const alive = this.isAliveAs(serverId, replica)
       const hasNoSeat = seats?.has(serverId) === false
@@ -207,12 +207,12 @@ export class MeshView {
    * was never used, or belonged to a memory-only server that is gone.
    */
   nameOwner(serverId: string): Uint8Array | undefined {
-    const card = this.directory.get(serverId)
+    const record = this.directory.get(serverId)
     const isFree =
-      !card ||
-      this.gone.has(card.replica) ||
-      (card.memoryOnly && (card.departed || !this.isAliveAs(serverId, card.replica)))
-    const keys = [this.bindings()?.binding(serverId)?.publicKey, isFree ? undefined : card.publicKey]
+      !record ||
+      this.gone.has(record.replica) ||
+      (record.memoryOnly && (record.departed || !this.isAliveAs(serverId, record.replica)))
+    const keys = [this.bindings()?.binding(serverId)?.publicKey, isFree ? undefined : record.publicKey]
     return keys.find((key) => key && !this.isReleased(serverId, key))
   }
 
@@ -251,14 +251,14 @@ export class MeshView {
     return this.directory.get(server)?.replica === replica && !this.isObserver(server)
   }
 
-  /** Those of the given servers that may take over rights in a partition, as the replicas that they write as; disks first. */
+  /** Returns the current replicas of those servers that may take over rights in a partition, the ones with a disk first. */
   heirs(servers: Iterable<string>, partition: string): ReplicaId[] {
     const hosts = new Set(this.knownServers(partition))
     const heirs = [...servers].flatMap((server) => {
-      const card = this.directory.get(server)
+      const record = this.directory.get(server)
       const isThere =
-        card && server !== this.self && hosts.has(server) && this.isAliveAs(server, card.replica)
-      return isThere ? [card] : []
+        record && server !== this.self && hosts.has(server) && this.isAliveAs(server, record.replica)
+      return isThere ? [record] : []
     })
     heirs.sort((left, right) => Number(left.memoryOnly) - Number(right.memoryOnly))
     return heirs.map(({ replica }) => replica)
@@ -268,7 +268,7 @@ export class MeshView {
    * Whether one of these servers may be alive while the member cell that names its current replica has not arrived
    * yet.
    */
-  expectsCards(servers: Iterable<string>): boolean {
+  expectsRecords(servers: Iterable<string>): boolean {
     return [...servers].some((server) => {
       const status = this.membership.status(server)
       // No heartbeat has come yet.
@@ -288,9 +288,9 @@ export class MeshView {
    * permanently.
    */
   isFormer(replica: ReplicaId): boolean {
-    const card = this.directory.get(serverOfReplica(replica))
+    const record = this.directory.get(serverOfReplica(replica))
     if (this.gone.has(replica) || this.isSuperseded(replica)) return true
-    return card?.replica === replica && card.departed
+    return record?.replica === replica && record.departed
   }
 
   /**

@@ -9,7 +9,7 @@ export interface DuplicateServerCheck {
   /** A live process is heard from within this time. */
   readonly listenMs: number
   /** The newest heartbeat of a later incarnation of this server. Each new heartbeat is a different object. */
-  lastSign(): object | undefined
+  lastHeartbeat(): object | undefined
   /** Whether silence is meaningful: this server has a link, or the mesh has no other member. */
   canHear(): boolean
   /** Closes all links and opens none for `forMs`. */
@@ -61,8 +61,8 @@ export class NameClaim {
     const { duplicateCheck, scheduler } = this.options
     const { listenMs } = duplicateCheck
     scheduler.after(listenMs, () => {
-      const before = duplicateCheck.lastSign()
-      scheduler.after(listenMs, () => this.decide(duplicateCheck.lastSign() !== before))
+      const before = duplicateCheck.lastHeartbeat()
+      scheduler.after(listenMs, () => this.decide(duplicateCheck.lastHeartbeat() !== before))
     })
   }
 

@@ -52,7 +52,7 @@ export class Presence {
   start(): void {
     const { directory, durableState, serverId } = this.options
     this.isCellDue = durableState.incarnation.starts === 1 && durableState.committer.numberingHeld
-    if (this.isCellDue) directory.announced(serverId, this.card(false))
+    if (this.isCellDue) directory.announced(serverId, this.record(false))
     else this.announce()
   }
 
@@ -64,15 +64,15 @@ export class Presence {
   announce(departed = false): void {
     const { directory, durableState, serverId } = this.options
     const { shared } = durableState.partitions
-    const card = this.card(departed)
+    const record = this.record(departed)
     const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
-    shared.own.setObject(entry, memberToValue(card))
+    shared.own.setObject(entry, memberToValue(record))
     durableState.groupOf(shared)
-    directory.announced(serverId, card)
+    directory.announced(serverId, record)
     this.isCellDue = false
   }
 
-  private card(departed: boolean): MemberRecord {
+  private record(departed: boolean): MemberRecord {
     const { address, dataDir, durableState, publicKey } = this.options
     return {
       replica: durableState.incarnation.replica,

@@ -80,8 +80,8 @@ export class Invites {
       throw new TrustChangeRefusedError(
         'an observer would learn the original mesh secret, which still allows writing: run `silo-mesh key rotate` first',
       )
-    const cards = view.liveServers().flatMap((server) => directory.get(server) ?? [])
-    const named = cards.filter(({ address }) => swarm || address !== '').slice(0, MAX_TOKEN_ADDRESSES)
+    const records = view.liveServers().flatMap((server) => directory.get(server) ?? [])
+    const named = records.filter(({ address }) => swarm || address !== '').slice(0, MAX_TOKEN_ADDRESSES)
     if (named.length === 0)
       throw new TrustChangeRefusedError(
         'no server of this mesh listens: set listen or swarm on one, and restart it',

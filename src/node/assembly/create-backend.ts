@@ -3,7 +3,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { BACKEND_SCHEMES, backendAddress } from '../../mesh/link/backend-address.js'
-import type { BackendsSign } from '../../structure/group/core/group-advertisement.js'
+import type { BackendAdvertisement } from '../../structure/group/core/group-advertisement.js'
 import { PLACE_NAME } from '../../structure/home/core/home.js'
 import type { NodeConfig } from '../config/config.js'
 
@@ -45,7 +45,7 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
 }
 
 /** Describes this server's backends for its heartbeats. */
-export function signOfBackends(backends: readonly BackendDriver[]): BackendsSign {
+export function advertiseBackends(backends: readonly BackendDriver[]): BackendAdvertisement {
   const connected = backends.map(({ status }) => status).filter((status) => status.connected)
   return {
     places: connected.map(({ name }) => name).filter((name) => PLACE_NAME.test(name)),

@@ -47,7 +47,7 @@ export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWa
     ...mesh,
     unnumbered: (partition) => committer.unnumberedGenerations(partition),
   })
-  const forgetting = new ExpiryDriver({
+  const expiry = new ExpiryDriver({
     ...common,
     runningTime,
     forgetUnnumbered: (partition, nowMs) => committer.held.forgetExpired(partition, nowMs),
@@ -58,10 +58,10 @@ export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWa
   return {
     status: () => ({ formersWaitFor: folds.waitingFor(), freeingWaitsFor: freeing.waitingFor() }),
     start: () => {
-      for (const part of [folds, forgetting, freeing]) part.start()
+      for (const part of [folds, expiry, freeing]) part.start()
     },
     stop: () => {
-      for (const part of [folds, forgetting, freeing]) part.stop()
+      for (const part of [folds, expiry, freeing]) part.stop()
     },
   }
 }

@@ -116,8 +116,8 @@ export function createGossip(options: NodeGossipOptions): GossipDriver {
     onBadRouted: (serverId, problem) =>
       config.logger.warn({ serverId, problem }, 'a routed message was dropped'),
     onRaftMessage: (server, tuple) => groups().receive(server, tuple),
-    groupSign: () => groups().sign(),
-    onGroupAdvertisement: (server, sign) => groups().heard(server, sign),
+    groupAdvertisement: () => groups().advertisement(),
+    onGroupAdvertisement: (server, advertisement) => groups().heard(server, advertisement),
     ...handlers,
   })
   gossip.time.onShift((byMs) => {

@@ -99,7 +99,7 @@ export function createDuplicateServerCheck(
   return {
     later: () => view.formerWrites.laterThan(durableState.incarnation.replica),
     listenMs: LATE_HEARTBEATS * config.heartbeatIntervalMs,
-    lastSign: () => view.rival,
+    lastHeartbeat: () => view.rival,
     canHear: () => links().links.size > 0 || view.others(config.peers).length === 0,
     giveWay: (forMs) => links().giveWay(forMs),
   }

@@ -31,7 +31,7 @@ import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
 import { describeEntry } from '../../structure/registry/describe-entry.js'
 import { createRegistry, type Registry } from '../../structure/registry/registry.js'
 import type { NodeConfig } from '../config/config.js'
-import { signOfBackends } from './create-backend.js'
+import { advertiseBackends } from './create-backend.js'
 import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
@@ -134,7 +134,7 @@ export function createStructure(options: StructureOptions): Structure {
     disk: durableState.raftDisk,
     strong,
     store,
-    ...(backends.length > 0 && { backends: () => signOfBackends(backends) }),
+    ...(backends.length > 0 && { backends: () => advertiseBackends(backends) }),
     isFounder: config.found !== undefined && config.found !== false,
     observes: config.observer,
     graceMs: config.rejoinGraceMs,

@@ -42,7 +42,7 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
     canWrite: parts.canWrite,
     canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
-    areMoreExpected: () => view.expectsCards(parts.gossip.replicator.peers.keys()),
+    areMoreExpected: () => view.expectsRecords(parts.gossip.replicator.peers.keys()),
     isHeld: (server, { number, partition, replica }) =>
       acknowledgements.get(server, partition, replica) >= number,
   })

@@ -49,7 +49,7 @@ export class Drafting {
   private readonly plans: EarlierPlan[]
   /** One for each range that was read. They go with the draft. */
   private readonly planners: Planner[] = []
-  /** Those of all ranges. They go with the draft. */
+  /** The doubts from all ranges, which are discarded with the draft. */
   private readonly doubts: Doubt[] = []
 
   constructor(

@@ -69,9 +69,9 @@ export class PlanWork {
       for (const { replica, worlds } of state?.actors ?? []) {
         if (!worlds.includes(world) || replica === writes.partition.ownReplica.replica) continue
         const server = serverOfReplica(replica)
-        const card = core.directory.get(server)
+        const member = core.directory.get(server)
         // What is left of a replica that has ended may be on any server.
-        const isAlive = card?.replica === replica && core.view.isKnown(server, writes.partition.name)
+        const isAlive = member?.replica === replica && core.view.isKnown(server, writes.partition.name)
         await read({ level: 'STRONG', ...(isAlive && { from: server }) }).catch((error: unknown) => {
           if (error instanceof ReadLevelNotReachedError)
             error.message += `. ${server} was interrupted in rollback ${this.plan.id}, and only it knows how far it got: start the servers that are away, or retire them`

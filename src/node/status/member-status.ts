@@ -39,13 +39,13 @@ export function membersOf(core: NodeCore): MemberStatus[] {
   // A departed server is listed only while its departure is recent, although its cell stays until it is retired.
   return [...directory.all()]
     .filter(([serverId, { departed }]) => !departed || gossip.membership.status(serverId) !== 'unknown')
-    .map(([serverId, card]) => describeMember(core, serverId, card))
+    .map(([serverId, record]) => describeMember(core, serverId, record))
     .sort((left, right) => (left.serverId < right.serverId ? -1 : 1))
 }
 
-function describeMember(core: NodeCore, serverId: string, card: MemberRecord): MemberStatus {
+function describeMember(core: NodeCore, serverId: string, record: MemberRecord): MemberStatus {
   const { config, environment, gossip, links, retirements, view } = core
-  const { address, departed, replica, version, worlds } = card
+  const { address, departed, replica, version, worlds } = record
   const nowMs = environment.clock.monotonicMs()
   const self = serverId === config.serverId
   const detail = gossip.membership.detail(serverId, nowMs)

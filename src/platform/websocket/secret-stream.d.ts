@@ -1,6 +1,6 @@
 /** The part of @hyperswarm/secret-stream (which has no types) that we use. Its streams are streamx's. */
 declare module '@hyperswarm/secret-stream' {
-  /** What it asks of the stream below. */
+  /** The methods that the package calls on the underlying stream. */
   interface RawStream {
     on(event: 'data', listener: (bytes: Buffer) => void): unknown
     on(event: 'end' | 'drain' | 'close', listener: () => void): unknown

@@ -54,7 +54,7 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
 }
 /** Most entries for each server name until it is retired. A name known only from other servers counts for one day. */
 const FOR_A_NAME: Readonly<Record<string, number>> = {
-  'MemberDirectory.cards': 1,
+  'MemberDirectory.records': 1,
   'Membership.records': 1,
   'ArrivalHistory.gaps': 2,
 }

@@ -7,7 +7,7 @@ import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group
 import type { NodeId } from '../raft/types.js'
 import { RENAMES_KEY } from '../registry/keys.js'
 import { Founding } from './core/founding.js'
-import type { BackendsSign, GroupAdvertisement } from './core/group-advertisement.js'
+import type { BackendAdvertisement, GroupAdvertisement } from './core/group-advertisement.js'
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
@@ -28,7 +28,7 @@ export interface GroupGuardOptions {
   /** Where this server has its strong keys: `strong`, or a backend. */
   readonly store: Pick<StrongStore, 'get' | 'revision'>
   /** This server's advertisement of its backends, if it has any. */
-  readonly backends?: () => BackendsSign
+  readonly backends?: () => BackendAdvertisement
   /** The options say that this server founds the group of its mesh when there is none. */
   readonly isFounder: boolean
   /** This server may not write. */
@@ -68,7 +68,7 @@ const SAME_HOME = 'give all servers the same backend and the same strongKeys'
  */
 export class GroupGuard {
   /** What each linked server says of its group, removed with its link. */
-  private readonly signs = new Map<string, GroupAdvertisement>()
+  private readonly advertisements = new Map<string, GroupAdvertisement>()
   private founding: Founding | undefined
   private askingSinceMs = 0
   private hasWarned = false
@@ -102,12 +102,12 @@ export class GroupGuard {
   /** Linked servers that are not connected to the backend with that name. */
   lacking(place: string): string[] {
     return [...this.options.linkedServers()].filter(
-      (server) => !this.signs.get(server)?.backends?.places.includes(place),
+      (server) => !this.advertisements.get(server)?.backends?.places.includes(place),
     )
   }
 
   get peerHasBackend(): boolean {
-    return [...this.signs.values()].some(({ backends }) => backends !== undefined)
+    return [...this.advertisements.values()].some(({ backends }) => backends !== undefined)
   }
 
   /** The saved contents of ended groups. */
@@ -122,9 +122,9 @@ export class GroupGuard {
   }
 
   /** The advertisement that this server sends in its heartbeats. */
-  sign(): GroupAdvertisement {
+  advertisement(): GroupAdvertisement {
     const { disk } = this.options
-    const groups = new Set([...this.signs.values()].map(({ groupId }) => groupId))
+    const groups = new Set([...this.advertisements.values()].map(({ groupId }) => groupId))
     return {
       groupId: disk.belongsTo,
       members: this.members.known,
@@ -147,24 +147,25 @@ export class GroupGuard {
     return this.hasApplied(({ retirementsAt }) => retirementsAt)
   }
 
-  private hasApplied(revisionOf: (sign: GroupAdvertisement) => number): boolean {
+  private hasApplied(revisionOf: (advertisement: GroupAdvertisement) => number): boolean {
     const { disk, store } = this.options
-    for (const sign of this.signs.values()) {
-      const revision = revisionOf(sign)
-      if (revision > 0 && (sign.groupId !== disk.belongsTo || revision > store.revision)) return false
+    for (const advertisement of this.advertisements.values()) {
+      const revision = revisionOf(advertisement)
+      if (revision > 0 && (advertisement.groupId !== disk.belongsTo || revision > store.revision))
+        return false
     }
     return true
   }
 
   /** Records a linked server's advertisement. */
-  heard(server: string, sign: GroupAdvertisement): void {
-    const before = this.signs.get(server)
-    this.signs.set(server, sign)
-    if (!sign.backends && !this.options.backends) return
-    const own = this.sign()
+  heard(server: string, advertisement: GroupAdvertisement): void {
+    const before = this.advertisements.get(server)
+    this.advertisements.set(server, advertisement)
+    if (!advertisement.backends && !this.options.backends) return
+    const own = this.advertisement()
     // Different homes are no error here, because a server in an earlier home follows the move automatically.
-    if (homeOfGroup(own.groupId) !== homeOfGroup(sign.groupId)) return
-    if (isElsewhere(own, sign) && !(before && isElsewhere(own, before)))
+    if (homeOfGroup(own.groupId) !== homeOfGroup(advertisement.groupId)) return
+    if (isElsewhere(own, advertisement) && !(before && isElsewhere(own, before)))
       this.options.logger.error({ server }, `this mesh has two strong homes: ${SAME_HOME}`)
   }
 
@@ -175,7 +176,7 @@ export class GroupGuard {
 
   /** The link to that server is gone. */
   linkLost(server: string): void {
-    this.signs.delete(server)
+    this.advertisements.delete(server)
     this.options.strong.linkLost(server)
   }
 
@@ -194,8 +195,10 @@ export class GroupGuard {
     if (this.founding && groupId === '') return `no strong group is founded yet: ${this.whyNotFounded()}`
     if (this.end.isLeaving)
       return `its strong group ${groupId} has ended because another group in the mesh prevailed`
-    const own = this.sign()
-    const elsewhere = [...this.signs].flatMap(([server, sign]) => (isElsewhere(own, sign) ? [server] : []))
+    const own = this.advertisement()
+    const elsewhere = [...this.advertisements].flatMap(([server, advertisement]) =>
+      isElsewhere(own, advertisement) ? [server] : [],
+    )
     if (elsewhere.length > 0)
       return `this mesh has two strong homes: the strong keys of ${elsewhere.join(', ')} are in a different store. Unless a move is under way, ${SAME_HOME}`
     if (groupId === '' && this.options.disk.past.mayHaveBelonged)
@@ -209,8 +212,8 @@ export class GroupGuard {
   /** Linked servers that belong to another strong group of this mesh: an error, which lasts a few seconds. */
   get others(): OtherMember[] {
     const { belongsTo, past } = this.options.disk
-    const ended = [...this.signs.values()].flatMap((sign) => sign.ended)
-    return membersOfOthers(belongsTo, this.signs, [...past.ended, ...ended])
+    const ended = [...this.advertisements.values()].flatMap((advertisement) => advertisement.ended)
+    return membersOfOthers(belongsTo, this.advertisements, [...past.ended, ...ended])
   }
 
   /** Whether this server's group has a leader and has not ended. */
@@ -249,7 +252,7 @@ export class GroupGuard {
   private leaveIfEnded(): boolean {
     const { disk, strong } = this.options
     const goesOn = strong.get(GROUP_ENDED_KEY)
-    const teller = [...this.signs.values()].find(({ ended }) => ended.includes(disk.belongsTo))
+    const teller = [...this.advertisements.values()].find(({ ended }) => ended.includes(disk.belongsTo))
     if (goesOn === undefined && teller === undefined) return false
     if (goesOn) this.end.leave(Buffer.from(goesOn.value).toString(), 'log')
     else this.end.leave(teller!.groupId, 'word')
@@ -267,9 +270,9 @@ export class GroupGuard {
     const { backends, disk, isHeard, otherServers, unlinkedPeers } = this.options
     // Keys in a backend have no voters.
     if (backends || unlinkedPeers().length > 0) return false
-    const groups = [...this.signs.values()].map(({ groupId }) => groupId)
+    const groups = [...this.advertisements.values()].map(({ groupId }) => groupId)
     if (groups.length === 0 || groups.includes(disk.belongsTo)) return false
-    const unlinked = otherServers().filter((server) => !this.signs.has(server))
+    const unlinked = otherServers().filter((server) => !this.advertisements.has(server))
     return unlinked.length === 0 || (unlinked.every(isHeard) && 'presumed')
   }
 
@@ -288,10 +291,10 @@ export class GroupGuard {
       logger.error({ groupId, others }, 'this mesh has two strong groups: one of them ends now')
     }
     if (nowMs - this.met.sinceMs < PATIENCE_MS) return
-    const own = this.sign()
+    const own = this.advertisement()
     const greater = others
-      .map(({ serverId }) => this.signs.get(serverId)!)
-      .find((sign) => sign.isLed && outlives(sign, own))
+      .map(({ serverId }) => this.advertisements.get(serverId)!)
+      .find((advertisement) => advertisement.isLed && outlives(advertisement, own))
     if (greater) this.endFor(greater.groupId)
   }
 
@@ -343,7 +346,7 @@ export class GroupGuard {
     }
     const nowMs = environment.clock.monotonicMs()
     const wasReady = founding.isReady
-    if (founding.isDue({ nowMs, signs: this.signs, unheard: this.unheard() })) {
+    if (founding.isDue({ nowMs, advertisements: this.advertisements, unheard: this.unheard() })) {
       this.founding = undefined
       strong.start(strong.replica, 'found')
       advertisementChanged()
@@ -357,15 +360,15 @@ export class GroupGuard {
 
   private unheard(): string[] {
     const { linkedServers, unlinkedPeers } = this.options
-    return [...unlinkedPeers(), ...[...linkedServers()].filter((server) => !this.signs.has(server))]
+    return [...unlinkedPeers(), ...[...linkedServers()].filter((server) => !this.advertisements.has(server))]
   }
 
   private whyNotFounded(): string {
-    const member = [...this.signs].find(([, { groupId }]) => groupId !== '')
+    const member = [...this.advertisements].find(([, { groupId }]) => groupId !== '')
     if (member) return `${member[0]} already belongs to one, whose leader has yet to add this server`
     const unheard = this.unheard()
     if (unheard.length > 0) return `${unheard.join(', ')} must first confirm that none exists`
-    return this.signs.size > 0
+    return this.advertisements.size > 0
       ? 'all linked servers confirm that none exists, so it will be founded shortly'
       : 'this server has run before, and no other server has reported yet whether there is one'
   }

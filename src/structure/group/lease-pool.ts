@@ -59,7 +59,7 @@ export class LeasePool {
     for (const lease of this.leases) void lease.current
   }
 
-  /** What this server holds in a group ends with the group. */
+  /** Ends all leases, because a lease is valid only in the group that issued it. */
   groupEnded(): void {
     for (const lease of this.leases) lease.groupEnded()
   }

@@ -48,7 +48,7 @@ interface Grant {
   readonly waiter: Waiter
   readonly fencingToken: bigint
   readonly mayLackWrites: boolean
-  /** What its release writes about the records that this holder has dealt with. */
+  /** The operations with which the release updates the records of earlier holders that this one has dealt with. */
   readonly upkeep: readonly Operation[]
 }
 

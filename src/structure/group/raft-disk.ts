@@ -168,7 +168,7 @@ export class RaftDisk {
     return this.image?.metadata ?? this.group.start
   }
 
-  /** What is certain without asking anybody: entries known to be committed when they were journalled. */
+  /** The entries that the journal marks as committed, which may be applied without hearing from a leader. */
   committedEntries(): Entry[] {
     return this.entries.filter(({ index }) => index <= this.hardState.commit)
   }

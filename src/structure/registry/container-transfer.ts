@@ -12,7 +12,7 @@ import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from '
 import { checkPace, checkStockLevel, stockLevelFromWire } from './transfer.js'
 import { NO_VALUE, put, remove } from './values.js'
 
-/** What a container transfer says. */
+/** The settings of a container transfer, without its id and authors. */
 export interface ContainerTransferContent {
   /** The id of the anchor whose storage it fills or empties. */
   readonly anchor: string

@@ -70,7 +70,7 @@ function transferEvents(
   return events
 }
 
-/** Who replaced a version. */
+/** Returns the server that wrote this entry, and when. */
 function writer(entry: KeyValue | undefined): Deletion {
   if (entry === undefined) return undefined
   const { entity } = decodeEntity(lastSegment(entry.key), entry.modRevision, entry.value)

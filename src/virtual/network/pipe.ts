@@ -5,7 +5,7 @@ import type { Kernel } from '../kernel/kernel.js'
 import type { VirtualChannel } from './channel.js'
 import type { NetworkConditions } from './conditions.js'
 
-/** What the two systems between them hold in socket buffers before `send` has to queue in the process. */
+/** The bytes that the socket buffers of both ends hold before `send` has to queue in the process. */
 const WINDOW_BYTES = 256 * 1024
 /** A departure this near is as good as now; saves an event per message on fast links. */
 const BURST_US = 1000

@@ -5,7 +5,7 @@ import { Partition } from '../../../src/state/partition/partition.js'
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {} }
 
-function card(replica: string, address: string): MemberRecord {
+function record(replica: string, address: string): MemberRecord {
   const publicKey = new Uint8Array(32)
   const about = { version: '1', publicKey, memoryOnly: true, departed: false, startedMs: 0 }
   return { replica, address, worlds: [], ...about }
@@ -14,12 +14,12 @@ function card(replica: string, address: string): MemberRecord {
 /** The first write of a replica: its member cell. */
 function joins(server: string, incarnation: number, address: string): Delta {
   const replica = `${server}@${String(incarnation).padStart(5, '0')}`
-  const value = memberToValue(card(replica, address))
+  const value = memberToValue(record(replica, address))
   const cell = { kind: CellKind.member, number: 1, namespace: '', key: server, value }
   return { partition: '', replica, from: 0, to: 1, horizon: 1, repair: false, cells: [cell] }
 }
 
-t.test('what a card costs does not grow with the incarnations and servers before it', async (t) => {
+t.test('what a record costs does not grow with the incarnations and servers before it', async (t) => {
   let directory: MemberDirectory | undefined
   const shared = new Partition('', (entry, writer) => directory?.changed(entry, writer))
   shared.writeAs('self@1')
@@ -38,7 +38,7 @@ t.test('what a card costs does not grow with the incarnations and servers before
   const first = visitsOf(joins('mini-1', 1, 'ws://first'))
   for (let restart = 2; restart <= 1_100; restart++) shared.merge(joins('mini-1', restart, `ws://${restart}`))
   for (let other = 0; other < 1_100; other++) shared.merge(joins(`other-${other}`, 1, 'ws://other'))
-  t.equal(visitsOf(joins('mini-1', 1_101, 'ws://last')), first, 'cells read for one card')
+  t.equal(visitsOf(joins('mini-1', 1_101, 'ws://last')), first, 'cells read for one record')
   t.equal(first, 2, 'one for the checksum, and one for the directory')
   t.equal(directory.get('mini-1')?.address, 'ws://last')
   t.equal(directory.all().size, 1_101)
@@ -70,7 +70,7 @@ t.test('a join takes as many steps after ten thousand incarnations as after a th
   t.equal(directory.get('mini')?.address, 'ws://10001')
 })
 
-t.test('the latest incarnation describes a server, in whatever order the cards come', async (t) => {
+t.test('the latest incarnation describes a server, in whatever order the records come', async (t) => {
   let directory: MemberDirectory | undefined
   const shared = new Partition('', (entry, writer) => directory?.changed(entry, writer))
   shared.writeAs('self@1')
@@ -86,6 +86,6 @@ t.test('the latest incarnation describes a server, in whatever order the cards c
   directory.changed(entry, undefined)
   t.equal(directory.get('a')?.address, 'ws://second', 'read again as a whole')
   t.equal(new MemberDirectory(shared, quiet).get('a')?.address, 'ws://second', 'after a restart')
-  directory.announced('self', card('self@1', 'ws://self'))
+  directory.announced('self', record('self@1', 'ws://self'))
   t.equal(directory.get('self')?.address, 'ws://self')
 })

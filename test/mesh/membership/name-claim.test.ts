@@ -5,7 +5,7 @@ import { NameClaim } from '../../../src/mesh/membership/name-claim.js'
 /** A server that finds a later incarnation of itself; `turn` lets the time pass for which it waits. */
 function claim() {
   const waiting: (() => void)[] = []
-  const mesh = { sign: {}, isOutdated: true, isLinked: true, stoodBack: 0, became: 0 }
+  const mesh = { heartbeat: {}, isOutdated: true, isLinked: true, stoodBack: 0, became: 0 }
   const scheduler = {
     after: (_: number, task: () => void) => {
       waiting.push(task)
@@ -18,7 +18,7 @@ function claim() {
     duplicateCheck: {
       listenMs: 1,
       later: () => (mesh.isOutdated ? 'b@2' : undefined),
-      lastSign: () => mesh.sign,
+      lastHeartbeat: () => mesh.heartbeat,
       canHear: () => mesh.isLinked,
       giveWay: () => {
         mesh.stoodBack += 1
@@ -38,10 +38,10 @@ t.test('the later incarnation is gone: this server becomes a later one, once', a
   name.contest()
   name.contest()
   t.equal(waiting.length, 1)
-  mesh.sign = {}
+  mesh.heartbeat = {}
   turn()
   turn()
-  t.equal(mesh.became, 1, 'the sign that came first was an old one')
+  t.equal(mesh.became, 1, 'the heartbeat that came first was an old one')
   t.equal(waiting.length, 0)
 })
 
@@ -50,7 +50,7 @@ t.test('the later incarnation lives: this server leaves the mesh to it until it 
   name.contest()
   for (const stoodBack of [1, 2]) {
     turn()
-    mesh.sign = {}
+    mesh.heartbeat = {}
     turn()
     t.equal(mesh.stoodBack, stoodBack)
     turn()

@@ -87,7 +87,7 @@ function restored(adopted: boolean, starts = 2) {
     duplicateCheck: {
       listenMs: 1,
       later: () => formerWrites.laterThan(durableState.incarnation.replica),
-      lastSign: () => undefined,
+      lastHeartbeat: () => undefined,
       canHear: () => true,
       giveWay: () => undefined,
     },

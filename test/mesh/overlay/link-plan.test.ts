@@ -4,13 +4,13 @@ import { rank } from '../../../src/mesh/overlay/core/ranking.js'
 
 /** Plans for an edge in a mesh of that size. */
 function plan(planner: LinkPlanner, size: number, linked: Iterable<string>, stalled: readonly string[] = []) {
-  const cards = Array.from({ length: size }, (_, number) => {
+  const records = Array.from({ length: size }, (_, number) => {
     const server = `s${number}`
     const replica = `${server}@${String(number).padStart(4, '0')}`
     return [server, { replica, address: server, worlds: [], memoryOnly: false, hub: 'auto' }] as const
   })
   return planner.plan({
-    ranking: rank(new Map(cards), 16, () => false)!,
+    ranking: rank(new Map(records), 16, () => false)!,
     worlds: [],
     voters: [],
     linked: new Set(linked),

@@ -64,7 +64,11 @@ function guarding(
   return { guard, disk, ends, pass }
 }
 
-const sign = (groupId: string, members: number, ended: readonly string[] = []): GroupAdvertisement => ({
+const advertisement = (
+  groupId: string,
+  members: number,
+  ended: readonly string[] = [],
+): GroupAdvertisement => ({
   groupId,
   members,
   isLed: groupId !== '',
@@ -77,19 +81,19 @@ const sign = (groupId: string, members: number, ended: readonly string[] = []): 
 t.test('founders, seed 20755530822122: no group ends for one that has ended', async (t) => {
   const { guard, ends, pass } = guarding()
   // The link to b is silent: what b said last is out of date. c has left the group of b meanwhile.
-  guard.heard('b', sign('great', 131_072))
-  guard.heard('c', sign('', 0, ['great']))
+  guard.heard('b', advertisement('great', 131_072))
+  guard.heard('c', advertisement('', 0, ['great']))
   t.same(guard.others, [])
   pass(5_000)
   t.same(ends, [])
-  guard.heard('c', sign('', 0))
+  guard.heard('c', advertisement('', 0))
   pass(2_000)
   t.equal(ends[0], 'great')
 })
 
 t.test('a member that has changed its group waits again before it compares', async (t) => {
   const { guard, disk, ends, pass } = guarding()
-  guard.heard('b', sign('great', 131_072))
+  guard.heard('b', advertisement('great', 131_072))
   pass(750)
   disk.belongsTo = 'next'
   pass(1_000)
@@ -102,11 +106,11 @@ t.test(
   'a follower that knows no voters keeps its group while a server without a seat may lead it',
   async (t) => {
     const { guard, pass } = guarding({ configuration: { voters: [], learners: [] }, members: [] })
-    guard.heard('hub', sign('', 0))
+    guard.heard('hub', advertisement('', 0))
     t.doesNotThrow(() => pass(5_000), 'the leader is not linked')
-    guard.heard('leader', sign('small', 65_536))
+    guard.heard('leader', advertisement('small', 65_536))
     t.doesNotThrow(() => pass(5_000), 'the leader is cut off')
-    guard.heard('leader', sign('', 0))
+    guard.heard('leader', advertisement('', 0))
     t.throws(() => pass(5_000), /given up/)
   },
 )
@@ -117,12 +121,12 @@ t.test('with tiers, such a follower gives its group up once all have been heard 
     { configuration: { voters: [], learners: [] }, members: [] },
     () => isHeard,
   )
-  guard.heard('hub', sign('', 0))
+  guard.heard('hub', advertisement('', 0))
   t.doesNotThrow(() => pass(120_000), 'the leader may be on the other side of a split')
   isHeard = true
-  guard.heard('hub', sign('small', 65_536))
+  guard.heard('hub', advertisement('small', 65_536))
   t.doesNotThrow(() => pass(120_000), 'its hub is in the group')
-  guard.heard('hub', sign('', 0))
+  guard.heard('hub', advertisement('', 0))
   t.doesNotThrow(() => pass(55_000), 'a leader may yet add the hub')
   t.throws(() => pass(10_000), /given up/)
 })

@@ -52,8 +52,8 @@ export class SqliteBackend implements Backend {
 }
 
 /**
- * From settings: `sqlite:mesh.sqlite`, or `sqlite:/var/lib/mesh.sqlite`. A file has no password, so one that is there for another
- * purpose has no effect. @throws ConfigError
+ * Makes the backend for a URL such as `sqlite:mesh.sqlite` or `sqlite:/var/lib/mesh.sqlite`. A file needs no password, so a
+ * configured one is ignored. @throws ConfigError
  */
 export function sqliteAt(place: {
   readonly url?: string

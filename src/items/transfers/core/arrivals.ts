@@ -32,7 +32,7 @@ export interface ArrivalPorts {
   readonly deliver: (arrival: Arrival) => void
   /** Grants the rights to the items to another receiver. */
   readonly passOn: (arrival: Arrival, receiver: ReplicaId) => void
-  /** Whether the transfer that sent the items is known to lead to their target no more. */
+  /** Whether the transfer that sent the items is known to no longer lead to their target. */
   readonly isAbandoned: (arrival: Arrival) => boolean
   /** Atomically withdraws the items from transit and puts them on their way back to their source. */
   readonly sendBack: (arrival: Arrival) => void

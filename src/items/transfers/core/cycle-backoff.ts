@@ -20,7 +20,7 @@ export class CycleBackoff {
    * at once.
    */
   private readonly circling = new Set<EntryRow>()
-  /** Those of them that rest now, for up to two minutes. */
+  /** The circling items that are held back now, for up to two minutes. */
   private readonly resting = new Set<EntryRow>()
   private lengthUs = MIN_REST_US
   private overUs = 0

@@ -88,7 +88,7 @@ export class TransferRun {
   isTargetFull = false
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
-  private readonly rest = new CycleBackoff()
+  private readonly backoff = new CycleBackoff()
   private retryUs = RETRY_MIN_US
   private visitedUs = Number.NEGATIVE_INFINITY
 
@@ -116,7 +116,7 @@ export class TransferRun {
 
   /** Whether the transfer is being slowed down because other transfers bring its items back. */
   get isCircling(): boolean {
-    return this.rest.endsUs !== undefined
+    return this.backoff.endsUs !== undefined
   }
 
   /** Returns the earliest time for a visit that handles a change made now. */
@@ -145,7 +145,7 @@ export class TransferRun {
   visit(nowUs: number, limit: number, siblings: ReadonlySet<TransferRun>): Visit {
     this.visitedUs = nowUs
     if (this.route.isOpen?.() === false) return { looks: 1, nextUs: undefined }
-    for (const entry of this.rest.end(nowUs)) this.candidates.mark(entry)
+    for (const entry of this.backoff.end(nowUs)) this.candidates.mark(entry)
     let credit = this.budget.available(nowUs)
     let looks = 1
     const before = this.moved
@@ -160,7 +160,7 @@ export class TransferRun {
   }
 
   private whenAllSeen(nowUs: number, hasMoved: boolean): number | undefined {
-    if (!this.candidates.isWaiting) return this.rest.endsUs
+    if (!this.candidates.isWaiting) return this.backoff.endsUs
     const inUs = hasMoved ? RETRY_MIN_US : this.retryUs
     this.retryUs = Math.min(RETRY_MAX_US, 2 * inUs)
     this.candidates.retry()
@@ -173,7 +173,7 @@ export class TransferRun {
     const total = this.surplus(entry)
     // The row may have been garbage-collected and reused for another storage.
     if (partition.table.namespaceOf(entry) !== this.source) return 0
-    if (total <= 0 || this.rest.holds(entry, nowUs)) return 0
+    if (total <= 0 || this.backoff.holds(entry, nowUs)) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
     // The conversion is exact, because the result is at most `credit`, which is a number.
@@ -192,7 +192,7 @@ export class TransferRun {
         return 0
       }
       this.move(entry, item, amount, circles)
-      if (circles && total <= amount) this.rest.expect(entry, nowUs)
+      if (circles && total <= amount) this.backoff.expect(entry, nowUs)
     }
     if (amount === due && total > due) this.candidates.mark(entry)
     if (amount < most) {

@@ -29,7 +29,7 @@ export interface HeartbeatPorts {
   readonly silence: SilentLinks
   place(): Place
   isFormer(replica: ReplicaId): boolean
-  groupSign(): GroupAdvertisement
+  groupAdvertisement(): GroupAdvertisement
   timeMs(): number
   canStore(): boolean
 }
@@ -55,10 +55,10 @@ export class Heartbeats {
 
   /** With tiers, `only` limits the relayed signs to those of some servers. The next regular heartbeat has the others. */
   send(receivers: Iterable<Peer>, only?: ReadonlySet<string>): void {
-    const { groupSign, membership, peers, silence, timeMs } = this.ports
+    const { groupAdvertisement, membership, peers, silence, timeMs } = this.ports
     if (peers.size === 0) return
     const place = this.ports.place()
-    const common = { group: groupSign(), timeMs: timeMs() }
+    const common = { group: groupAdvertisement(), timeMs: timeMs() }
     const own = membership.beat()
     if (place.tier === 'flat') {
       // Omit silent links, so that other servers forward what those links fail to deliver.

@@ -18,9 +18,9 @@ import {
 } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import {
+  advertisementFromValue,
+  advertisementToValue,
   type GroupAdvertisement,
-  groupSignFromValue,
-  groupSignToValue,
 } from '../../../structure/group/core/group-advertisement.js'
 import { type Stance, stanceFromValue, stanceToValue } from './tier.js'
 
@@ -134,7 +134,7 @@ export function heartbeatToTuple(message: HeartbeatMessage): WireTuple {
   const signs = message.signs.map(({ server, replica, starts, beat }) => [server, replica, starts, beat])
   const tuple = [MessageType.heartbeat, signs, [...message.linked], message.timeMs]
   const { group, stance } = message
-  return group ? [...tuple, groupSignToValue(group), ...(stance ? [stanceToValue(stance)] : [])] : tuple
+  return group ? [...tuple, advertisementToValue(group), ...(stance ? [stanceToValue(stance)] : [])] : tuple
 }
 
 export function heartbeatFromTuple(tuple: WireTuple): HeartbeatMessage {
@@ -152,7 +152,7 @@ export function heartbeatFromTuple(tuple: WireTuple): HeartbeatMessage {
     signs,
     linked: linked.map((value) => expectString(value, MAX_SERVER_ID_LENGTH, 'heartbeat.linked')),
     timeMs: expectUint(fields[3], 'heartbeat.time'),
-    group: fields.length > 4 ? groupSignFromValue(fields[4]) : undefined,
+    group: fields.length > 4 ? advertisementFromValue(fields[4]) : undefined,
     ...(fields.length > 5 && { stance: stanceFromValue(fields[5]) }),
   }
 }

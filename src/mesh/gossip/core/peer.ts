@@ -57,7 +57,7 @@ export class Peer implements Contact {
   /** The peer is read-only, and its reports about other servers are ignored. */
   isObserver = false
   /** The peer's protocol version supports signed checksums. A backend does not. */
-  signs = false
+  signsSums = false
   /** The peer's protocol version has routed messages and tiers. */
   routes = false
   /** Whether a heartbeat has come over the link, and the peer's own sign and stance that the last one named. */

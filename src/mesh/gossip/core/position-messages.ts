@@ -20,7 +20,7 @@ export interface PositionsRequest {
 /** What the sender's journal holds: `first` = number up to which it is durable there, `second` unused (0). */
 export interface PositionsMessage {
   readonly number: number
-  /** Those of the partitions asked for that it hosts. */
+  /** The requested partitions that the sender hosts. */
   readonly partitions: readonly PartitionRows[]
   /** Further parts follow. */
   readonly more: boolean

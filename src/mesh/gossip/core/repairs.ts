@@ -63,7 +63,7 @@ export class Repairs {
     return this.altered.has(topicKey(partition, replica))
   }
 
-  /** What the cells would add up to had they not been altered: `sum` is what they do add up to. */
+  /** Returns the checksum that the cells had before memory altered them, given their present `sum`. */
   unalteredSum(partition: string, replica: ReplicaId, sum: number): number {
     return (sum + (this.altered.get(topicKey(partition, replica)) ?? 0)) | 0
   }

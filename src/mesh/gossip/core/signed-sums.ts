@@ -118,7 +118,7 @@ export class SignedSums {
       // signatures.
       const isOwed =
         peers.get(peer.server) === peer &&
-        peers.get(writer)?.signs !== false &&
+        peers.get(writer)?.signsSums !== false &&
         aliveAs(writer) === delta.replica
       if (isOwed && delta.to > (row.latest?.number ?? 0)) row.unsigned ??= { number: delta.to, ticks: 0 }
     }
@@ -160,7 +160,7 @@ export class SignedSums {
     let bytes: Uint8Array | undefined
     for (const peer of this.ports.peers.values()) {
       if (peer === source || peer.server === writer || !peer.hosts(sum.partition)) continue
-      if (!peer.signs || (!isOwn && peer.linked.has(writer))) continue
+      if (!peer.signsSums || (!isOwn && peer.linked.has(writer))) continue
       if (this.tier !== 'flat' && !isOwn && !this.relaysTo(peer, source, writer)) continue
       bytes ??= encodeSignedSum(sum)
       peer.link.sendControl(bytes)

@@ -177,8 +177,8 @@ export class LinkPlanner {
   private worldCarriers(seen: Surroundings, hubs: readonly string[], wanted: ReadonlySet<string>): string[] {
     const { isLive, linked, ranking, worlds } = seen
     return worlds.flatMap((world) => {
-      const isCarrier = ({ card, server }: Ranking['seats'][number]) =>
-        card.address !== '' && card.worlds.includes(world) && (server === this.self || isLive(server))
+      const isCarrier = ({ record, server }: Ranking['seats'][number]) =>
+        record.address !== '' && record.worlds.includes(world) && (server === this.self || isLive(server))
       const hosts = ranking.seats.filter(isCarrier).map(({ server }) => server)
       const carriers = hosts.filter((server) => hubs.includes(server))
       if (carriers.some((hub) => hub === this.self || (wanted.has(hub) && linked.has(hub)))) return []

@@ -13,7 +13,7 @@ export type HubWish = 'auto' | 'prefer' | 'never'
 export const HUB_WISHES: readonly HubWish[] = ['auto', 'prefer', 'never']
 
 /** What the ranking reads from a member cell. */
-interface Card {
+interface RankedRecord {
   readonly replica: ReplicaId
   readonly address: string
   readonly worlds: readonly string[]
@@ -23,7 +23,7 @@ interface Card {
 
 interface RankedServer {
   readonly server: string
-  readonly card: Card
+  readonly record: RankedRecord
 }
 
 /** The order in which servers become hubs and voters. Every server derives it from the member cells. */
@@ -42,27 +42,28 @@ export interface Ranking {
  * and sends its edges looking for another.
  */
 export function rank(
-  members: ReadonlyMap<string, Card>,
+  members: ReadonlyMap<string, RankedRecord>,
   tiersAbove: number,
   isObserver: (server: string) => boolean,
 ): Ranking | undefined {
   if (members.size <= tiersAbove) return undefined
-  const all = [...members].map(([server, card]) => ({
+  const all = [...members].map(([server, record]) => ({
     server,
-    card,
-    since: incarnationOfReplica(card.replica),
+    record,
+    since: incarnationOfReplica(record.replica),
   }))
-  const flatServers = all.filter(({ card }) => card.hub === undefined).map(({ server }) => server)
+  const flatServers = all.filter(({ record }) => record.hub === undefined).map(({ server }) => server)
   if (flatServers.length > 0 && members.size <= LARGEST_FORMER_MESH) return undefined
   const seats = all
     .filter(({ server }) => !isObserver(server))
     .sort(
       (left, right) =>
-        Number(left.card.memoryOnly) - Number(right.card.memoryOnly) ||
+        Number(left.record.memoryOnly) - Number(right.record.memoryOnly) ||
         compare(left.since, right.since) ||
         compare(left.server, right.server),
     )
-  const wishing = (wish: HubWish) => seats.filter(({ card }) => card.hub === wish && card.address !== '')
+  const wishing = (wish: HubWish) =>
+    seats.filter(({ record }) => record.hub === wish && record.address !== '')
   const hubs = [...wishing('prefer'), ...wishing('auto')]
   if (hubs.length === 0) return undefined
   const hubCount = Math.min(MAX_HUBS, Math.max(MIN_HUBS, Math.ceil(Math.sqrt(members.size))))

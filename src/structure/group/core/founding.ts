@@ -4,7 +4,7 @@ import type { GroupAdvertisement } from './group-advertisement.js'
 export interface FoundingView {
   readonly nowMs: number
   /** The latest advertisement from each linked server that has sent one. */
-  readonly signs: ReadonlyMap<string, GroupAdvertisement>
+  readonly advertisements: ReadonlyMap<string, GroupAdvertisement>
   /** Linked servers that have not said yet whether they belong to a group, and configured addresses without a link. */
   readonly unheard: readonly string[]
 }
@@ -30,12 +30,13 @@ export class Founding {
   constructor(private readonly options: FoundingOptions) {}
 
   /** Whether to found the group now. Not to be called once this server belongs to a group. */
-  isDue({ nowMs, signs, unheard }: FoundingView): boolean {
+  isDue({ nowMs, advertisements, unheard }: FoundingView): boolean {
     const { graceMs, mayHaveBelonged } = this.options
-    if (signs.size === 0 && unheard.length === 0 && !mayHaveBelonged) return true
-    const isReady = signs.size > 0 && unheard.length === 0 && [...signs.values()].every(isWithoutGroup)
+    if (advertisements.size === 0 && unheard.length === 0 && !mayHaveBelonged) return true
+    const isReady =
+      advertisements.size > 0 && unheard.length === 0 && [...advertisements.values()].every(isWithoutGroup)
     this.readySinceMs = isReady ? (this.readySinceMs ?? nowMs) : undefined
-    return isReady && nowMs - this.readySinceMs! >= graceMs && !this.isOthersTurn(signs)
+    return isReady && nowMs - this.readySinceMs! >= graceMs && !this.isOthersTurn(advertisements)
   }
 
   /** Whether every peer has reported that it belongs to no group. */
@@ -44,8 +45,10 @@ export class Founding {
   }
 
   /** Of several servers that are ready to found, the one with the lowest name does. */
-  private isOthersTurn(signs: FoundingView['signs']): boolean {
-    return [...signs].some(([server, { isFounding }]) => isFounding && server < this.options.serverId)
+  private isOthersTurn(advertisements: FoundingView['advertisements']): boolean {
+    return [...advertisements].some(
+      ([server, { isFounding }]) => isFounding && server < this.options.serverId,
+    )
   }
 }
 

@@ -27,10 +27,10 @@ export interface GroupAdvertisement {
   /** The revision of the latest retirement change that this server has applied, or 0. */
   readonly retirementsAt: number
   /** Absent for a server without a backend. */
-  readonly backends?: BackendsSign
+  readonly backends?: BackendAdvertisement
 }
 
-export interface BackendsSign {
+export interface BackendAdvertisement {
   /** The names of the backends to which the server is connected. */
   readonly places: readonly string[]
   /** Identity of the store in which it uses the strong keys now; '' for none. */
@@ -45,7 +45,7 @@ export const MAX_GROUP_ID_LENGTH = 64
 export const MAX_ENDED_GROUPS = 32
 const MAX_MEMBERS = 2 ** 32
 
-export function groupSignToValue({
+export function advertisementToValue({
   groupId,
   members,
   isLed,
@@ -60,7 +60,7 @@ export function groupSignToValue({
 }
 
 /** @throws FrameError */
-export function groupSignFromValue(value: WireValue | undefined): GroupAdvertisement {
+export function advertisementFromValue(value: WireValue | undefined): GroupAdvertisement {
   const fields = expectTuple(value, 5, 'heartbeat.group')
   return {
     groupId: expectString(fields[0], MAX_GROUP_ID_LENGTH, 'heartbeat.group_id'),

@@ -12,11 +12,11 @@ export interface OtherMember {
  */
 export function membersOfOthers(
   own: string,
-  signs: ReadonlyMap<string, GroupAdvertisement>,
+  advertisements: ReadonlyMap<string, GroupAdvertisement>,
   ended: readonly string[],
 ): OtherMember[] {
   if (own === '') return []
-  return [...signs].flatMap(([serverId, { groupId }]) =>
+  return [...advertisements].flatMap(([serverId, { groupId }]) =>
     groupId === '' || groupId === own || ended.includes(groupId) ? [] : [{ serverId, groupId }],
   )
 }

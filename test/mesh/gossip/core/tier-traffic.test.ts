@@ -187,7 +187,7 @@ function hubOf(core: Peer, canStore = () => true) {
     silence: new SilentLinks(3),
     place: () => ({ tier: 'core', relays: new Set(), feeder: undefined }),
     isFormer: () => false,
-    groupSign: () => ({
+    groupAdvertisement: () => ({
       groupId: '',
       members: undefined,
       isLed: false,

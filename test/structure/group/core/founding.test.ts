@@ -1,9 +1,9 @@
 import t from 'tap'
 import { Founding, type FoundingView } from '../../../../src/structure/group/core/founding.js'
 import {
+  advertisementFromValue,
+  advertisementToValue,
   type GroupAdvertisement,
-  groupSignFromValue,
-  groupSignToValue,
 } from '../../../../src/structure/group/core/group-advertisement.js'
 
 const GRACE_MS = 2_000
@@ -22,11 +22,11 @@ const founding = (mayHaveBelonged = false) =>
   new Founding({ serverId: 'm', graceMs: GRACE_MS, mayHaveBelonged })
 const view = (
   nowMs: number,
-  signs: Record<string, GroupAdvertisement> = {},
+  advertisements: Record<string, GroupAdvertisement> = {},
   ...unheard: string[]
 ): FoundingView => ({
   nowMs,
-  signs: new Map(Object.entries(signs)),
+  advertisements: new Map(Object.entries(advertisements)),
   unheard,
 })
 
@@ -70,8 +70,8 @@ t.test('of two servers that would found, the one with the lower name does', asyn
 })
 
 t.test('a heartbeat of an earlier version knows of no renamed item', async (t) => {
-  const sign = { ...NONE, groupId: 'g', renamesAt: 7 }
-  const value = groupSignToValue(sign) as unknown[]
-  t.strictSame(groupSignFromValue(value as never), sign)
-  t.equal(groupSignFromValue(value.slice(0, 5) as never).renamesAt, 0)
+  const advertisement = { ...NONE, groupId: 'g', renamesAt: 7 }
+  const value = advertisementToValue(advertisement) as unknown[]
+  t.strictSame(advertisementFromValue(value as never), advertisement)
+  t.equal(advertisementFromValue(value.slice(0, 5) as never).renamesAt, 0)
 })
