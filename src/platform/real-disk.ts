@@ -107,6 +107,7 @@ class RealDisk implements Disk {
 class RealReadFile implements ReadFile {
   readonly #path: string
   readonly #handle: fs.promises.FileHandle
+  #isClosed = false
   readonly size: number
 
   constructor(path: string, handle: fs.promises.FileHandle, size: number) {
@@ -131,19 +132,30 @@ class RealReadFile implements ReadFile {
 
   readNow(offset: number, length: number): Uint8Array {
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.size - offset)))
+    let reopened: number | undefined
     try {
+      if (this.#isClosed) reopened = fs.openSync(this.#path, 'r')
       for (let held = 0; held < bytes.length; ) {
-        const bytesRead = fs.readSync(this.#handle.fd, bytes, held, bytes.length - held, offset + held)
+        const bytesRead = fs.readSync(
+          reopened ?? this.#handle.fd,
+          bytes,
+          held,
+          bytes.length - held,
+          offset + held,
+        )
         if (bytesRead === 0) return bytes.subarray(0, held)
         held += bytesRead
       }
       return bytes
     } catch (error) {
       throw toDiskError('read', this.#path, error)
+    } finally {
+      if (reopened !== undefined) fs.closeSync(reopened)
     }
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     await attempt('close', this.#path, () => this.#handle.close())
   }
 }

@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { ForgeryFinding } from '../../mesh/gossip/core/signed-sum.js'
+import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import { despiteDamage } from '../../state/packed/damage.js'
 import { CellSums, type ReplicaSum } from '../../state/partition/cell-sums.js'
@@ -48,7 +49,7 @@ export class Survey {
   private wrongCount = 0
   private readonly wrong: ItemSums[] = []
   /** The items that were overdrawn at every check so far. Beyond 1,000, further ones are only counted. */
-  private readonly overdrawn = new Map<Partition, Set<EntryRow>>()
+  private readonly overdrawn = new Map<Partition, Set<Pick<ItemSums, 'storage' | 'item'>>>()
   private overdrawnCount = 0
   private scan: CellScan | undefined
 
@@ -122,12 +123,14 @@ export class Survey {
   /** Items that were overdrawn are looked at again by each call. */
   verdict(): OwnVerdict {
     const overdrawn: OverdrawnItem[] = []
-    for (const [partition, entries] of this.overdrawn) {
+    for (const [partition, items] of this.overdrawn) {
       const auditor = new ItemAuditor(this.sources, partition)
-      for (const entry of entries) {
-        const sums = auditor.look(entry)
-        if (judgeItem(sums) !== 'overdrawn') {
-          entries.delete(entry)
+      for (const named of items) {
+        const storage = despiteDamage(() => partition.table.findNamespace(CellKind.counter, named.storage))
+        const entry = storage?.entries.get(named.item)
+        const sums = entry === undefined ? undefined : auditor.look(entry)
+        if (entry === undefined || sums === undefined || judgeItem(sums) !== 'overdrawn') {
+          items.delete(named)
           this.overdrawnCount -= 1
         } else if (overdrawn.length < MAX_ITEMS_NAMED) {
           const undecided = this.sources.undecided(partition, entry)
@@ -139,8 +142,7 @@ export class Survey {
     for (const [partition, sums] of this.sums) {
       const { cells } = sums.partition.sleepers
       // Dormant cells that cannot be read have ended the check of the items early.
-      const found =
-        cells.pack?.health === 'damaged' ? cells.liveWriters().map(({ state }) => state) : sums.altered()
+      const found = cells.layers.isDamaged ? cells.liveWriters().map(({ state }) => state) : sums.altered()
       for (const { replica } of found) altered.push({ partition, replica })
     }
     const { items, overdrawnCount, wrong, wrongCount } = this
@@ -168,19 +170,19 @@ export class Survey {
       if (of !== partition) auditor = new ItemAuditor(this.sources, partition)
       of = partition
       this.items += 1
-      if (!auditor!.fitsPlainly(entry)) this.note(auditor!.look(entry), partition, entry)
+      if (!auditor!.fitsPlainly(entry)) this.note(auditor!.look(entry), partition)
     }
   }
 
-  private note(sums: ItemSums, partition: Partition, entry: EntryRow): void {
+  private note(sums: ItemSums, partition: Partition): void {
     const verdict = judgeItem(sums)
     if (verdict === 'wrong') {
       this.wrongCount += 1
       if (this.wrong.length < MAX_ITEMS_NAMED) this.wrong.push(sums)
     } else if (verdict === 'overdrawn') {
       this.overdrawnCount += 1
-      const entries = this.overdrawn.get(partition) ?? new Set()
-      if (entries.size < MAX_OVERDRAWN_FOLLOWED) this.overdrawn.set(partition, entries.add(entry))
+      const items = this.overdrawn.get(partition) ?? new Set()
+      if (items.size < MAX_OVERDRAWN_FOLLOWED) this.overdrawn.set(partition, items.add(sums))
     }
   }
 }

@@ -274,7 +274,7 @@ export class StorageDamagedError extends SiloMeshError {
     const { file, offset, storage } = facts
     super(
       `${storage === undefined ? 'some storages' : `storage ${JSON.stringify(storage)}`} cannot be read on this server, ` +
-        `because ${file} is damaged at byte ${offset}. Stop the server once its peers have caught up, ` +
+        `because ${file} is damaged at byte ${offset}. If the error outlasts a restart, let the peers catch up, stop the server, ` +
         'move its journal-* and snapshot-* files away, keep server.key, and let it rejoin. ' +
         'Without peers, restore the data directory from a backup',
     )

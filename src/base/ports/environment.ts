@@ -280,10 +280,11 @@ export interface ReadFile {
   read(offset: number, length: number): Promise<Uint8Array>
   /**
    * Like `read`, but blocks until the bytes are there. It wakes a dormant storage within a synchronous call. Without it,
-   * the file of dormant storages is held in memory. @throws DiskError
+   * the file of dormant storages is held in memory. It also works after `close`, for as long as the file exists, since a
+   * stopped node can still be read. @throws DiskError
    */
   readNow?(offset: number, length: number): Uint8Array
-  /** Closes the file; the object must not be used again. */
+  /** Closes the file; only `readNow` may be used afterwards. */
   close(): Promise<void>
 }
 

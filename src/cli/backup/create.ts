@@ -4,7 +4,9 @@ import { routes } from '../../admin/routes.js'
 import { FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { isoTime } from '../../base/util/time-text.js'
+import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { listStorages } from '../../node/status/storage-scan.js'
 import { hashFile } from '../../platform/file-listing.js'
 import { emptyDirectory } from '../../platform/temporary-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -114,11 +116,14 @@ async function identify(
 
 function contentsOf(node: MeshNode) {
   const worlds = [...node.worlds.list()]
-  const places = node.storageIds().filter(({ world }) => world === undefined || worlds.includes(world))
+  let storages = 0
   let items = 0n
-  for (const { id, world } of places)
-    items += node.storage(id, world === undefined ? {} : { world }).totals().items
+  for (const { totalItems, world } of listStorages(coreOf(node))) {
+    if (world !== undefined && !worlds.includes(world)) continue
+    storages += 1
+    items += BigInt(totalItems)
+  }
   const everywhere = new Set(node.members.list().flatMap((member) => member.worlds))
   const worlds_elsewhere = [...everywhere].filter((world) => !worlds.includes(world))
-  return { storages: places.length, items: items.toString(), worlds, worlds_elsewhere }
+  return { storages, items: items.toString(), worlds, worlds_elsewhere }
 }

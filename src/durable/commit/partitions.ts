@@ -99,6 +99,8 @@ export class Partitions {
 
   /** Releases a discarded partition's references to item definitions. */
   private forgetDefinitions({ sleepers, table }: Partition): void {
+    // A scan that is still under way may yet wake one of its storages, or put one to sleep.
+    table.followers.delete(CellKind.counter)
     sleepers.cells.releaseDefinitions()
     for (const { entries, kind } of table.awakeNamespaces()) {
       if (kind !== CellKind.counter) continue

@@ -52,6 +52,7 @@ export async function readUnsent(
   const cells = new Map<string, Sums & { readonly partition: string; readonly cell: Cell }>()
   const parts = new PartCollector()
   let hasSnapshot = false
+  let isInSnapshot = false
   const sumsOf = (partition: string, cell: Cell) => {
     const name = JSON.stringify([partition, cell.kind, cell.namespace, cell.key])
     const found = cells.get(name)
@@ -65,7 +66,11 @@ export async function readUnsent(
     const sums = sumsOf(partition, cell)
     sums.last = totalOf(cell)
     if (cell.number <= (known.get(partition) ?? 0)) sums.known = sums.last
-    else sums.isUnsent = true
+    else {
+      sums.isUnsent = true
+      // The value in a pack may be older than the last one that the mesh knew, which the snapshot no longer has.
+      if (isInSnapshot) sums.known = undefined
+    }
   }
   const take = (record: Uint8Array): void => {
     const type = messageTypeOf(record)
@@ -89,7 +94,8 @@ export async function readUnsent(
     }
   }
   const replayer = new Replayer(scheduler, async (records, source) => {
-    hasSnapshot ||= source === 'snapshot'
+    isInSnapshot = source === 'snapshot'
+    hasSnapshot ||= isInSnapshot
     for (const record of records) {
       if (messageTypeOf(record) !== MessageType.pack) take(record)
       else {

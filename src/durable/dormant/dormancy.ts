@@ -47,7 +47,7 @@ export class Dormancy {
   /** Calls `onDue` whenever `pack` and a snapshot are due. */
   start(onDue: () => void): void {
     const { environment, isEnabled, logger } = this.options
-    if (!isEnabled && this.hosted.every((partition) => !this.shelf.fileOf(partition))) return
+    if (!isEnabled && !this.awaitsSnapshot) return
     const { signal } = this.stopped
     const run = async () => {
       for (;;) {
@@ -124,8 +124,7 @@ export class Dormancy {
 
   /** Whether the newest snapshot names other packs than the next one would. */
   get awaitsSnapshot(): boolean {
-    const { packed, shelf } = this
-    return this.hosted.some((partition) => shelf.isNamed(partition) !== packed.includes(partition))
+    return !this.shelf.namesJust(this.packed)
   }
 
   private async step(): Promise<void> {
@@ -145,7 +144,7 @@ export class Dormancy {
     const { cells, crowdedFrom, idleEntries, isCrowded, worthPacking } = partition.sleepers
     const { isLoading, packed } = this.scheduleOf(partition)
     const { pack, tailCells } = cells
-    if (!this.options.isEnabled || pack?.health === 'damaged') return false
+    if (!this.options.isEnabled || cells.layers.isDamaged || this.shelf.isInDoubt) return false
     if (isCrowded || pack?.health === 'repaired') return true
     // Packs that grow by half each time keep the cost of a long load proportional to its size.
     if (isLoading)

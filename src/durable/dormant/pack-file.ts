@@ -16,6 +16,7 @@ import {
   FileNotFoundError,
   JournalDamagedError,
   JournalFormatError,
+  NotRunningError,
   StorageDamagedError,
 } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
@@ -142,6 +143,7 @@ export interface PackFileOptions {
 /** Reads the frames of a pack. */
 export class PackFile implements PackSource {
   private window: { readonly start: number; readonly bytes: Buffer } = { start: 0, bytes: NO_BYTES }
+  private isClosed = false
 
   private constructor(
     readonly name: PackName,
@@ -181,6 +183,10 @@ export class PackFile implements PackSource {
     try {
       return ahead ?? this.checked(asBuffer(this.file.readNow?.(start, end - start) ?? NO_BYTES), start, end)
     } catch (error) {
+      if (this.isClosed)
+        throw new NotRunningError('this storage was dormant when its node stopped or dropped its world', {
+          cause: error,
+        })
       this.options.logger.warn({ error, file: this.path }, 'the file of dormant storages could not be read')
       return undefined
     }
@@ -230,6 +236,7 @@ export class PackFile implements PackSource {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true
     await this.file.close().catch(() => undefined)
   }
 

@@ -51,5 +51,5 @@ export function replayPruned(tuple: WireTuple, partitionOf: (name: string) => Pa
   if (!state) return
   // The journal may yet bring cells above `known`, together with the watermark that removes them.
   const upTo = Math.min(expectUint(fields[3], 'pruned.number'), state.known)
-  if (upTo > state.removedTo) partition.swept.removeUpTo(state, upTo, Number.POSITIVE_INFINITY)
+  if (upTo > state.removedTo) partition.swept.removeAgain(state, upTo)
 }

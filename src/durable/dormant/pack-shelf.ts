@@ -25,10 +25,10 @@ export interface PackShelfOptions {
 export class PackShelf {
   /** The pack that each partition reads. It is closed when a newer one is adopted, or after its world is dropped. */
   private readonly inUse = new Map<Partition, PackFile>()
-  /** The paths that the newest snapshot names, and those of later ones whose commit may or may not have succeeded. */
-  private needed = new Set<string>()
-  /** The paths that the newest snapshot names for certain. */
+  /** The paths that the newest snapshot names, at most one for each partition. The next snapshot replaces them. */
   private named = new Set<string>()
+  /** Those, and at most one more for each partition, named by a snapshot whose commit may or may not have succeeded. */
+  private needed = new Set<string>()
   /** The paths of the packs that this run has opened and not yet removed. */
   private readonly known = new Set<string>()
 
@@ -41,6 +41,16 @@ export class PackShelf {
   /** Whether the partition reads a pack that a snapshot names. */
   isNamed(partition: Partition): boolean {
     return this.named.has(this.inUse.get(partition)?.path ?? '')
+  }
+
+  /** Whether the newest snapshot names exactly the packs of these partitions. */
+  namesJust(partitions: readonly Partition[]): boolean {
+    return this.named.size === partitions.length && partitions.every((partition) => this.isNamed(partition))
+  }
+
+  /** Whether a snapshot has failed since the last one that counts. Further packs would then pile up on the disk. */
+  get isInDoubt(): boolean {
+    return this.needed.size > this.named.size
   }
 
   /** Gives a partition the pack that the replayed snapshot names. @throws JournalDamagedError, JournalFormatError */
@@ -87,8 +97,12 @@ export class PackShelf {
         if (!(await pause())) return undefined
       }
       await writer.finish()
-      if (!mayGoOn()) return undefined
-      file = await this.open(partition, { mark, indexStart })
+      const opened = await this.open(partition, { mark, indexStart })
+      if (!mayGoOn()) {
+        await opened.close()
+        return undefined
+      }
+      file = opened
       cells.adopt(new Pack(step.value, file, cells.vocabulary), step.value)
     } finally {
       if (!file) {

@@ -126,13 +126,13 @@ export class ItemView {
   *#places(isSearch: boolean): IterableIterator<ItemPlace> {
     const { partition, withdrawals } = this.#parts
     const { entries } = withdrawals
-    const seen = new Set<EntryRow>()
+    const seen = new Set<string>()
     for (const entry of this.#namespace?.entries.fromTheEnd() ?? []) {
       // Former names are scanned too, because the entry for the current name may be created only by this lookup.
       const current = entries.current(entry)
       if (!entries.arePlain) {
-        if (seen.has(current)) continue
-        seen.add(current)
+        if (seen.has(partition.table.keyOf(current))) continue
+        seen.add(partition.table.keyOf(current))
       }
       const quantity = entries.total(current)
       if (quantity <= 0 || !partition.isShown(current)) continue

@@ -157,7 +157,10 @@ export class HandOver {
       receiver: (replica) => replica === self.replica || folds.isSuccessor(self.replica, replica),
     }
     let left = ITEMS_PER_TURN
-    for (const namespace of visitCounters(partition, wanted)) {
+    const onDamaged = () => {
+      this.hasNothing = false
+    }
+    for (const namespace of visitCounters(partition, wanted, onDamaged)) {
       for (const entry of hasItems(namespace) ? namespace.entries.values() : []) {
         const rights = partition.own.rights(entry)
         const receiver = rights > 0 && receivers(partition).find((replica) => partition.own.canGrant(replica))

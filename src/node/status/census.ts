@@ -58,6 +58,7 @@ export async function takeCensus(
 }
 
 function* everyItem(core: NodeCore, wanted: Wanted): IterableIterator<[Partition, EntryRow]> {
-  for (const { partition, namespace } of scanStorages(core, wanted))
+  // Damage has a finding of its own.
+  for (const { partition, namespace } of scanStorages(core, wanted, () => undefined))
     for (const entry of namespace.entries.values()) yield [partition, entry]
 }

@@ -77,7 +77,11 @@ export class Monitor {
         conflicts: core.settlements.conflicts().length,
         compensations: core.settlements.compensations().length,
       },
-      warnings: [...core.config.warnings, ...core.backends.flatMap(({ warnings }) => warnings)],
+      warnings: [
+        ...core.config.warnings,
+        ...core.backends.flatMap(({ warnings }) => warnings),
+        ...packWarnings(core),
+      ],
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,
@@ -153,4 +157,8 @@ export class Monitor {
     const reply = await auditor.inquiries.ask(server, { type: 'clock' }, limit)
     return reply ? [[server, Math.round(reply.wallMs - (sentMs + environment.clock.wallMs()) / 2)]] : []
   }
+}
+
+function packWarnings(core: NodeCore): string[] {
+  return [...core.partitions()].flatMap(({ sleepers }) => sleepers.cells.layers.damage?.message ?? [])
 }

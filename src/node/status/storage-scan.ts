@@ -25,10 +25,14 @@ export function* listStorages(
 }
 
 /** Like `listStorages`, but each storage is awake for its turn. Dormant ones that are not `wanted` are left out. */
-export function* scanStorages(core: NodeCore, wanted?: Wanted): IterableIterator<ScannedStorage> {
+export function* scanStorages(
+  core: NodeCore,
+  wanted?: Wanted,
+  onDamaged?: () => void,
+): IterableIterator<ScannedStorage> {
   for (const partition of hostedPartitions(core)) {
     const world = worldOfPartition(partition.name)
-    for (const namespace of visitStorages(partition, wanted))
+    for (const namespace of visitStorages(partition, wanted, onDamaged))
       if (namespace.entries.size > 0) yield { name: namespace.name, partition, namespace, world }
   }
 }

@@ -108,7 +108,7 @@ export class HostedWorlds {
   }
 
   /** Hands a partition over to other hosts and then drops it. After an error, it remains hosted as before. */
-  private async giveUp(partition: Partition, force: boolean, untilMs: number): Promise<void> {
+  private async giveUp(partition: Partition, force: boolean, givenUntilMs: number): Promise<void> {
     const { core, hosts } = this
     const { visited } = core.durableState.partitions
     const world = worldOfPartition(partition.name)!
@@ -117,7 +117,11 @@ export class HostedWorlds {
     const mayGo = () => visited.has(partition.name) === isVisit
     partition.takes = 'merges'
     try {
+      const { clock } = core.environment
+      const beganMs = clock.monotonicMs()
       await this.leave(partition, force)
+      // Handing over the rights in dormant storages can take minutes, which the caller's timeout does not allow for.
+      const untilMs = givenUntilMs + (partition.sleepers.cells.isEmpty ? 0 : clock.monotonicMs() - beganMs)
       while (!(await this.handOver({ world, partition, force, untilMs, mayGo })));
     } finally {
       if (core.partition(partition.name) === partition) {

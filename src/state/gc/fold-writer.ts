@@ -5,6 +5,7 @@ import { compareTimestamps } from '../model/hybrid-clock.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { cellToKeep, type MayForget } from '../operations/applications.js'
 import { isSameApplication } from '../operations/operation-cell.js'
+import { despiteDamage } from '../packed/damage.js'
 import { rowsWithGrants } from '../partition/dormant/scans.js'
 import { isAmong } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
@@ -49,8 +50,6 @@ export class FoldWriter {
    * forgotten.
    */
   private mark = 0
-  /** Cells that join a dormant storage are not queued in `foldWork`, so the scan starts again when this count changes. */
-  private absorbed = 0
 
   constructor(
     private readonly partition: Partition,
@@ -92,36 +91,27 @@ export class FoldWriter {
 
   /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not taken over. */
   step(limit: number, nowMs: number): void {
-    const { folds, foldWork, ownReplica, sleepers } = this.partition
+    const { folds, foldWork, ownReplica } = this.partition
     if (folds.isEmpty) return
     if (this.replica !== ownReplica.replica || this.mark !== markOf(ownReplica)) this.startOver()
-    if (this.absorbed !== sleepers.cells.absorbed) {
-      this.absorbed = sleepers.cells.absorbed
-      // Counting as a find makes a scan that is under way go round again.
-      this.found += 1
-      this.pass ??= this.rows()
-    }
     for (const entry of foldWork) {
       if (limit-- <= 0) return
       foldWork.delete(entry)
       if (this.touch(entry)) this.doneAt = undefined
     }
-    if (this.doneAt !== undefined && this.pass === undefined) return
+    if (this.doneAt !== undefined) return
     this.pass ??= this.rows()
     for (; limit > 0; limit--) {
       const next = this.pass.next()
       if (next.done) {
         this.pass = undefined
-        if (this.found === 0) this.doneAt ??= ownReplica.known
-        else this.pass = this.rows()
+        if (this.found === 0) this.doneAt = ownReplica.known
         this.found = 0
         return
       }
       const { value: cell } = next
       if (cell === undefined) continue
-      if (!(typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell))) continue
-      this.found += 1
-      this.doneAt = undefined
+      if (typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell)) this.found += 1
     }
   }
 
@@ -206,7 +196,7 @@ export class FoldWriter {
       kind === CellKind.register ? isExpired(table.objectValue(row), nowMs) : this.partition.isForgotten(row)
     )
       return false
-    if (kind === CellKind.provisional) return this.takeProvisional(entry)
+    if (kind === CellKind.provisional) return despiteDamage(() => this.takeProvisional(entry)) ?? true
     const value = this.valueToTake(entry, row, kind)
     if (value === undefined) return false
     this.partition.own.setObject(entry, value)

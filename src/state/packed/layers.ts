@@ -25,6 +25,16 @@ export class Layers {
     return true
   }
 
+  /** Whether some storage cannot be read, in which case no new pack can be written either. */
+  get isDamaged(): boolean {
+    return this.pack?.health === 'damaged' || this.tails.some(({ hasUnchecked }) => hasUnchecked)
+  }
+
+  /** The error that names that damage and its remedy. */
+  get damage(): Error | undefined {
+    return this.isDamaged ? this.pack!.source.lossOf(this.pack!.firstDamaged) : undefined
+  }
+
   /** Whether the storage has, or once had, any cell here. */
   has(ordinal: number): boolean {
     return this.pack?.index.blocks.has(ordinal) || this.hasOutgrownBlock(ordinal)
@@ -37,6 +47,9 @@ export class Layers {
 
   /** Returns the current cells of a storage as a block. @throws StorageDamagedError */
   blockOf(ordinal: number): Buffer {
+    // Even if the disk answers again, such a storage would now have two values of one cell. A restart merges them.
+    if (this.tails.some((tail) => tail.isUnchecked(ordinal)))
+      throw this.pack!.source.lossOf(this.pack!.index.blocks.starts[ordinal]!, ordinal)
     return this.currentOf(ordinal, this.pack?.block(ordinal) ?? NO_BYTES, this.tails)
   }
 

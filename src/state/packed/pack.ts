@@ -101,11 +101,12 @@ export interface PackIndex {
 export class Pack {
   readonly cells: number
   /**
-   * The frames that failed their checksum, by their start, with their rebuilt bytes unless the other copy was damaged
-   * too. They go with this pack, which its owner replaces as soon as it can.
+   * The frames that failed their checksum, by their start, with their rebuilt bytes.
+   * They go with this pack, which its owner replaces as soon as it can.
    */
-  private readonly rebuilt = new Map<number, Buffer | undefined>()
-  private lostFrames = 0
+  private readonly rebuilt = new Map<number, Buffer>()
+  /** The starts of those frames whose other copy was damaged too. Each is removed if it can be read after all. */
+  private readonly lost = new Set<number>()
 
   constructor(
     readonly index: PackIndex,
@@ -116,8 +117,14 @@ export class Pack {
   }
 
   get health(): 'sound' | 'repaired' | 'damaged' {
-    if (this.lostFrames > 0) return 'damaged'
+    if (this.lost.size > 0) return 'damaged'
     return this.rebuilt.size > 0 ? 'repaired' : 'sound'
+  }
+
+  /** The position of the first frame that was found damaged. */
+  get firstDamaged(): number {
+    const [start = 0] = this.lost.size > 0 ? this.lost : this.rebuilt.keys()
+    return start
   }
 
   /** @throws StorageDamagedError */
@@ -127,7 +134,7 @@ export class Pack {
     const start = blocks.starts[ordinal]!
     const bytes = this.frame(blocks.starts, ordinal)
     if (bytes) return bytes
-    if (!this.rebuilt.has(start)) this.rebuildBlocks(this.damagedAround(blocks.starts, ordinal))
+    if (!this.lost.has(start)) this.rebuildBlocks(this.damagedAround(blocks.starts, ordinal))
     const rebuilt = this.rebuilt.get(start)
     if (!rebuilt) throw this.source.lossOf(start, ordinal)
     return rebuilt
@@ -142,7 +149,7 @@ export class Pack {
       const bytes = this.frame(starts, position)
       if (bytes) return bytes
       const start = starts[position]!
-      if (!this.rebuilt.has(start)) this.rebuildPages(writer, this.damagedAround(starts, position))
+      if (!this.lost.has(start)) this.rebuildPages(writer, this.damagedAround(starts, position))
       const rebuilt = this.rebuilt.get(start)
       if (!rebuilt) throw this.source.lossOf(start)
       return rebuilt
@@ -171,7 +178,11 @@ export class Pack {
   private frame(starts: ArrayLike<number>, position: number): Buffer | undefined {
     const start = starts[position]!
     const end = starts[position + 1]!
-    return start === end ? NO_BYTES : (this.rebuilt.get(start) ?? this.source.read(start, end))
+    if (start === end) return NO_BYTES
+    const bytes = this.rebuilt.get(start) ?? this.source.read(start, end)
+    // A frame that was given up for lost may only have met a passing fault of the disk.
+    if (bytes && this.lost.delete(start)) this.rebuilt.set(start, Buffer.from(bytes))
+    return bytes
   }
 
   /** A bad sector hits neighbouring frames. They are rebuilt together, since that takes a scan of the other copy. */
@@ -233,11 +244,15 @@ export class Pack {
     for (const [position, { length, written }] of frames) {
       const start = starts[position]!
       const isComplete = start + length + CHECKSUM_BYTES === starts[position + 1]
-      this.rebuilt.set(start, isComplete ? written : undefined)
-      if (!isComplete) lost += 1
+      if (isComplete) {
+        this.rebuilt.set(start, written)
+        this.lost.delete(start)
+      } else {
+        this.lost.add(start)
+        lost += 1
+      }
       first = Math.min(first, start)
     }
-    this.lostFrames += lost
     this.source.damaged(first, frames.size, lost)
   }
 }

@@ -8,6 +8,7 @@ import { ByteWriter } from './varints.js'
 
 /** A cell's position is the number of its page, followed by its start in that page. */
 const START_BITS = 15
+const MAX_PAGES = 60_000
 const START_MASK = (1 << START_BITS) - 1
 /** Room for the usual last cell of a page, which begins before `pageBytes` and ends after it. */
 const SPARE_BYTES = 64
@@ -24,11 +25,12 @@ interface TailPages extends Pages {
  * The next pack takes the whole tail in, and `MAX_TAIL_CELLS` makes that pack urgent.
  */
 export class Tail {
-  /** The keys of the large items that the cells name. */
+  /** The keys of the large items that the cells name, at most one for each cell. They go with the tail. */
   readonly largeKeys = new Set<string>()
   /** By writer. */
   readonly pages: (TailPages | undefined)[] = []
   prunedCells = 0
+  hasUnchecked = false
   private readonly allPages: ByteWriter[] = []
   /** The cells of a storage form a chain from its newest one. A link is the index of a cell plus 1. */
   private readonly newest = new SparseColumn(Int32Array)
@@ -36,6 +38,8 @@ export class Tail {
   private readonly positions = new Int32Column()
   /** 1 for each storage that has lost a cell to garbage collection. */
   private readonly pruned = new SparseColumn(Int32Array)
+  /** 1 for each storage that got a cell while it could not be read, so that no older cell is marked as replaced. */
+  private readonly unchecked = new SparseColumn(Int32Array)
   /** The sequence numbers of the replaced cells, found by the hash of writer and number. */
   private readonly replacedNumbers = new Float64Column()
   private readonly replacedSlots = new HashSlots()
@@ -44,6 +48,11 @@ export class Tail {
 
   get cells(): number {
     return this.positions.length
+  }
+
+  /** True only if no pack could be written for a long time. Further cells then wake their storages. */
+  get isFull(): boolean {
+    return this.allPages.length >= MAX_PAGES
   }
 
   get isEmpty(): boolean {
@@ -81,6 +90,15 @@ export class Tail {
     for (let slot = slots.first(hash); slot !== NO_SLOT; slot = slots.next(hash, slot))
       if (this.replacedNumbers.get(slots.valueAt(hash, slot)) === number) return true
     return false
+  }
+
+  markUnchecked(ordinal: number): void {
+    this.unchecked.set(ordinal, 1)
+    this.hasUnchecked = true
+  }
+
+  isUnchecked(ordinal: number): boolean {
+    return this.unchecked.get(ordinal) !== 0
   }
 
   prune(ordinal: number): void {

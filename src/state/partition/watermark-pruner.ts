@@ -94,11 +94,25 @@ export class WatermarkPruner {
     }
   }
 
+  /** Removes the cells up to a number that an earlier run had removed, even if some of them cannot be read. */
+  removeAgain(state: ReplicaState, upTo: number): void {
+    if (despiteDamage(() => this.removeUpTo(state, upTo, Number.POSITIVE_INFINITY)) !== undefined) return
+    // Waking skips the dormant cells from now on. The replica's checksum still includes them, which reports the damage.
+    const { table } = this.partition
+    for (let row = 0 as CellRow; row < table.cellEntry.length; row++) {
+      const isCovered =
+        table.entryOf(row) >= 0 && table.replicaOf(row) === state.index && table.numberOf(row) <= upTo
+      if (isCovered && table.namespaceOf(table.entryOf(row)).kind === CellKind.counter)
+        this.removeRow(state, row)
+    }
+    state.removedTo = upTo
+  }
+
   /**
    * Removes up to `limit` of a replica's counter cells with numbers up to `watermark`, and returns what is left of the
    * limit. An empty cell is removed without waking its storage. @throws StorageDamagedError
    */
-  removeUpTo(state: ReplicaState, watermark: number, limit: number): number {
+  private removeUpTo(state: ReplicaState, watermark: number, limit: number): number {
     const { sleepers, table, watchers } = this.partition
     let left = limit
     let removedTo = watermark

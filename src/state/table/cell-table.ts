@@ -68,7 +68,7 @@ export class CellTable implements EntryRows {
   private lastNamespace: Namespace | undefined
   /** The entries of all namespaces, by the hash of kind, namespace and key. */
   readonly slots = new HashSlots()
-  /** The one follower of each kind of cell. It is set before the first entry, and stays. */
+  /** The one follower of each kind of cell. It is set before the first entry, and stays until the partition is discarded. */
   readonly followers = new Map<number, KeyFollower>()
   /** The entry fields that a write touches, packed two entries to a cache line. */
   private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)

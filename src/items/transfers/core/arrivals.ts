@@ -2,6 +2,7 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { lesser } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { type Transit, transitOf } from '../../../state/table/namespace.js'
 import { Candidates } from './candidates.js'
@@ -99,7 +100,7 @@ export class Arrivals {
     const amount = Number(lesser(backed, Number.MAX_SAFE_INTEGER))
     if (backed > amount) this.candidates.mark(entry)
     const arrival = { ...transit, entry, item: table.keyOf(entry), amount }
-    const stuck = amount > 0 ? this.forward(arrival) : 0
+    const stuck = amount > 0 ? (despiteDamage(() => this.forward(arrival)) ?? amount) : 0
     if (stuck > 0 && isAbandoned(arrival)) sendBack({ ...arrival, amount: stuck })
     // Without rights it waits too, since they may be with a former replica of this server.
     if (stuck > 0 || amount <= 0) this.candidates.wait(entry)

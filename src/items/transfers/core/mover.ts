@@ -1,5 +1,6 @@
 import { CellKind } from '../../../state/model/cell.js'
 import type { EntryRow } from '../../../state/model/rows.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
 import type { Namespace } from '../../../state/table/namespace.js'
 import { MAX_REMEMBERED } from './candidates.js'
 import { DueQueue } from './due-queue.js'
@@ -18,6 +19,9 @@ export interface RunProgress {
 }
 
 /** A storage that is the source of at least one transfer. */
+/** A transfer whose target cannot be read moves nothing, and looks again after this time. */
+const DAMAGED_TARGET_RETRY_US = 10_000_000
+
 interface Source {
   readonly namespace: Namespace
   readonly runs: Set<TransferRun>
@@ -49,7 +53,11 @@ export class Mover {
   /** Starts a transfer, or updates a running one while keeping its rate budget. */
   run(transferId: string, route: Route, nowUs: number, movedBefore = 0n): void {
     const before = this.runs.get(transferId)
-    const run = new TransferRun(this.ports, transferId, route, nowUs, before)
+    const run = despiteDamage(() => new TransferRun(this.ports, transferId, route, nowUs, before))
+    if (run === undefined) {
+      this.stop(transferId)
+      return
+    }
     run.moved = movedBefore
     if (before) this.forget(before)
     this.runs.set(transferId, run)
@@ -107,7 +115,14 @@ export class Mover {
     while (looks < LOOKS_PER_SLICE) {
       const run = this.due.take(nowUs)
       if (run === undefined) return
-      const visit = run.visit(nowUs, LOOKS_PER_SLICE - looks, this.sourceOf(run.source).runs)
+      const visit = despiteDamage(() =>
+        run.visit(nowUs, LOOKS_PER_SLICE - looks, this.sourceOf(run.source).runs),
+      )
+      if (visit === undefined) {
+        run.walk()
+        this.due.put(run, nowUs + DAMAGED_TARGET_RETRY_US)
+        continue
+      }
       looks += visit.looks
       if (visit.nextUs !== undefined) this.due.put(run, visit.nextUs)
     }

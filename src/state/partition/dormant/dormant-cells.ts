@@ -72,7 +72,7 @@ export class DormantCells {
   layers: Layers
   /** Counts the packs of this run, beginning with 1 for the first or for none. */
   generation = 1
-  /** Counts the cells that have joined a dormant storage. A scan that must miss none starts again when it changes. */
+  /** Counts the cells that have joined a dormant storage. A scan that must miss none is repeated when it changes. */
   absorbed = 0
   /** By number. A dropped replica is removed with the last pack that has cells of it. */
   private readonly writers: (Writer | undefined)[] = []
@@ -200,7 +200,7 @@ export class DormantCells {
   absorb(arrival: Arrival): boolean {
     const { cell, entryHash, ordinal, state } = arrival
     // Zeroing waits for passes to be acknowledged, which only a row keeps track of.
-    if (hasPassed(cell.value)) return false
+    if (hasPassed(cell.value) || this.tail.isFull) return false
     const writer = this.writerOf(state)
     const held = this.find(arrival, writer.number)
     if (held === 'too many') return false
@@ -217,8 +217,13 @@ export class DormantCells {
     return true
   }
 
-  /** Adds a cell to the tail, without looking for one that it replaces. */
-  append({ batchRest, cell, entryHash, ordinal, state }: Arrival): void {
+  /** Keeps a cell for a storage that cannot be read. The storage then stays unreadable for the rest of this run. */
+  appendUnchecked(arrival: Arrival): void {
+    this.append(arrival)
+    this.tail.markUnchecked(arrival.ordinal)
+  }
+
+  private append({ batchRest, cell, entryHash, ordinal, state }: Arrival): void {
     const { key, number, value } = cell
     const { tail } = this
     const writer = this.writerOf(state)

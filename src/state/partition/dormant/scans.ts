@@ -9,10 +9,11 @@ import { CellKind } from '../../model/cell.js'
 import type { Quantity } from '../../model/rights.js'
 import type { CellRow } from '../../model/rows.js'
 import { WAKING_COST } from '../../packed/limits.js'
+import type { Summary } from '../../packed/pack.js'
 import type { Namespace } from '../../table/namespace.js'
 import { NO_ORDINAL } from '../../table/storage-names.js'
 import type { Partition } from '../partition.js'
-import type { Wanted } from './dormant-cells.js'
+import type { DormantCells, Wanted } from './dormant-cells.js'
 
 /** Passing over this many storages by their summaries counts as one step of a scan. */
 const SKIPS_A_STEP = 32
@@ -23,12 +24,12 @@ export interface StorageTotals {
   readonly totalKinds: number
 }
 
-/** Lists each storage that has entries, once, and wakes none. @throws StorageDamagedError */
+/** Lists each storage that has entries, once, and wakes none. A damaged one has its last known totals. */
 export function* storageTotals({ sleepers, table }: Partition): IterableIterator<StorageTotals> {
   for (let ordinal = 0; ordinal < table.storages.count; ordinal++) {
     const awake = table.awakeStorage(ordinal)
     if (awake && awake.entries.size > 0) yield awake
-    const summary = awake ? undefined : sleepers.cells.summaryOf(ordinal)
+    const summary = awake ? undefined : lastKnownSummary(sleepers.cells, ordinal)
     if (!summary) continue
     yield {
       name: table.storages.nameOf(ordinal),
@@ -38,22 +39,46 @@ export function* storageTotals({ sleepers, table }: Partition): IterableIterator
   }
 }
 
+function lastKnownSummary(cells: DormantCells, ordinal: number): Summary | undefined {
+  try {
+    return cells.summaryOf(ordinal)
+  } catch (error) {
+    if (!(error instanceof StorageDamagedError)) throw error
+    return cells.pack!.index.blocks.summaryOf(ordinal)
+  }
+}
+
 /**
  * Yields each storage once. A dormant one is awake only for its turn, and is left out unless it is `wanted`. A row must
- * not be kept beyond the turn of the event loop in which it was read. @throws StorageDamagedError
+ * not be kept beyond the turn of the event loop in which it was read.
+ * @throws StorageDamagedError, unless `onDamaged` is given; a damaged storage is then left out
  */
-export function* visitStorages(partition: Partition, wanted?: Wanted): IterableIterator<Namespace> {
+export function* visitStorages(
+  partition: Partition,
+  wanted?: Wanted,
+  onDamaged?: () => void,
+): IterableIterator<Namespace> {
   const { sleepers, table } = partition
   const isWanted = wanted
     ? sleepers.cells.testFor(wanted)
     : (ordinal: number) => sleepers.cells.layers.has(ordinal)
-  for (let ordinal = 0; ordinal < table.storages.count; ordinal++)
-    if (table.awakeStorage(ordinal) || isWanted?.(ordinal)) yield* visit(partition, ordinal)
+  for (let ordinal = 0; ordinal < table.storages.count; ordinal++) {
+    try {
+      if (table.awakeStorage(ordinal) || isWanted?.(ordinal)) yield* visit(partition, ordinal)
+    } catch (error) {
+      if (!onDamaged || !(error instanceof StorageDamagedError)) throw error
+      onDamaged()
+    }
+  }
 }
 
 /** Like `visitStorages`, followed by the other namespaces of counters: the shared ones, and items in transit. */
-export function* visitCounters(partition: Partition, wanted?: Wanted): IterableIterator<Namespace> {
-  yield* visitStorages(partition, wanted)
+export function* visitCounters(
+  partition: Partition,
+  wanted?: Wanted,
+  onDamaged?: () => void,
+): IterableIterator<Namespace> {
+  yield* visitStorages(partition, wanted, onDamaged)
   for (const namespace of partition.table.awakeNamespaces())
     if (namespace.kind === CellKind.counter && namespace.ordinal === NO_ORDINAL) yield namespace
 }

@@ -8,6 +8,7 @@
  */
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
+import type { ReplicaId } from '../../../base/model/identity.js'
 import { CellKind, type CounterCell, type Delta } from '../../model/cell.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
@@ -39,6 +40,8 @@ const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.provisional,
   CellKind.duplicate,
 ])
+
+type Admission = (cell: CounterCell, ordinal: number) => boolean
 
 /** Whoever keeps rows of entries from one turn of the event loop to another. */
 export interface RowHolder {
@@ -88,13 +91,24 @@ export class Sleepers {
     return this.idleEntries >= this.crowdedFrom
   }
 
-  /** Whether the cells of this delta should join their storages asleep. */
-  takesAsleep({ cells, horizon, repair, to }: Delta): boolean {
-    if (repair) return !this.cells.isEmpty
-    if (!this.isEnabled || cells.length < DORMANCY.bulkCells) return false
-    if (this.partition.watchers.areFollowingChanges && horizon - to < DORMANCY.unreportedWrites) return false
+  /** Returns a test for the cells of a delta that may join their storages asleep, or undefined if none may. */
+  admissionOf({ cells, horizon, repair, to }: Delta, state: ReplicaState): Admission | undefined {
+    const { folds, watchers } = this.partition
     // A load in scattered order soon has a cell of every storage, so it must not begin awake for long.
-    return !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
+    const isLarge = !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
+    const isReported = watchers.areFollowingChanges && horizon - to < DORMANCY.unreportedWrites
+    const { self } = folds
+    const isTakenOver = state.coveredBy.some(({ by }) => by === self)
+    const takesNew =
+      this.isEnabled && isLarge && cells.length >= DORMANCY.bulkCells && !isReported && !isTakenOver
+    // The old cells of a repair are only compared, unless they differ.
+    if (!takesNew) return repair && !this.cells.isEmpty ? ({ number }) => number <= state.known : undefined
+    if (folds.isEmpty || !self || (!this.cells.findWriter(self) && self.folds.length === 0)) return () => true
+    // A cell that gives this server's folds, or its grants to folded replicas, something to do must reach `foldWork`.
+    const isFolded = (replica: ReplicaId) => folds.isFolded(replica)
+    const namesFolded = state.folds.length > 0 ? this.cells.testFor({ receiver: isFolded }) : undefined
+    return ({ value }, ordinal) =>
+      !namesFolded?.(ordinal) && (self.folds.length === 0 || !value.granted.some(([each]) => isFolded(each)))
   }
 
   /**
@@ -106,17 +120,17 @@ export class Sleepers {
     cell: CounterCell,
     batchRest: number,
     entryHash: number,
-    mayStayAsleep: boolean,
+    admits: Admission | undefined,
   ): EntryRow | undefined {
     const { cells, table } = this
     const { kind, namespace: name } = cell
     try {
-      if (mayStayAsleep && isStorage({ kind, name })) {
+      if (admits && isStorage({ kind, name })) {
         // On a busy server most cells have a row, which is found sooner than the storage's name.
         const entry = table.findByHash(entryHash, kind, name, itemKeyOf(cell))
         if (entry !== undefined) return entry
         const ordinal = table.storages.of(name)
-        const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name)
+        const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name) && admits(cell, ordinal)
         if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal })) {
           if (cell.number > state.known) this.partition.watchers.missed(state)
           return undefined
@@ -126,7 +140,7 @@ export class Sleepers {
     } catch (error) {
       if (!(error instanceof StorageDamagedError)) throw error
       if (cell.number > state.known)
-        cells.append({ state, cell, batchRest, entryHash, ordinal: table.storages.of(name) })
+        cells.appendUnchecked({ state, cell, batchRest, entryHash, ordinal: table.storages.of(name) })
       return undefined
     }
   }
@@ -248,12 +262,14 @@ export class Sleepers {
     return 0
   }
 
-  private maySleep({ entries, keepers }: Namespace): boolean {
+  private maySleep({ entries, keepers, name }: Namespace): boolean {
     if (keepers > 0 || entries.size > MAX_DORMANT_KINDS) return false
     const { folds, foldWork, isHeld } = this.partition
     for (const entry of entries.values()) {
       if (this.table.total(entry) < 0 || isHeld?.(entry) || this.holder?.needs(entry)) return false
       if (foldWork.has(entry) && folds.isUnfinished(entry)) return false
+      // Whoever watches the storage must hear when the text of a large item arrives.
+      if (!this.partition.isShown(entry) && this.isFollowed(name)) return false
     }
     return true
   }

@@ -1,4 +1,5 @@
-import { CellKind, type CounterValue } from '../../model/cell.js'
+import { CellKind, type CounterValue, type PassName } from '../../model/cell.js'
+import { isSamePass, withPassed } from '../../model/passed-items.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
 import type { Summary } from '../../packed/pack.js'
@@ -46,7 +47,8 @@ export function summarize(
     let hasGrants = false
     for (const cell of ofItem) {
       const { value } = cell
-      if (!isFolded(cell, ofItem)) total = addQuantities(total, counterContribution(value))
+      if (!isFolded(cell, ofItem))
+        total = addQuantities(total, counterContribution(valueInFull(cell, ofItem)))
       for (const [receiver, amount] of value.granted) {
         receivers |= bitOf(receiverNames.numberOf(receiver))
         hasGrants ||= amount > 0
@@ -61,6 +63,14 @@ export function summarize(
     totalKinds += 1
   }
   return { totalItems, totalKinds, writers, receivers }
+}
+
+/** Like `FoldIndex.valueInFull`, it counts the items that were passed and not yet taken. */
+function valueInFull({ value }: SummedCell, ofItem: readonly SummedCell[]): CounterValue {
+  if (value.passed === undefined) return value
+  const hasTaken = (other: SummedCell, items: PassName) =>
+    other.value.taken?.some((name) => isSamePass(name, items)) && !isFolded(other, ofItem)
+  return withPassed(value, (items) => !ofItem.some((other) => hasTaken(other, items)))
 }
 
 /** The opposite of `FoldIndex.counts`, for cells that have no rows. */
