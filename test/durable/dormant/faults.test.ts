@@ -132,7 +132,40 @@ t.test('with both copies damaged, calls on that storage fail and the others go o
   t.throws(() => lost.quantity(ORE), refusal, 'cells from a peer do not make it look small')
   t.match(await mesh.passUntil(peer.storage(vault(2)).take(ORE, 10)), { amount: 10n })
   t.not((await mesh.passUntil(restarted.audit.mesh())).outcome, 'balanced')
+  t.equal(restarted.storageIds().length, VAULTS)
+
+  const anchor = (number: number) =>
+    mesh.passUntil(
+      restarted.anchors.create({ storage: vault(number), world: 'w', position: { x: number, y: 0, z: 0 } }),
+    )
+  const ends = { from: (await anchor(3)).id, to: (await anchor(0)).id }
+  await mesh.passUntil(restarted.transfers.create({ ...ends, items: ['*'], rate: 1_000 }))
+  await mesh.pass(3_000)
+  t.equal(restarted.storage(vault(3)).quantity(ORE), 102n, 'a transfer into it moves nothing')
+  await t.resolves(mesh.passUntil(restarted.stop({ depart: true })))
 })
+
+t.test(
+  'a cell that arrives during a passing fault of the disk never counts beside the one that it replaces',
+  async (t) => {
+    const mesh = sleepyMesh(t)
+    const a = await mesh.start('a')
+    const b = await mesh.start('b')
+    b.storage('v').deposit(ORE, 100)
+    await mesh.pass(1_000)
+    await untilAsleep(mesh, a)
+    const { source } = sharedOf(a).sleepers.cells.pack!
+    const { read } = source
+    source.read = () => undefined
+    b.storage('v').deposit(ORE, 1)
+    await mesh.pass(500)
+    source.read = read
+    await mesh.pass(5_000)
+    t.throws(() => a.storage('v').quantity(ORE), { code: 'STORAGE_DAMAGED', message: /restart/ })
+    await mesh.passUntil(a.stop())
+    t.equal((await mesh.start('a')).storage('v').quantity(ORE), 101n)
+  },
+)
 
 t.test('a pack that is missing, or whose index is damaged, stops the start', async (t) => {
   for (const fault of ['missing', 'index'] as const) {

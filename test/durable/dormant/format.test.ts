@@ -30,6 +30,12 @@ t.test('a directory with a pack of version 1 opens whole', async (t) => {
   }
 })
 
+t.test('a stopped node can still be read', async (t) => {
+  const node = await start(copyOfFixture(t))
+  await node.stop()
+  t.same(contents(node), stocked(30))
+})
+
 t.test('a pack of a later version is refused as such', async (t) => {
   const dataDir = copyOfFixture(t)
   const path = join(dataDir, readdirSync(dataDir).find((name) => name.endsWith('.pack'))!)

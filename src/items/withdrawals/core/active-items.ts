@@ -48,7 +48,7 @@ export class ActiveItems {
     return entry < this.taken.length && this.taken.get(entry) !== 0
   }
 
-  /** Drops an item's state. The rights that it has asked for still arrive. */
+  /** Drops an item's demand, because its storage falls asleep. */
   forget(entry: EntryRow): void {
     this.states.delete(entry)
   }

@@ -46,8 +46,12 @@ export class ItemState {
 
   /** Whether the state can be dropped, because nothing is in progress and the demand has decayed. */
   isIdle(nowMs: number): boolean {
+    return !this.isInProgress && this.demand.isIdle(nowMs)
+  }
+
+  /** Whether rights have been asked for, or a conflict is being timed. */
+  get isInProgress(): boolean {
     const isBorrowing = [this.debt, this.claim, this.reserve].some((each) => each?.isIdle === false)
-    if (isBorrowing || this.overdrawnSinceMs !== undefined) return false
-    return this.demand.isIdle(nowMs)
+    return isBorrowing || this.overdrawnSinceMs !== undefined
   }
 }

@@ -114,6 +114,7 @@ export class Settlement {
         this.claims.has(entry) ||
         this.index.hasUndecided(entry) ||
         this.items.wasJustTaken(entry) ||
+        this.items.get(entry)?.isInProgress === true ||
         this.shortages.some(([item]) => item === entry) ||
         entries.awaitsMove(entry),
       forget: (entry) => this.items.forget(entry),

@@ -1,0 +1,137 @@
+import t from 'tap'
+import { Survey } from '../../../src/audit/core/survey.js'
+import { readUnsent } from '../../../src/durable/commit/unsent-writes.js'
+import { coreOf } from '../../../src/node/internals.js'
+import { freeSooner } from '../../../src/simulation/run/free-sooner.js'
+import type { CounterValue } from '../../../src/state/model/cell.js'
+import { DORMANCY } from '../../../src/state/packed/limits.js'
+import { storageTotals } from '../../../src/state/partition/dormant/scans.js'
+import { BOOK, ORE, packsOf, passUntil, sharedOf, sleepyMesh, untilAsleep, vault } from './vaults.js'
+
+t.test(
+  'the total of a dormant storage counts the items that zeroing has passed to an absent server',
+  async (t) => {
+    t.teardown(freeSooner(1_000))
+    const mesh = sleepyMesh(t)
+    const a = await mesh.start('a')
+    const b = await mesh.start('b')
+    a.storage('v').deposit(ORE, 10)
+    await mesh.pass(1_000)
+    await mesh.passUntil(b.storage('v').take(ORE, 10))
+    await mesh.pass(200)
+    await mesh.passUntil(b.stop())
+    await mesh.pass(10_000)
+    a.storage('v').deposit(ORE, 12)
+    await mesh.pass(500)
+    await untilAsleep(mesh, a)
+    t.match([...storageTotals(sharedOf(a))], [{ totalItems: 12, totalKinds: 1 }])
+  },
+)
+
+t.test('a retirement ends while cells keep joining dormant storages', async (t) => {
+  const mesh = sleepyMesh(t)
+  const [a, b, , d] = [
+    await mesh.start('a'),
+    await mesh.start('b'),
+    await mesh.start('c'),
+    await mesh.start('d'),
+  ]
+  d.storage('left').deposit(ORE, 3)
+  await mesh.pass(15_000)
+  mesh.crash('d')
+  await mesh.pass(30_000)
+  const retired = a.members.retire(['d'], { timeoutMs: 60_000 })
+  let written = 0
+  await passUntil(mesh, () => {
+    b.storage(vault(written++)).deposit(ORE, 1)
+    return sharedOf(a)
+      .replicas()
+      .every(({ replica }) => !replica.startsWith('d@'))
+  })
+  await mesh.passUntil(retired)
+  t.match(await mesh.passUntil(a.storage('left').take(ORE, 64)), { amount: 3n })
+})
+
+t.test(
+  'a world that is dropped during an audit leaves no pack, and takes no text of a shared item with it',
+  async (t) => {
+    const mesh = sleepyMesh(t)
+    const a = await mesh.start('a', { worlds: ['w'] })
+    const b = await mesh.start('b', { worlds: ['w'] })
+    a.storage('vault').deposit(BOOK, 1)
+    const chest = b.storage('chest', { world: 'w' })
+    chest.deposit(BOOK, 1)
+    for (let kind = 0; kind < 600; kind++) chest.deposit(`item${kind}`, 1)
+    await mesh.pass(3_000)
+    t.equal(packsOf(a).length, 2)
+    DORMANCY.idleMs = 30_000
+    const audit = a.audit.items()
+    await mesh.passUntil(audit.next())
+    await mesh.passUntil(a.worlds.drop('w'))
+    await mesh.passUntil(b.stop())
+    for (let isDone = false; !isDone; ) isDone = (await mesh.passUntil(audit.next())).done === true
+    await mesh.pass(1_000)
+    t.equal(packsOf(a).length, 1)
+    t.equal([...a.storage('vault').items()].length, 1)
+  },
+)
+
+t.test('an audit judges an overdrawn item again after its storage has slept', async (t) => {
+  const mesh = sleepyMesh(t)
+  const node = await mesh.start('a')
+  const partition = sharedOf(node)
+  const replicaOf = (server: string) => `${server}@${'0'.repeat(31)}1`
+  const merge = (server: string, change: Partial<CounterValue>) => {
+    const value = { deposited: 0, withdrawn: 0, compensated: 0, granted: [], ...change }
+    const cells = [{ kind: 0, number: 1, namespace: 'v', key: ORE, value } as const]
+    partition.merge({
+      partition: '',
+      replica: replicaOf(server),
+      from: 0,
+      to: 1,
+      horizon: 1,
+      repair: false,
+      cells,
+    })
+  }
+  merge('c', { withdrawn: 5 })
+  const survey = new Survey({
+    partitions: new Map([['', partition]]),
+    unnumbered: () => [],
+    undecided: () => [],
+  })
+  while (survey.work(1_000));
+  t.equal(survey.verdict().overdrawnCount, 1)
+  merge('b', { deposited: 5, granted: [[replicaOf('c'), 5]] })
+  await untilAsleep(mesh, node)
+  t.equal(survey.verdict().overdrawnCount, 0)
+})
+
+t.test(
+  'the unsent writes of a retired server include packed ones, and call no stale difference exact',
+  async (t) => {
+    const mesh = sleepyMesh(t)
+    const node = await mesh.start('a')
+    const { durableState, environment } = coreOf(node)
+    const unsentAfter = (known: number) =>
+      mesh.passUntil(
+        readUnsent(
+          environment.disk,
+          environment.scheduler,
+          '/data',
+          node.status().replica,
+          new Map([['', known]]),
+        ),
+      )
+    node.storage('v').deposit(ORE, 10)
+    await untilAsleep(mesh, node)
+    t.match(await unsentAfter(0), [{ storage: 'v', change: 10n }])
+
+    DORMANCY.idleMs = 600_000
+    await mesh.passUntil(node.storage('v').deposit(ORE, 1_000).durable)
+    const { known } = sharedOf(node).ownReplica
+    await mesh.passUntil(node.storage('v').deposit(ORE, 1).durable)
+    await mesh.passUntil((durableState as unknown as { snapshot(): Promise<void> }).snapshot())
+    t.match(await unsentAfter(known), [{ storage: 'v', isExact: false }])
+  },
+)
