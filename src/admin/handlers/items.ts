@@ -5,7 +5,9 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
+import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { listStorages } from '../../node/status/storage-scan.js'
 import { readFilter } from '../filter-texts.js'
 import type { Handlers, StreamHandler } from '../handler.js'
 import type { HandlerInput } from '../route.js'
@@ -21,18 +23,12 @@ const ITEMS_A_TURN = 500
 export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<ItemRoutes> {
   return {
     storages: async (_, send, signal) => {
-      for (const place of node.storageIds()) {
-        let items = 0
-        let total = 0n
-        for await (const { quantity } of inTurns(
-          openStorage(node, place.id, place.world).items(),
-          scheduler,
-        )) {
-          if (signal.aborted) return
-          items += 1
-          total += quantity
-        }
-        await send({ storage: place.id, world: place.world ?? null, items, quantity: total.toString() })
+      for await (const { name, totalItems, totalKinds, world = null } of inTurns(
+        listStorages(coreOf(node)),
+        scheduler,
+      )) {
+        if (signal.aborted) return
+        await send({ storage: name, world, items: totalKinds, quantity: totalItems.toString() })
       }
     },
     storage: async ({ storage: id, world, level, timeout_ms: timeoutMs, ...asked }, send, signal) => {

@@ -79,6 +79,7 @@ const status = v.object({
     v.object({
       partition: v.string(),
       cells: v.number(),
+      dormant_cells: v.optional(v.number()),
       entries: v.number(),
       version_vector: v.record(v.string(), v.number()),
       complete: v.boolean(),

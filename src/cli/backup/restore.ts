@@ -15,6 +15,8 @@ import { requireEmpty } from './create.js'
 import { type Manifest, readIntactBackup } from './manifest.js'
 import { startOffline, withBackupNode } from './offline-node.js'
 
+/** Several times what taking over a cell needs. */
+const TAKEOVER_MS_A_CELL = 1
 const RECOVERY_MS = 300_000
 const LOOK_MS = 50
 const PROBE_MS = 2_000
@@ -173,7 +175,10 @@ async function recoverMesh(
     const { durableState, retirements } = coreOf(recovering)
     await retirements.markRestored(durableState.incarnation.replica, RECOVERY_MS)
     const isDone = () => recovering.status().retiring.length === 0
-    if (staysAlone) await until(environment, 'the items of the other servers are not taken over', isDone)
+    const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
+    const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL
+    if (staysAlone)
+      await until(environment, 'the items of the other servers are not taken over', isDone, limitMs)
   } finally {
     await recovering.stop()
   }
@@ -200,11 +205,12 @@ async function until(
   { clock, scheduler }: Environment,
   otherwise: string,
   holds: () => boolean,
+  limitMs = RECOVERY_MS,
 ): Promise<void> {
-  const endMs = clock.monotonicMs() + RECOVERY_MS
+  const endMs = clock.monotonicMs() + limitMs
   while (!holds()) {
     if (clock.monotonicMs() > endMs)
-      throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${RECOVERY_MS} ms`)
+      throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${limitMs} ms`)
     await pause(scheduler, LOOK_MS)
   }
 }

@@ -97,7 +97,7 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   if (outcome === 'mismatch')
     stderr.write(
       servers.some(isDefect) || other_groups.length > 0
-        ? 'this is a bug in silo-mesh: keep the data directories and logs of these servers\n'
+        ? 'unless `silo-mesh doctor` finds a damaged disk, this is a bug in silo-mesh: keep the data directories and logs of these servers\n'
         : duplicates.some(({ state }) => state === 'unresolved')
           ? 'an operation took effect more than once: correct the items, and call node.duplicates.resolve()\n'
           : 'more was withdrawn than there was: two processes have run on copies of one data directory, or it is a defect\n',

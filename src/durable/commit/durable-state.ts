@@ -362,7 +362,7 @@ export class DurableState {
     }
     try {
       this.requireOwnJournal(replay.incarnation)
-      await this.dormancy?.shelf.removeLeftovers()
+      await this.dormancy?.shelf.removeLeftovers(replay.incarnation !== undefined)
       const move = await this.findMove(replay.incarnation)
       await this.openLedger(replay.incarnation !== undefined && !wasStoppedCleanly)
       if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)

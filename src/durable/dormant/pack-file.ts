@@ -161,6 +161,12 @@ export class PackFile implements PackSource {
       throw new JournalDamagedError({ file: path, offset: 0, detail, isMissing: true })
     })
     try {
+      if (file.size <= name.indexStart)
+        throw new JournalDamagedError({
+          file: path,
+          offset: file.size,
+          detail: 'the file has been cut short',
+        })
       const opened = new PackFile(name, path, file, options)
       opened.checkHeader(await opened.load(0, HEADER_BYTES))
       // A disk that cannot read synchronously gets the whole pack held in memory, still at a quarter of the size of rows.

@@ -1,3 +1,4 @@
+import { JournalDamagedError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -158,11 +159,24 @@ export class PackShelf {
     return this.tidy([])
   }
 
-  /** Removes the packs that earlier runs left behind. Call it once after the replay. @throws DiskError */
-  async removeLeftovers(): Promise<void> {
+  /**
+   * Removes the packs that earlier runs left behind. Call it once after the replay.
+   * @throws JournalDamagedError if there is a pack but was no journal, since the pack may be all that is left; DiskError
+   */
+  async removeLeftovers(hadJournal: boolean): Promise<void> {
     const { directory, environment } = this.options
-    for (const name of (await environment.disk.list(directory)).filter(isPackFile))
-      if (!this.known.has(`${directory}/${name}`)) await environment.disk.remove(`${directory}/${name}`)
+    for (const name of (await environment.disk.list(directory)).filter(isPackFile)) {
+      const path = `${directory}/${name}`
+      const detail = `${name} cannot be read without it`
+      if (!hadJournal)
+        throw new JournalDamagedError({
+          file: `${directory}/snapshot-*.snap`,
+          offset: 0,
+          detail,
+          isMissing: true,
+        })
+      if (!this.known.has(path)) await environment.disk.remove(path)
+    }
   }
 
   private open({ table }: Partition, { indexStart, mark }: PackName): Promise<PackFile> {

@@ -57,6 +57,8 @@ export interface FoldDriverOptions {
 }
 
 const TICK_MS = 200
+/** Items stay locked while a large replica is taken over, so that work gets about a fifth of the thread. */
+const BUSY_TICK_MS = 15
 /** Cells that are rewritten, and dropped, in one turn: a millisecond or two. */
 const CELLS_PER_TURN = 1_000
 
@@ -103,7 +105,7 @@ export class FoldDriver {
   }
 
   start(): void {
-    this.timers.after(TICK_MS, () => {
+    this.timers.after(this.isBusy ? BUSY_TICK_MS : TICK_MS, () => {
       this.start()
       this.tick()
     })
@@ -126,6 +128,19 @@ export class FoldDriver {
       for (const server of lacking) servers.add(server)
     }
     return [...servers].sort()
+  }
+
+  private get isBusy(): boolean {
+    const { canWrite, partitions } = this.options
+    return [...partitions.values()].some((partition) => {
+      const { fold, rights } = this.workOf(partition)
+      const isClaiming =
+        rights.isScanningFormers && fold.formers().length > 0 && this.options.formerWrites.areKnown(partition)
+      const hasWork = fold.isScanning || isClaiming || partition.folds.hasLeaving
+      return (
+        hasWork && canWrite() && !partition.sleepers.isCrowded && !partition.sleepers.cells.layers.isDamaged
+      )
+    })
   }
 
   private tick(): void {

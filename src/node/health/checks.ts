@@ -213,8 +213,8 @@ export const CHECKS = {
       const retiring = status.retiring.find((each) => each.serverId === serverId)
       const message = `${items} items are locked, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
       const remedy = retiring
-        ? `They pass to another server within seconds once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
-        : `${serverId} claims them within seconds once it reaches every server, unless its data directory is a copy.`
+        ? `They begin to pass to another server once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
+        : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
       yield about(`locked ${serverId}`, warning(message, remedy))
     }
     if (status.writtenElsewhere.length > 0)

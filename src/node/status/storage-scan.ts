@@ -62,9 +62,9 @@ export interface Holding {
   readonly quantity: Quantity
 }
 
-/** Walks every item in the storages and in transit. A caller may spread the walk over many turns. */
+/** Walks every item in transit, and in the storages that can be read. A caller may spread the walk over many turns. */
 export function* scanHoldings(core: NodeCore): IterableIterator<Holding> {
-  for (const scan of [scanStorages(core), scanTransit(core)])
+  for (const scan of [scanStorages(core, undefined, () => undefined), scanTransit(core)])
     for (const scanned of scan) {
       const { namespace, partition } = scanned
       const place = 'world' in scanned ? { storage: namespace.name, world: scanned.world } : undefined

@@ -15,6 +15,9 @@ import type { StoredOperation } from '../table/operation-log.js'
 import { isExpired } from './expiry.js'
 import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 
+/** Fewer queued entries than this come from ordinary traffic. */
+const MANY_ENTRIES = 1_000
+
 /** The kinds that a fold does not copy: the replica's own metadata, and events, which every server has by then. */
 const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.member,
@@ -87,6 +90,14 @@ export class FoldWriter {
   /** Whether the fold cell has been written, even if it is not durable yet. */
   hasBegun(last: ReplicaId): boolean {
     return isAmong(last, this.partition.ownReplica.folds) || this.pending(CellKind.fold, last) !== undefined
+  }
+
+  /** Whether the last `step` ran out of its limit. */
+  get isScanning(): boolean {
+    return (
+      !this.partition.folds.isEmpty &&
+      (this.pass !== undefined || this.partition.foldWork.size > MANY_ENTRIES)
+    )
   }
 
   /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not taken over. */

@@ -61,6 +61,8 @@ export function* rowsOf(
  * given back, even if that creates a debt.
  */
 export class RightsReclaimer {
+  /** Whether it is going over all cells of the former replicas, rather than only looking for new grants to them. */
+  isScanningFormers = false
   private pass: IterableIterator<CellRow | undefined> | undefined
   /** The sum of the version vector when the last scan began, over all replicas and over the former ones. */
   private seen = 0
@@ -109,7 +111,9 @@ export class RightsReclaimer {
    */
   private *rows(formers: readonly ReplicaState[]): IterableIterator<CellRow | undefined> {
     const known = knownOf(formers)
-    if (known !== this.seenOfFormers) yield* rowsOf(this.partition, formers)
+    this.isScanningFormers = known !== this.seenOfFormers
+    if (this.isScanningFormers) yield* rowsOf(this.partition, formers)
+    this.isScanningFormers = false
     this.seenOfFormers = known
     const names = new Set(formers.map(({ replica }) => replica))
     const { ownReplica, table } = this.partition

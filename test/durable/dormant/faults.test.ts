@@ -167,6 +167,17 @@ t.test(
   },
 )
 
+t.test('a pack without its journal stops the start, and stays', async (t) => {
+  const [mesh, node] = await changedAfterPacking(t)
+  await untilAsleep(mesh, node)
+  mesh.crash('a')
+  const disk = diskOf(node)
+  for (const name of disk.list('/data')) if (/\.(log|snap)$/.test(name)) disk.remove(`/data/${name}`)
+  for (const attempt of ['first', 'second'])
+    await t.rejects(mesh.start('a'), { code: 'JOURNAL_DAMAGED' }, attempt)
+  t.equal(packsOf(node).length, 1)
+})
+
 t.test('a pack that is missing, or whose index is damaged, stops the start', async (t) => {
   for (const fault of ['missing', 'index'] as const) {
     await t.test(fault, async (t) => {
