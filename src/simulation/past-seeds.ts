@@ -95,4 +95,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [41892008780895, 'lock-hunt', 'an edge that is cut off after its first entry gives the group up for good'],
   [98742668296192, 'altered-cells', "an edge's copy of another edge's cell is never repaired"],
   [70212414498349, 'chests', 'a capacity is changed while the outcome of its creation is unknown'],
+  [6, 'membership', 'a storage falls asleep while it asks for rights'],
 ]

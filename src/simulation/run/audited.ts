@@ -39,10 +39,10 @@ function faultIn(run: Run, { duplicates, outcome, servers }: MeshAudit): string 
   const hasForgotten = run.cluster.servers.some(({ number }) => run.ledger.hasForgotten(number))
   const isForgiven = hasForgotten && servers.every(isSoundButOverdrawn)
   if (isForgiven) return undefined
-  const unexplained = duplicates.find(({ operationId }) => (run.repeated.get(operationId)?.effects ?? 0) < 2)
-  if (unexplained) return `it reports a duplicate that nobody made: ${JSON.stringify(unexplained)}`
   const isSound = (server: ServerAudit) => isSoundButOverdrawn(server) && server.books?.overdrawnCount === 0
-  return duplicates.length > 0 && servers.every(isSound) ? undefined : servers.map(describe).join('; ')
+  if (duplicates.length === 0 || !servers.every(isSound)) return servers.map(describe).join('; ')
+  const unexplained = duplicates.find(({ operationId }) => (run.repeated.get(operationId)?.effects ?? 0) < 2)
+  return unexplained && `it reports a duplicate that nobody made: ${JSON.stringify(unexplained)}`
 }
 
 function isSoundButOverdrawn({ state, books }: ServerAudit): boolean {

@@ -1,6 +1,6 @@
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
-import { guestsOf, takesNewNames } from '../run/guests.js'
+import { guestsOf, lastingIn, takesNewNames } from '../run/guests.js'
 import type { Run } from '../run/run.js'
 import { withdrawals } from './withdrawals.js'
 import type { Workload } from './workload.js'
@@ -35,6 +35,7 @@ export const longLives: Workload = {
 function live(run: Run, guest: Server<MeshNode>): void {
   const draw = run.cluster.kernel.random.fork(`lives of ${guest.name}`)
   const untilUs = run.nowUs + (run.options.safetyMs - LAST_MS) * 1_000
+  const lasting = new Set(run.options.names.slice(0, lastingIn(run.options)))
   let endsUs = 0
   let mustReturn = false
   const look = () => {
@@ -50,8 +51,9 @@ function live(run: Run, guest: Server<MeshNode>): void {
       run.cluster.after(AWAY_MS[1] + LOOK_MS, look)
       return
     }
-    // A guest without a link yet cannot announce that it leaves.
-    const mayEnd = !isLast || guest.node?.members.list().some(({ linked }) => linked)
+    // A guest must announce its departure to a lasting server, since the other guest may leave before it passes that on.
+    const mayEnd =
+      !isLast || guest.node?.members.list().some(({ linked, serverId }) => linked && lasting.has(serverId))
     if (guest.state === 'running' && run.nowUs >= endsUs && mayEnd) {
       const keepsName = !takesNewNames(run.options, guest.number)
       const dies = keepsName && !isLast && draw.chance(DEATH_SHARE)
