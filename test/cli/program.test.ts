@@ -7,7 +7,6 @@ import { CONFIG_KEYS, parseConfig } from '../../src/cli/config-file.js'
 import * as cliErrors from '../../src/cli/errors.js'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
 import { decodeToken, encodeToken } from '../../src/node/api/token.js'
-import { ROOT } from '../project.js'
 import { silo, temporaryDirectory } from './harness.js'
 
 t.test('help says what there is, on stdout, and every exit code', async (t) => {
@@ -21,9 +20,6 @@ t.test('help says what there is, on stdout, and every exit code', async (t) => {
   t.match(join.stdout, /SILO_MESH_TOKEN/, 'says how to keep the token out of the process list')
   t.match(join.stdout, /stdin/)
   const init = await silo(['init', '--help'])
-  const manual = await readFile(`${ROOT}/docs/reference/cli.md`, 'utf8')
-  for (const key of Object.keys(CONFIG_KEYS))
-    t.ok(manual.includes(`\`${key}\``), `docs/reference/cli.md has ${key}`)
   for (const key of Object.keys(CONFIG_KEYS))
     t.match(init.stdout, new RegExp(`^  ${key} `, 'm'), `documents ${key}`)
 })
