@@ -82,8 +82,9 @@ t.test('two processes without a link between them, on one Redis', { skip: withou
   const place = ['--world', 'overworld', '--at', '1,2,3']
   const anchor = await silo(['anchor', 'create', 'vault', ...place, ...one])
   t.equal(anchor.exitCode, 0, anchor.stderr)
-  const { anchors } = await json(['anchor', 'list', ...two])
-  t.match(anchors, [{ storage: 'vault' }])
+  // A list is read from the server's own copy, which follows a moment later.
+  await until(async () => (await silo(['anchor', 'list', ...two])).stdout.includes('vault'))
+  t.match(await json(['anchor', 'list', ...two]), { anchors: [{ storage: 'vault' }] })
   t.match(await silo(['audit', ...two]), { exitCode: 0 })
   t.match(await silo(['transfer', 'list', ...two]), { exitCode: 0 })
   t.match(await silo(['ledger', ...two]), { exitCode: 0 })
