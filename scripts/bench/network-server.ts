@@ -33,6 +33,17 @@ async function play({ seconds, variant }: { seconds: number; variant: Variant })
   return operations
 }
 
+/** Changes every storage once, which wakes it on both servers if it sleeps. Returns the number of operations. */
+async function wakeAll(): Promise<number> {
+  for (const [number, storage] of load.storages.entries()) {
+    node.storage(storage).deposit(load.items[0]!, 1)
+    if ((number + 1) % TICK === 0) await node.flush()
+  }
+  load.added += load.storages.length
+  await held()
+  return load.storages.length
+}
+
 function optionsOf(variant: Variant, number: number) {
   if (variant === 'ids') return { operationId: operationId(number) }
   return variant === 'scopes' ? { scope: SCOPES[number % PLAYERS]! } : undefined
@@ -53,6 +64,7 @@ function held(): Promise<void> {
 const handlers = {
   start,
   stock,
+  wakeAll,
   play,
   save,
   total,

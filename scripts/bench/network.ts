@@ -53,6 +53,9 @@ async function measure({ report, seconds }: BenchmarkContext, storages: number) 
     report.line(
       `${storages.toLocaleString('en')} storages of ${KINDS} kinds, in ticks of ${TICK.toLocaleString('en')}`,
     )
+    const { rate: firstRate } = await timed(() => writer.ask('wakeAll'))
+    report.line(`  the first operation on each storage, which may wake it: ${perSecond(firstRate)}`)
+    figures.set('first_operations_per_s', Math.round(firstRate))
     for (const variant of VARIANTS) {
       const rates = { ours: [] as number[], theirs: rivals.map((): number[] => []) }
       let operations = 0

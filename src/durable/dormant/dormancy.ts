@@ -129,11 +129,11 @@ export class Dormancy {
 
   private async step(): Promise<void> {
     for (const partition of this.options.isEnabled ? this.hosted : []) {
-      const { sleepers, table } = partition
+      const { sleepers } = partition
       const schedule = this.scheduleOf(partition)
       schedule.isLoading = sleepers.cells.absorbed - schedule.absorbed >= DORMANCY.worthPackingCells / 50
       schedule.absorbed = sleepers.cells.absorbed
-      if (this.nowMs < schedule.roundAtMs + DORMANCY.idleMs && table.rowCount < sleepers.crowdedFrom) continue
+      if (this.nowMs < schedule.roundAtMs + DORMANCY.idleMs && !sleepers.isFull) continue
       schedule.roundAtMs = this.nowMs
       await inSlices(this.options.environment, sleepers.rest(true), () => undefined, this.stopped.signal)
     }

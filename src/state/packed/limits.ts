@@ -6,8 +6,11 @@ export const DORMANCY = {
   crowdedIdleMs: 1_000,
   /** The first pack is worth its cost from this many idle cells on. A later one is from a fifth of that, or 1 % of its cells. */
   worthPackingCells: 250_000,
-  /** From this many cells in memory on, or from a sixteenth of the packed ones, packing does not wait for its pause. */
-  crowdedCells: 1_500_000,
+  /**
+   * Memory is crowded from this many awake cells on, or from a sixteenth of the packed ones. Storages then sleep sooner,
+   * and packing does not wait for its pause. The storages in use must fit, or each call would wake one.
+   */
+  crowdedCells: 4_000_000,
   /** While cells pour in, packing waits until the tail has this many, or half as many as the pack. */
   longTailCells: 4_000_000,
   /** The pause after packing, as a multiple of the time that it took. It keeps packing to 5 % of the time. */

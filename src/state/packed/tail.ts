@@ -111,13 +111,6 @@ export class Tail {
     return this.newest.get(ordinal) !== 0 || this.pruned.get(ordinal) !== 0
   }
 
-  /** Whether the storage has got that many cells among the newest `among` of all. */
-  hasAtLeast(ordinal: number, cells: number, among = this.cells): boolean {
-    let link = this.newest.get(ordinal)
-    for (let seen = 1; seen < cells && link !== 0; seen++) link = this.older.get(link - 1)
-    return link !== 0 && link > this.cells - among
-  }
-
   /** Moves `cell` over the storage's cells from the oldest on, and calls `visit` at each. */
   forEachOf(ordinal: number, cell: PackedCells, visit: () => void): void {
     const chain: number[] = []

@@ -20,11 +20,6 @@ import { bitOf, IS_ZEROING, summarize } from './summary.js'
 
 /** Finding a cell takes a scan of its storage. A larger storage than this is woken instead. */
 const MAX_SCANNED_BYTES = 4_096
-/**
- * A storage is cheaper awake if one of its cells is overwritten after it got this many of the newest cells. Waking costs
- * about twice as much as those did, and at most 20,000 storages can be that busy at once.
- */
-const BUSY = { cells: 4, among: 80_000 }
 
 /** A replica that has packed cells. */
 export interface Writer {
@@ -195,9 +190,10 @@ export class DormantCells {
 
   /**
    * Merges a cell into a dormant storage without waking it. Returns false, and changes nothing, if the storage has to
-   * wake for it. @throws StorageDamagedError
+   * wake for it. A cell that overwrites another shows that the storage is in use, and is taken only if `mayOverwrite`.
+   * @throws StorageDamagedError
    */
-  absorb(arrival: Arrival): boolean {
+  absorb(arrival: Arrival, mayOverwrite: boolean): boolean {
     const { cell, entryHash, ordinal, state } = arrival
     // Zeroing waits for passes to be acknowledged, which only a row keeps track of.
     if (hasPassed(cell.value) || this.tail.isFull) return false
@@ -208,7 +204,7 @@ export class DormantCells {
       return held.number > cell.number || haveSameValue(cell, this.export(held, ordinal))
     // The tail is in the order of the numbers, so it cannot take a cell that a repair brings late.
     if (cell.number <= state.known) return false
-    if (held && this.tail.hasAtLeast(ordinal, BUSY.cells, BUSY.among)) return false
+    if (held && !mayOverwrite) return false
     if (held) {
       this.count(writer, entryHash, this.export(held, ordinal), -1)
       this.tail.replace(held)

@@ -86,6 +86,11 @@ export class Sleepers {
     return Math.max(DORMANCY.crowdedCells, (this.cells.pack?.cells ?? 0) / 16)
   }
 
+  /** Whether the awake storages, idle or not, have used up their share of memory. */
+  get isFull(): boolean {
+    return this.table.rowCount >= this.crowdedFrom
+  }
+
   /** Whether work in the background should wait for a new pack before it changes further storages. */
   get isCrowded(): boolean {
     return this.idleEntries >= this.crowdedFrom
@@ -131,7 +136,7 @@ export class Sleepers {
         if (entry !== undefined) return entry
         const ordinal = table.storages.of(name)
         const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name) && admits(cell, ordinal)
-        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal })) {
+        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal }, this.isFull)) {
           if (cell.number > state.known) this.partition.watchers.missed(state)
           return undefined
         }
