@@ -1,5 +1,6 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { inParts } from '../../base/codec/parts.js'
+import type { ReplicaId } from '../../base/model/identity.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { encodeDelta } from '../../state/codec/delta-encoder.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
@@ -22,6 +23,10 @@ export const SNAPSHOT_MIN_BYTES = 32 * 1024 * 1024
 /** A little less than a usual cell takes in a snapshot, and than an operation cell takes beyond that. */
 const CELL_BYTES = 32
 const OPERATION_EXTRA_BYTES = 96
+/** At this pace, the cells that wait in memory grow by a third while a snapshot catches up with a load. */
+const CATCH_UP_FACTOR = 4
+/** Keeps a turn of the event loop short, however fast writes arrive. */
+const MAX_DELTAS_A_RUN = 6
 
 /**
  * Whether a journal of `journalBytes` is worth replacing. The last snapshot is a poor measure of a state that grows, as it
@@ -101,15 +106,8 @@ async function writeState(
   for (const records of others) for (const run of inRuns(records)) await write(run.flatMap(inParts))
   for (const partition of unwritten(source.partitions)) {
     const omitsPacked = partition.sleepers.isEnabled
-    for (const { replica } of [...partition.replicas()]) {
-      let from = 0
-      for (;;) {
-        const delta = partition.deltaSince(replica, from, DELTA_BYTES, false, omitsPacked)
-        if (!delta) break
-        await write(inParts(encodeDelta(delta)))
-        from = delta.to
-      }
-    }
+    for (const { replica } of [...partition.replicas()])
+      for (const run of cellsInRuns(partition, replica, omitsPacked)) await write(run)
     const pruned = omitsPacked && partition.sleepers.cells.pack ? prunedRecords(partition) : []
     if (pruned.length > 0) await write(pruned)
   }
@@ -117,6 +115,35 @@ async function writeState(
   // Unnumbered writes that were skipped have been numbered since. That is durable before the snapshot counts.
   await writer.commit()
   return bytes
+}
+
+/**
+ * Yields a replica's cells in runs, each to be written in one turn of the event loop. A run is one delta, unless writes
+ * pour in. It then covers several times as many writes as arrived since the last run, because a snapshot that never
+ * caught up with a load would hold up packing, and the load would stay in memory.
+ */
+export function* cellsInRuns(
+  partition: Partition,
+  replica: ReplicaId,
+  omitsPacked: boolean,
+): IterableIterator<Uint8Array[]> {
+  const known = () => partition.replica(replica)?.known ?? 0
+  let from = 0
+  let knownBefore = known()
+  // Only the writes that were known at the last run count, since a busy replica has new ones in every turn.
+  while (from < knownBefore) {
+    const arrived = known() - knownBefore
+    const goal = from + Math.max(1, CATCH_UP_FACTOR * arrived)
+    knownBefore = known()
+    const run: Uint8Array[] = []
+    for (let deltas = 0; from < goal && deltas < MAX_DELTAS_A_RUN; deltas++) {
+      const delta = partition.deltaSince(replica, from, DELTA_BYTES, false, omitsPacked)
+      if (!delta) break
+      run.push(...inParts(encodeDelta(delta)))
+      from = delta.to
+    }
+    if (run.length > 0) yield run
+  }
 }
 
 function* encodeAll(writes: Iterable<UnnumberedWrites>): IterableIterator<Uint8Array> {

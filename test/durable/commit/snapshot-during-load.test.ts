@@ -1,0 +1,37 @@
+import t from 'tap'
+import { cellsInRuns } from '../../../src/durable/commit/snapshotter.js'
+import { CellKind } from '../../../src/state/model/cell.js'
+import { DELTA_BYTES } from '../../../src/state/model/limits.js'
+import { Partition } from '../../../src/state/partition/partition.js'
+
+const replica = `feeder@${'0'.repeat(31)}1`
+const value = { deposited: 1, withdrawn: 0, compensated: 0, granted: [] }
+
+function load(partition: Partition, count: number): void {
+  const from = partition.replica(replica)?.known ?? 0
+  const cells = Array.from({ length: count }, (_, at) => {
+    const number = from + at + 1
+    return { kind: CellKind.counter, number, namespace: `vault-${number}`, key: 'test:ore', value }
+  })
+  partition.merge({ partition: '', replica, from, to: from + count, horizon: 1e9, repair: false, cells })
+}
+
+t.test('a snapshot writes one delta in each turn while nothing arrives', async (t) => {
+  const partition = new Partition('')
+  load(partition, 20_000)
+  const lengths = [...cellsInRuns(partition, replica, false)].map((run) => run.length)
+  t.ok(lengths.length >= 5)
+  t.same(new Set(lengths), new Set([1]))
+})
+
+t.test('a snapshot catches up with a load that brings a full delta in each turn', async (t) => {
+  const partition = new Partition('')
+  load(partition, 20_000)
+  const perDelta = partition.deltaSince(replica, 0, DELTA_BYTES)!.cells.length
+  let turns = 0
+  for (const _ of cellsInRuns(partition, replica, false)) {
+    if (++turns === 100) break
+    load(partition, perDelta)
+  }
+  t.ok(turns < 100, `it ended after ${turns} turns`)
+})
