@@ -5,8 +5,8 @@ import type { MeshNode } from '../../src/index.js'
 import type { Build } from './releases.js'
 import { LOOPBACK, PATIENT, Servers, until } from './servers.js'
 
-/** With the default limits, a first pack needs 250,000 cells. */
-const VAULTS = 9_000
+/** A first pack needs 250,000 cells. A tenth of a load stays awake for up to a minute, and must not be needed for that. */
+const VAULTS = 11_000
 const KINDS = 30
 const item = (kind: number) => `minecraft:item_${kind}`
 
