@@ -172,14 +172,23 @@ export class DormantCells {
       if (replica !== '' && receiver?.(replica)) receivers |= bitOf(number)
     if (this.isEmpty || (writers === 0 && receivers === 0 && !key)) return undefined
     return (ordinal) => {
-      const summary = this.summaryOf(ordinal)
-      if (!summary) return false
-      if ((summary.writers & writers) !== 0 || (summary.receivers & receivers) !== 0) return true
+      if (!this.layers.has(ordinal)) return false
+      if (this.namesAnyOf(ordinal, writers, receivers)) return true
       if (!key) return false
       const cell = this.cellsOf(ordinal)
       while (cell.next()) if (key(cell.itemKey())) return true
       return false
     }
+  }
+
+  /** Garbage collection asks this of every storage each minute, so it makes no summary for a block that is current. */
+  private namesAnyOf(ordinal: number, writers: number, receivers: number): boolean {
+    if (this.layers.hasOutgrownBlock(ordinal)) {
+      const summary = this.summarize(this.cellsOf(ordinal))
+      return ((summary.writers & writers) | (summary.receivers & receivers)) !== 0
+    }
+    const { blocks } = this.pack!.index
+    return ((blocks.writers[ordinal]! & writers) | (blocks.receivers[ordinal]! & receivers)) !== 0
   }
 
   /** Returns a cell in the form used by deltas. */

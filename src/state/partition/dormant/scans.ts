@@ -5,6 +5,7 @@
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { steps } from '../../../base/util/slices.js'
 import { CellKind } from '../../model/cell.js'
 import type { Quantity } from '../../model/rights.js'
 import type { CellRow } from '../../model/rows.js'
@@ -16,7 +17,7 @@ import type { Partition } from '../partition.js'
 import type { DormantCells, Wanted } from './dormant-cells.js'
 
 /** Passing over this many storages by their summaries counts as one step of a scan. */
-const SKIPS_A_STEP = 32
+const SKIPS_A_STEP = 8
 
 export interface StorageTotals {
   readonly name: string
@@ -141,8 +142,4 @@ export function* rowsWithGrants(
   yield* counters.awakeRowsWithGrants()
   for (const row of packedRows(partition, wanted))
     yield row !== undefined && counters.hasExtras(row) ? row : undefined
-}
-
-function* steps(count: number): IterableIterator<undefined> {
-  for (let step = 0; step < count; step++) yield undefined
 }

@@ -9,6 +9,7 @@
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { steps } from '../../../base/util/slices.js'
 import { CellKind, type CounterCell, type Delta } from '../../model/cell.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
@@ -34,6 +35,8 @@ const SMALL_STATE_DELTAS = 16
 /** The entries that are packed between two pauses, in about two milliseconds. */
 const ENTRIES_A_SLICE = 512
 const ENTRIES_A_STEP = 4
+/** Releasing a chunk of rows takes about a millisecond. */
+const STEPS_A_SHRINK = 100
 /** The namespaces that are named after a storage and outlive their entries. */
 const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.operation,
@@ -242,9 +245,10 @@ export class Sleepers {
       for (let step = -1; step <= entries; step += ENTRIES_A_STEP) yield
     }
     this.idleEntries = idleEntries
-    for (let rows = -1; rows !== this.table.rowCapacity; yield) {
+    for (let rows = -1; rows !== this.table.rowCapacity; ) {
       rows = this.table.rowCapacity
       this.table.shrink()
+      yield* steps(STEPS_A_SHRINK)
     }
   }
 
