@@ -83,7 +83,10 @@ async function untilPacked(): Promise<void> {
   Object.assign(DORMANCY, { idleMs: DORMANCY.crowdedIdleMs, pauseFactor: 0 })
   const { durableState } = coreOf(node)
   const { sleepers, table } = durableState.partitions.shared
-  while (sleepers.cells.tailCells + table.entryCount >= sleepers.worthPacking || durableState.isSnapshotting)
+  while (
+    sleepers.cells.tailReplayCost + table.entryCount >= sleepers.worthPacking ||
+    durableState.isSnapshotting
+  )
     await delay(POLL_MS)
 }
 

@@ -149,9 +149,10 @@ export class Dormancy {
     // Packs that grow by half each time keep the cost of a long load proportional to its size.
     if (isLoading)
       return tailCells >= Math.min(MAX_TAIL_CELLS, Math.max(DORMANCY.longTailCells, (pack?.cells ?? 0) / 2))
-    const unpacked = idleEntries + tailCells + cells.voidCells
+    const outsideTail = idleEntries + cells.voidCells
     const isPausing = this.nowMs < packed.atMs + DORMANCY.pauseFactor * packed.tookMs
-    return unpacked >= (isPausing ? crowdedFrom : worthPacking)
+    if (isPausing) return outsideTail + tailCells >= crowdedFrom
+    return outsideTail + cells.tailReplayCost >= worthPacking
   }
 
   /** Checks a little more of the pack, so that damage is repaired before the other copy of those cells decays too. */

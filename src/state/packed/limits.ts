@@ -29,3 +29,5 @@ export const MAX_TAIL_CELLS = 12_000_000
 export const MAX_DORMANT_KINDS = 8_192
 /** What waking a storage costs, in the units in which the callers of a scan count their work: cells looked at. */
 export const WAKING_COST = 32
+/** The cost of reading a storage's block without waking it, in the same units. */
+export const READING_COST = 8

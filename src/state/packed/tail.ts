@@ -29,6 +29,8 @@ export class Tail {
   readonly largeKeys = new Set<string>()
   /** By writer. */
   readonly pages: (TailPages | undefined)[] = []
+  /** How many storages have a cell here. */
+  storages = 0
   prunedCells = 0
   hasUnchecked = false
   private readonly allPages: ByteWriter[] = []
@@ -74,7 +76,9 @@ export class Tail {
     this.positions.push((number << START_BITS) | page.length)
     packCell(page, this.vocabulary, cell)
     pages.lastNumbers[pages.numbers.length - 1] = cell.number
-    this.newest.set(ordinal, this.older.push(this.newest.get(ordinal)) + 1)
+    const previous = this.newest.get(ordinal)
+    if (previous === 0) this.storages += 1
+    this.newest.set(ordinal, this.older.push(previous) + 1)
   }
 
   /** Notes that a cell in this tail replaces that older one. */

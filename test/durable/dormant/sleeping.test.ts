@@ -82,6 +82,25 @@ t.test('feeding a new peer wakes no storage on either side', async (t) => {
   t.equal(b.storage(vault(199)).quantity(ORE), 200n)
 })
 
+for (const [storages, kinds, packs] of [
+  [200, 1, 1],
+  [10, 20, 0],
+] as const)
+  t.test(
+    `a load of 200 cells in ${storages} storages is worth ${packs} packs to the next start`,
+    async (t) => {
+      const mesh = sleepyMesh(t, { worthPackingCells: 1_000, longTailCells: 1_000 })
+      const a = await mesh.start('a')
+      const b = await mesh.start('b')
+      stock(a)
+      await mesh.pass(1_000)
+      for (let number = 0; number < storages; number++)
+        for (let kind = 0; kind < kinds; kind++) a.storage(`new-${number}`).deposit(`test:item_${kind}`, 1)
+      await mesh.pass(5_000)
+      t.equal(packsOf(b).length, packs)
+    },
+  )
+
 t.test('storages that another server keeps changing wake once, and then stay awake', async (t) => {
   const mesh = sleepyMesh(t)
   const a = await mesh.start('a')

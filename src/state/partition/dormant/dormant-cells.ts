@@ -5,6 +5,7 @@ import { CellKind, type CounterCell } from '../../model/cell.js'
 import { haveSameValue } from '../../model/same-cell.js'
 import { KeyFilter } from '../../packed/key-filter.js'
 import { Layers } from '../../packed/layers.js'
+import { READING_COST } from '../../packed/limits.js'
 import type { Pack, Summary } from '../../packed/pack.js'
 import { PackedCells, Vocabulary } from '../../packed/packed-cells.js'
 import { Tail } from '../../packed/tail.js'
@@ -95,6 +96,11 @@ export class DormantCells {
 
   get tailCells(): number {
     return this.layers.tails.reduce((sum, { cells }) => sum + cells, 0)
+  }
+
+  /** What a start would spend on the tail, counted in cells. It has to read the block of each storage that has any there. */
+  get tailReplayCost(): number {
+    return this.layers.tails.reduce((sum, { cells, storages }) => sum + cells + storages * READING_COST, 0)
   }
 
   /** The cells of the storages that are asleep. */
@@ -332,14 +338,14 @@ export class DormantCells {
     if (isKnown && !filter.mayHave(ordinal, writer, entryHash)) return undefined
     const block = this.layers.blockOf(ordinal)
     if (block.length > MAX_SCANNED_BYTES) return 'too many'
-    if (!isKnown) {
-      const seed = storageHash(namespace)
-      const cell = new PackedCells(this.vocabulary, block)
-      while (cell.next()) filter.add(ordinal, cell.writer, hashString(seed, cell.itemKey()))
-      filter.setKnown(ordinal, true)
-    }
-    const cell = new PackedCells(this.vocabulary, block)
-    while (cell.next()) if (cell.writer === writer && cell.key() === key) return cell
+    for (const cell = new PackedCells(this.vocabulary, block); cell.next(); )
+      if (cell.writer === writer && cell.key() === key) return cell
+    if (isKnown) return undefined
+    // The filter is filled only after a miss, because a storage whose cell was found usually wakes and has no use for it.
+    const seed = storageHash(namespace)
+    for (const cell = new PackedCells(this.vocabulary, block); cell.next(); )
+      filter.add(ordinal, cell.writer, hashString(seed, cell.itemKey()))
+    filter.setKnown(ordinal, true)
     return undefined
   }
 

@@ -9,7 +9,7 @@ import { steps } from '../../../base/util/slices.js'
 import { CellKind } from '../../model/cell.js'
 import type { Quantity } from '../../model/rights.js'
 import type { CellRow } from '../../model/rows.js'
-import { WAKING_COST } from '../../packed/limits.js'
+import { READING_COST, WAKING_COST } from '../../packed/limits.js'
 import type { Summary } from '../../packed/pack.js'
 import type { Namespace } from '../../table/namespace.js'
 import { NO_ORDINAL } from '../../table/storage-names.js'
@@ -105,7 +105,7 @@ export function* packedRows(partition: Partition, wanted: Wanted): IterableItera
   const isWanted = sleepers.cells.testFor(wanted)
   try {
     for (let ordinal = 0; isWanted && ordinal < table.storages.count; ordinal++) {
-      if (wanted.key || sleepers.cells.layers.hasOutgrownBlock(ordinal)) yield* steps(WAKING_COST / 4)
+      if (wanted.key || sleepers.cells.layers.hasOutgrownBlock(ordinal)) yield* steps(READING_COST)
       else if (ordinal % SKIPS_A_STEP === 0) yield undefined
       if (!isWanted(ordinal)) continue
       while (sleepers.isCrowded) yield undefined
