@@ -23,7 +23,7 @@ export const SNAPSHOT_MIN_BYTES = 32 * 1024 * 1024
 /** A little less than a usual cell takes in a snapshot, and than an operation cell takes beyond that. */
 const CELL_BYTES = 32
 const OPERATION_EXTRA_BYTES = 96
-/** At this pace, the cells that wait in memory grow by a third while a snapshot catches up with a load. */
+/** At this pace, a load adds about a quarter to the cells that wait in memory while a snapshot writes them. */
 const CATCH_UP_FACTOR = 4
 /** Keeps a turn of the event loop short, however fast writes arrive. */
 const MAX_DELTAS_A_RUN = 6
@@ -119,22 +119,22 @@ async function writeState(
 
 /**
  * Yields a replica's cells in runs, each to be written in one turn of the event loop. A run is one delta, unless writes
- * pour in. It then covers several times as many writes as arrived since the last run, because a snapshot that never
- * caught up with a load would hold up packing, and the load would stay in memory.
+ * pour into the partition. It then covers several times as many writes as arrived since the last run, because a slow
+ * snapshot would hold up packing, and the load would stay in memory.
  */
 export function* cellsInRuns(
   partition: Partition,
   replica: ReplicaId,
   omitsPacked: boolean,
 ): IterableIterator<Uint8Array[]> {
-  const known = () => partition.replica(replica)?.known ?? 0
-  let from = 0
-  let knownBefore = known()
-  // Only the writes that were known at the last run count, since a busy replica has new ones in every turn.
-  while (from < knownBefore) {
-    const arrived = known() - knownBefore
-    const goal = from + Math.max(1, CATCH_UP_FACTOR * arrived)
-    knownBefore = known()
+  const countWrites = () => partition.states.all.reduce((sum, { known }) => sum + known, 0)
+  // Later writes are in the journal's next segment, so the snapshot need not chase them.
+  const end = partition.known(replica)
+  let writesBefore = countWrites()
+  for (let from = 0; from < end; ) {
+    const writes = countWrites()
+    const goal = Math.min(end, from + Math.max(1, CATCH_UP_FACTOR * (writes - writesBefore)))
+    writesBefore = writes
     const run: Uint8Array[] = []
     for (let deltas = 0; from < goal && deltas < MAX_DELTAS_A_RUN; deltas++) {
       const delta = partition.deltaSince(replica, from, DELTA_BYTES, false, omitsPacked)
@@ -142,7 +142,9 @@ export function* cellsInRuns(
       run.push(...inParts(encodeDelta(delta)))
       from = delta.to
     }
-    if (run.length > 0) yield run
+    // The replica has been dropped meanwhile.
+    if (run.length === 0) return
+    yield run
   }
 }
 

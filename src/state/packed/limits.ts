@@ -2,13 +2,14 @@
 export const DORMANCY = {
   /** A storage falls asleep when a whole period of this length has passed without a use. */
   idleMs: 30_000,
-  /** That period while memory is crowded, and the interval at which a server looks for work. */
+  /** That period while memory is full, and the interval at which a server looks for work. */
   crowdedIdleMs: 1_000,
   /** The first pack is worth its cost from this many idle cells on. A later one is from a fifth of that, or 1 % of its cells. */
   worthPackingCells: 250_000,
   /**
-   * Memory is crowded from this many awake cells on, or from a sixteenth of the packed ones. Storages then sleep sooner,
-   * and packing does not wait for its pause. The storages in use must fit, or each call would wake one.
+   * A partition's share of memory is this many cells, or a sixteenth of the packed ones. It is full if that many are awake,
+   * and storages then sleep sooner. It is crowded if that many are idle and wait for a pack, which then skips its pause.
+   * The storages in use must fit, or each call would wake one.
    */
   crowdedCells: 4_000_000,
   /** While cells pour in, packing waits until the tail has this many, or half as many as the pack. */

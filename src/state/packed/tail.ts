@@ -42,6 +42,8 @@ export class Tail {
   private readonly pruned = new SparseColumn(Int32Array)
   /** 1 for each storage that got a cell while it could not be read, so that no older cell is marked as replaced. */
   private readonly unchecked = new SparseColumn(Int32Array)
+  /** 1 for each storage in which a cell of this tail replaces an older one. */
+  private readonly overwritten = new SparseColumn(Int32Array)
   /** The sequence numbers of the replaced cells, found by the hash of writer and number. */
   private readonly replacedNumbers = new Float64Column()
   private readonly replacedSlots = new HashSlots()
@@ -82,8 +84,13 @@ export class Tail {
   }
 
   /** Notes that a cell in this tail replaces that older one. */
-  replace({ number, writer }: PackedCells): void {
+  replace(ordinal: number, { number, writer }: PackedCells): void {
+    this.overwritten.set(ordinal, 1)
     this.replacedSlots.add(hashNumber(writer, number), this.replacedNumbers.push(number))
+  }
+
+  hasOverwritten(ordinal: number): boolean {
+    return this.overwritten.get(ordinal) !== 0
   }
 
   /** For one number, different writers have different hashes, so equal numbers under one hash have one writer. */

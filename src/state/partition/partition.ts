@@ -174,7 +174,7 @@ export class Partition {
     if (delta.to <= state.known && !delta.repair) return 'known'
     const restAt = batchRests(delta.batches)
     const { cells } = delta
-    const admits = this.sleepers.admissionOf(delta, state)
+    const admission = this.sleepers.admissionOf(delta, state)
     let hashes: number[] = []
     for (let position = 0; position < cells.length; position++) {
       if (position % RUN_CELLS === 0) hashes = lookAheadOfCells(this.table, cells, position)
@@ -188,7 +188,7 @@ export class Partition {
         continue
       }
       const entry = isCounterCell(cell)
-        ? this.sleepers.entryToMerge(state, cell, rest, hash, admits)
+        ? this.sleepers.entryToMerge(state, cell, rest, hash, admission)
         : this.table.entryFor(cell, hash)
       if (entry !== undefined && this.apply(state, entry, cell, rest)) this.onChange(entry, state)
     }
@@ -387,11 +387,11 @@ export class Partition {
   restoreOwn(delta: Delta): void {
     const { table } = this
     const state = this.ownReplica
-    const admits = this.sleepers.admissionOf(delta, state)
+    const admission = this.sleepers.admissionOf(delta, state)
     for (const cell of delta.cells) {
       if (isOperationCell(cell) || cell.number > state.known) continue
       const entry = isCounterCell(cell)
-        ? this.sleepers.entryToMerge(state, cell, 0, entryHashFor(cell), admits)
+        ? this.sleepers.entryToMerge(state, cell, 0, entryHashFor(cell), admission)
         : table.entryFor(cell)
       if (entry === undefined) continue
       const row = table.findRowFor(entry, state.index, cell)

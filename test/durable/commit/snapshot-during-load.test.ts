@@ -4,10 +4,11 @@ import { CellKind } from '../../../src/state/model/cell.js'
 import { DELTA_BYTES } from '../../../src/state/model/limits.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
-const replica = `feeder@${'0'.repeat(31)}1`
+const replicaOf = (server: string) => `${server}@${'0'.repeat(31)}1`
+const feeder = replicaOf('feeder')
 const value = { deposited: 1, withdrawn: 0, compensated: 0, granted: [] }
 
-function load(partition: Partition, count: number): void {
+function load(partition: Partition, count: number, replica = feeder): void {
   const from = partition.replica(replica)?.known ?? 0
   const cells = Array.from({ length: count }, (_, at) => {
     const number = from + at + 1
@@ -19,19 +20,24 @@ function load(partition: Partition, count: number): void {
 t.test('a snapshot writes one delta in each turn while nothing arrives', async (t) => {
   const partition = new Partition('')
   load(partition, 20_000)
-  const lengths = [...cellsInRuns(partition, replica, false)].map((run) => run.length)
+  const lengths = [...cellsInRuns(partition, feeder, false)].map((run) => run.length)
   t.ok(lengths.length >= 5)
   t.same(new Set(lengths), new Set([1]))
 })
 
-t.test('a snapshot catches up with a load that brings a full delta in each turn', async (t) => {
-  const partition = new Partition('')
-  load(partition, 20_000)
-  const perDelta = partition.deltaSince(replica, 0, DELTA_BYTES)!.cells.length
-  let turns = 0
-  for (const _ of cellsInRuns(partition, replica, false)) {
-    if (++turns === 100) break
-    load(partition, perDelta)
-  }
-  t.ok(turns < 100, `it ended after ${turns} turns`)
-})
+for (const [writer, deltasATurn, mostTurns] of [
+  ['feeder', 1, 6],
+  ['other', 1, 6],
+  ['feeder', 7, 4],
+] as const)
+  t.test(`a snapshot hurries while ${writer} brings ${deltasATurn} full deltas in each turn`, async (t) => {
+    const partition = new Partition('')
+    load(partition, 20_000)
+    const perDelta = partition.deltaSince(feeder, 0, DELTA_BYTES)!.cells.length
+    let turns = 0
+    for (const _ of cellsInRuns(partition, feeder, false)) {
+      if (++turns > mostTurns) break
+      load(partition, deltasATurn * perDelta, replicaOf(writer))
+    }
+    t.ok(turns <= mostTurns, `it ended after ${turns} turns`)
+  })

@@ -119,31 +119,28 @@ t.test('storages that another server keeps changing wake once, and then stay awa
   t.same(contents(b), stocked(30))
 })
 
-t.test(
-  'in crowded memory, cells replace dormant ones and keep the checksum and the totals exact',
-  async (t) => {
-    const mesh = sleepyMesh(t, { crowdedCells: 1 })
-    const a = await mesh.start('a')
-    const b = await mesh.start('b')
-    stock(a)
-    await mesh.pass(1_000)
-    await untilAsleep(mesh, a, b)
-    const wakes = t.capture(sharedOf(b).sleepers, 'wake', sharedOf(b).sleepers.wake)
-    for (const id of vaults) a.storage(id).tryWithdraw(ORE, 7)
-    await mesh.passUntil(a.flush('STRONG'))
-    t.equal(sharedOf(b).sleepers.cells.tailCells, VAULTS - 1, 'the first storage fills memory')
-    const census = await mesh.passUntil(takeCensus(coreOf(b), new Set(), new AbortController().signal))
-    t.match(census, {
-      storages: VAULTS,
-      items: stocked(7)
-        .flat()
-        .reduce((sum, each) => sum + each),
-    })
-    t.equal(wakes().length, 1)
-    t.equal(b.status().partitions[0]!.checksum, a.status().partitions[0]!.checksum)
-    t.same(contents(b), stocked(7))
-  },
-)
+t.test('cells that replace dormant ones keep the checksum and the totals exact', async (t) => {
+  const mesh = sleepyMesh(t)
+  const a = await mesh.start('a')
+  const b = await mesh.start('b')
+  stock(a)
+  await mesh.pass(1_000)
+  await untilAsleep(mesh, a, b)
+  const wakes = t.capture(sharedOf(b).sleepers, 'wake', sharedOf(b).sleepers.wake)
+  for (const id of vaults) a.storage(id).tryWithdraw(ORE, 7)
+  await mesh.passUntil(a.flush('STRONG'))
+  t.equal(sharedOf(b).sleepers.cells.tailCells, VAULTS)
+  const census = await mesh.passUntil(takeCensus(coreOf(b), new Set(), new AbortController().signal))
+  t.match(census, {
+    storages: VAULTS,
+    items: stocked(7)
+      .flat()
+      .reduce((sum, each) => sum + each),
+  })
+  t.equal(wakes().length, 0)
+  t.equal(b.status().partitions[0]!.checksum, a.status().partitions[0]!.checksum)
+  t.same(contents(b), stocked(7))
+})
 
 t.test('a watched storage reports a change that arrives while it sleeps', async (t) => {
   const mesh = sleepyMesh(t)

@@ -205,10 +205,11 @@ export class DormantCells {
 
   /**
    * Merges a cell into a dormant storage without waking it. Returns false, and changes nothing, if the storage has to
-   * wake for it. A cell that overwrites another shows that the storage is in use, and is taken only if `mayOverwrite`.
+   * wake for it. A storage whose cells are overwritten for a second time is probably in use, and cheaper awake, so such
+   * a cell is refused if `wakesBusy` agrees.
    * @throws StorageDamagedError
    */
-  absorb(arrival: Arrival, mayOverwrite: boolean): boolean {
+  absorb(arrival: Arrival, wakesBusy: () => boolean): boolean {
     const { cell, entryHash, ordinal, state } = arrival
     // Zeroing waits for passes to be acknowledged, which only a row keeps track of.
     if (hasPassed(cell.value) || this.tail.isFull) return false
@@ -219,10 +220,10 @@ export class DormantCells {
       return held.number > cell.number || haveSameValue(cell, this.export(held, ordinal))
     // The tail is in the order of the numbers, so it cannot take a cell that a repair brings late.
     if (cell.number <= state.known) return false
-    if (held && !mayOverwrite) return false
     if (held) {
+      if (this.tail.hasOverwritten(ordinal) && wakesBusy()) return false
       this.count(writer, entryHash, this.export(held, ordinal), -1)
-      this.tail.replace(held)
+      this.tail.replace(ordinal, held)
     }
     this.append(arrival)
     return true

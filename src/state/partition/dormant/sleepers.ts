@@ -44,7 +44,15 @@ const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.duplicate,
 ])
 
-type Admission = (cell: CounterCell, ordinal: number) => boolean
+type CellTest = (cell: CounterCell, ordinal: number) => boolean
+
+/** How the cells of one delta treat dormant storages. */
+interface Admission {
+  /** Whether a cell may join its storage asleep. */
+  readonly admits: CellTest
+  /** Whether one more storage that is in use may wake instead. A yes uses up some of the delta's allowance. */
+  readonly wakesBusy: () => boolean
+}
 
 /** Whoever keeps rows of entries from one turn of the event loop to another. */
 export interface RowHolder {
@@ -99,8 +107,18 @@ export class Sleepers {
     return this.idleEntries >= this.crowdedFrom
   }
 
-  /** Returns a test for the cells of a delta that may join their storages asleep, or undefined if none may. */
-  admissionOf({ cells, horizon, repair, to }: Delta, state: ReplicaState): Admission | undefined {
+  /** Returns undefined if no cell of the delta may join its storage asleep. */
+  admissionOf(delta: Delta, state: ReplicaState): Admission | undefined {
+    const admits = this.cellTestOf(delta, state)
+    if (!admits) return undefined
+    // No more storages wake than a delta that is too small for a load could wake, except in a replay, which stalls no game.
+    let wakesLeft = this.partition.folds.self ? DORMANCY.bulkCells : Number.POSITIVE_INFINITY
+    // An awake storage takes all further cells as rows, so memory must have room for every write that is still to come.
+    const hasRoom = () => this.table.rowCount + (delta.horizon - delta.to) < this.crowdedFrom
+    return { admits, wakesBusy: () => hasRoom() && wakesLeft-- > 0 }
+  }
+
+  private cellTestOf({ cells, horizon, repair, to }: Delta, state: ReplicaState): CellTest | undefined {
     const { folds, watchers } = this.partition
     // A load in scattered order soon has a cell of every storage, so it must not begin awake for long.
     const isLarge = !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
@@ -128,18 +146,19 @@ export class Sleepers {
     cell: CounterCell,
     batchRest: number,
     entryHash: number,
-    admits: Admission | undefined,
+    admission: Admission | undefined,
   ): EntryRow | undefined {
     const { cells, table } = this
     const { kind, namespace: name } = cell
     try {
-      if (admits && isStorage({ kind, name })) {
+      if (admission && isStorage({ kind, name })) {
+        const { admits, wakesBusy } = admission
         // On a busy server most cells have a row, which is found sooner than the storage's name.
         const entry = table.findByHash(entryHash, kind, name, itemKeyOf(cell))
         if (entry !== undefined) return entry
         const ordinal = table.storages.of(name)
         const isAsleep = !table.awakeStorage(ordinal) && !this.isFollowed(name) && admits(cell, ordinal)
-        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal }, this.isFull)) {
+        if (isAsleep && cells.absorb({ state, cell, batchRest, entryHash, ordinal }, wakesBusy)) {
           if (cell.number > state.known) this.partition.watchers.missed(state)
           return undefined
         }
