@@ -240,7 +240,7 @@ export class DormantCells {
     const { tail } = this
     const writer = this.writerOf(state)
     tail.add(ordinal, { writer: writer.number, number, batchRest, key, value })
-    this.filter.add(ordinal, writer.number, entryHash)
+    if (this.filter.knows(ordinal)) this.filter.add(ordinal, writer.number, entryHash)
     this.count(writer, entryHash, cell, 1)
     this.absorbed += 1
     if (definitionHash(key) === undefined || tail.largeKeys.has(itemKeyOf(cell))) return
