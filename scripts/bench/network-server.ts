@@ -33,15 +33,17 @@ async function play({ seconds, variant }: { seconds: number; variant: Variant })
   return operations
 }
 
-/** Changes every storage once, which wakes it on both servers if it sleeps. Returns the number of operations. */
-async function wakeAll(): Promise<number> {
-  for (const [number, storage] of load.storages.entries()) {
-    node.storage(storage).deposit(load.items[0]!, 1)
-    if ((number + 1) % TICK === 0) await node.flush()
+/** Changes every storage that many times, so that those which sleep wake. Returns the number of operations. */
+async function wakeAll(times: number): Promise<number> {
+  for (let round = 0; round < times; round++) {
+    for (const [number, storage] of load.storages.entries()) {
+      node.storage(storage).deposit(load.items[0]!, 1)
+      if ((number + 1) % TICK === 0) await node.flush()
+    }
+    await held()
   }
-  load.added += load.storages.length
-  await held()
-  return load.storages.length
+  load.added += times * load.storages.length
+  return times * load.storages.length
 }
 
 function optionsOf(variant: Variant, number: number) {

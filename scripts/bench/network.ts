@@ -13,6 +13,8 @@ const SIZES = (process.env.SILO_BENCH_STORAGES ?? '10000,100000').split(',').map
 const VARIANTS = (process.env.SILO_BENCH_VARIANTS ?? 'plain,ids,scopes').split(',') as Variant[]
 /** The contenders take turns, so that a busy moment of the machine meets both. */
 const ROUNDS = 3
+/** A peer wakes a storage at its second change, and only a quarter of the storages in a tick at once. */
+const WAKING_OPERATIONS = 5
 /** By the prefix of their figures. */
 const PEERS = [
   ['', DURABLE_REDIS],
@@ -53,8 +55,10 @@ async function measure({ report, seconds }: BenchmarkContext, storages: number) 
     report.line(
       `${storages.toLocaleString('en')} storages of ${KINDS} kinds, in ticks of ${TICK.toLocaleString('en')}`,
     )
-    const { rate: firstRate } = await timed(() => writer.ask('wakeAll'))
-    report.line(`  the first operation on each storage, which may wake it: ${perSecond(firstRate)}`)
+    const { rate: firstRate } = await timed(() => writer.ask('wakeAll', WAKING_OPERATIONS))
+    report.line(
+      `  the first ${WAKING_OPERATIONS} operations on each storage, which wake it on both servers: ${perSecond(firstRate)}`,
+    )
     figures.set('first_operations_per_s', Math.round(firstRate))
     for (const variant of VARIANTS) {
       const rates = { ours: [] as number[], theirs: rivals.map((): number[] => []) }
