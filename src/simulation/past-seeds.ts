@@ -96,4 +96,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [98742668296192, 'altered-cells', "an edge's copy of another edge's cell is never repaired"],
   [70212414498349, 'chests', 'a capacity is changed while the outcome of its creation is unknown'],
   [6, 'membership', 'a storage falls asleep while it asks for rights'],
+  [69795302588989, 'membership', 'a name is retired again before the mesh has met its new server'],
 ]

@@ -1,4 +1,5 @@
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { GoneServers } from '../../state/model/gone-servers.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { comeAbout } from './come-about.js'
@@ -9,10 +10,12 @@ export const LISTED_WITHIN_MS = 20_000
 const acknowledged = new WeakMap<Run, { readonly server: Server<MeshNode>; readonly item: string }[]>()
 
 /** Makes a deposit on a server that was retired and cannot know it yet. No other server will ever take that write. */
-export function writeLate(run: Run, server: Server<MeshNode>): void {
+export function writeLate(run: Run, server: Server<MeshNode>, gone: GoneServers): void {
   const item = `sim:late_at_${run.nowUs}`
   run.cluster.within(server, (node) => {
-    if (node.status().journal !== 'ok') return
+    const { journal, replica } = node.status()
+    // Retiring a name again changes nothing if the mesh has not met the server that has begun anew under it.
+    if (journal !== 'ok' || !gone.has(replica)) return
     const remember = () => acknowledged.set(run, [...(acknowledged.get(run) ?? []), { server, item }])
     try {
       node

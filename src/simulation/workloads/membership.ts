@@ -1,6 +1,8 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { coreOf } from '../../node/internals.js'
 import { LEAVING_FILE } from '../../node/lifecycle/interrupted-leave.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { GoneServers } from '../../state/model/gone-servers.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { counters, hasCode } from './counters.js'
@@ -125,13 +127,13 @@ class Retirements extends Hunt {
   }
 
   /** The retired server takes a write while it is cut off, numbered if it ran all along and unnumbered after a start. */
-  private goOnRetired(server: Server<MeshNode>, draw: SeededRandom): void {
+  private goOnRetired(server: Server<MeshNode>, gone: GoneServers, draw: SeededRandom): void {
     const forMs = draw.integer(0, 8_000)
     // A removed server loses its directory when it is invited again.
     if (!this.keys) {
       this.cutOff(server)
       if (server.state === 'down' && !server.heldDown) server.start()
-      this.after(forMs / 2, () => writeLate(this.run, server))
+      this.after(forMs / 2, () => writeLate(this.run, server, gone))
     }
     this.after(forMs, () => this.endRound())
   }
@@ -155,7 +157,7 @@ class Retirements extends Hunt {
             ? this.keys.remove(node, gone)
             : node.members.retire(names, { timeoutMs: TIMEOUT_MS })
         run.ask(at, 'retire', asked, (error) => {
-          if (error === undefined) this.goOnRetired(gone[0]!, draw)
+          if (error === undefined) this.goOnRetired(gone[0]!, coreOf(node).durableState.partitions.gone, draw)
           else if (hasCode(error, REFUSALS)) again()
           else run.fail('O2', `retire: ${textOf(error)}`, at.number)
         })
