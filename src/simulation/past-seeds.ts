@@ -97,4 +97,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [70212414498349, 'chests', 'a capacity is changed while the outcome of its creation is unknown'],
   [6, 'membership', 'a storage falls asleep while it asks for rights'],
   [69795302588989, 'membership', 'a name is retired again before the mesh has met its new server'],
+  [87866548887566, 'membership', 'one of three voters loses power just after another was removed'],
 ]

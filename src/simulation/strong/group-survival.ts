@@ -1,5 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { inspect } from '../../node/inspect.js'
+import { coreOf } from '../../node/internals.js'
 import { majority } from '../../structure/raft/quorum.js'
 import type { Run } from '../run/run.js'
 import { strongOf } from './access.js'
@@ -58,13 +59,15 @@ export class GroupSurvival {
   #vouch(): void {
     const { cluster } = this.run
     const replicas = new Set(cluster.servers.flatMap(({ node }) => node?.status().replica ?? []))
-    const isGone = (voter: string) =>
+    const isLost = (voter: string) =>
       (this.#lost.has(voter) || this.#lostLearners.has(voter)) && !replicas.has(voter)
+    const isRetired = (voter: string) =>
+      cluster.servers.some(({ node }) => node && coreOf(node).durableState.partitions.gone.has(voter))
     // The member that waits may lack the entry that has promoted the lost one.
     const voters = cluster.servers.flatMap(
       ({ node }) => (node && strongOf(node).status()?.raft.configuration.voters) ?? [],
     )
-    if (!voters.some(isGone)) return
+    if (!voters.some((voter) => isLost(voter) || isRetired(voter))) return
     for (const server of cluster.servers) {
       const raft = server.node && strongOf(server.node).status()?.raft
       if (raft === undefined || raft.isConfirmed || this.#older.get(server.number) === raft.id) continue
