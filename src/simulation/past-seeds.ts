@@ -98,4 +98,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [6, 'membership', 'a storage falls asleep while it asks for rights'],
   [69795302588989, 'membership', 'a name is retired again before the mesh has met its new server'],
   [87866548887566, 'membership', 'one of three voters loses power just after another was removed'],
+  [63479333321195, 'membership', 'a member that has not heard of a retirement takes a late write'],
+  [131262540800777, 'membership', 'a server is retired again before it has listed its unsent writes'],
 ]

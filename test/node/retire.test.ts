@@ -84,6 +84,44 @@ t.test(
   },
 )
 
+t.test(
+  'a server that is retired twice before it can list its writes lists them all as inexact',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const [a, b, c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+    await mesh.passUntil(Promise.all([a, b, c].map((node) => node.ready)))
+    const retireAndRestart = async (node: MeshNode, amount: number) => {
+      await mesh.pass(10_000)
+      for (const other of ['a', 'b']) mesh.cut('c', other)
+      node.storage('vault').deposit(DIRT, amount)
+      await mesh.pass(20_000)
+      await mesh.passUntil(a.members.retire(['c']))
+      await mesh.pass(10_000)
+      mesh.heal()
+      for (let waited = 0; isWritable(node) && waited < 60; waited++) await mesh.pass(1_000)
+      mesh.crash('c')
+      return mesh.start('c')
+    }
+    c.storage('vault').deposit(DIRT, 10)
+    const second = await retireAndRestart(c, 5)
+    coreOf(second).returned.taken = () => undefined
+    const third = await retireAndRestart(second, 7)
+    await mesh.pass(10_000)
+    const { disk } = coreOf(third).environment
+    const lists = (await mesh.passUntil(disk.list('/data'))).filter((name) => name.startsWith('unsent-'))
+    const texts = await mesh.passUntil(
+      Promise.all(lists.map((name) => readTextFile(disk, `/data/${name}`, 1e6))),
+    )
+    t.same(
+      texts.map((text) => JSON.parse(text!)),
+      [
+        { type: 'items', storage: 'vault', item: DIRT, change: '15', is_exact: false },
+        { type: 'items', storage: 'vault', item: DIRT, change: '7', is_exact: true },
+      ],
+    )
+  },
+)
+
 t.test('rights that an unknown server had granted to a retired one are not lost', async (t) => {
   await using mesh = new TestMesh()
   const [a, , c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]

@@ -1,4 +1,4 @@
-import { ServerRetiredError } from '../../base/model/errors.js'
+import { FileNotFoundError, ServerRetiredError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
@@ -100,21 +100,30 @@ export class ReturnedServer {
     const { config, environment } = this.options
     const { disk, scheduler } = environment
     for (const replica of await formerReplicasOf(disk, directory)) {
-      if (
-        replica !== last ||
-        (await readTextFile(disk, listPath(directory, replica), MAX_LIST_BYTES)) !== undefined
-      )
-        continue
+      const file = listPath(directory, replica)
+      if (replica > last || (await readTextFile(disk, file, MAX_LIST_BYTES)) !== undefined) continue
+      // The mesh keeps the final numbers of a name's latest retirement only. Without them every write has to be listed.
+      const hasNumbers = replica === last
       const known = new Map(
-        shares.map(({ partition }): [string, number] => [partition, numberIn(shares, partition, replica)]),
+        hasNumbers ? shares.map(({ partition }) => [partition, numberIn(shares, partition, replica)]) : [],
       )
-      const unsent = await readUnsent(disk, scheduler, formerDirectory(directory, replica), replica, known)
-      const text = unsent.map((write) => `${JSON.stringify(lineOf(write))}\n`).join('')
+      let unsent: UnsentWrite[]
+      try {
+        unsent = await readUnsent(disk, scheduler, formerDirectory(directory, replica), replica, known)
+      } catch (error) {
+        // An operator may remove the journal together with a list that has been read.
+        if (error instanceof FileNotFoundError) continue
+        throw error
+      }
+      const lines = unsent.map((write) => lineOf({ ...write, isExact: hasNumbers && write.isExact }))
+      const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
       await writeTextFile(disk, { directory, name: listName(replica) }, text)
       if (unsent.length > 0)
         config.logger.warn(
-          { file: listPath(directory, replica), writes: unsent.length },
-          'this server had unreplicated writes when it was retired; they are listed in the file',
+          { file, writes: unsent.length },
+          hasNumbers
+            ? 'this server had unreplicated writes when it was retired; they are listed in the file'
+            : 'this server was retired twice, so the file lists all writes before the first time, replicated or not',
         )
     }
   }

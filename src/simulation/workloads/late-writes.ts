@@ -9,7 +9,7 @@ export const LISTED_WITHIN_MS = 20_000
 
 const acknowledged = new WeakMap<Run, { readonly server: Server<MeshNode>; readonly item: string }[]>()
 
-/** Makes a deposit on a server that was retired and cannot know it yet. No other server will ever take that write. */
+/** Makes a deposit on a server that was retired and cannot know it yet. Only a member that has not heard of it takes that write. */
 export function writeLate(run: Run, server: Server<MeshNode>, gone: GoneServers): void {
   const item = `sim:late_at_${run.nowUs}`
   run.cluster.within(server, (node) => {
@@ -28,16 +28,18 @@ export function writeLate(run: Run, server: Server<MeshNode>, gone: GoneServers)
   })
 }
 
-/** Every such deposit that was acknowledged ends up in one of the server's `unsent` files (F8). */
+/** Every such deposit that was acknowledged ends up in the mesh, or else in one of the server's `unsent` files (F8). */
 export function requireLateWritesListed(run: Run): void {
   const isListed = (server: Server<MeshNode>, item: string) =>
     [...server.machine.disk.image()].some(
       ([path, bytes]) => path.includes('/unsent-') && Buffer.from(bytes).includes(`"${item}"`),
     )
+  const isInMesh = (item: string) =>
+    run.members.every(({ node }) => node?.storage('late').quantity(item) === 1n)
   comeAbout(run, 'F8', 'an acknowledged write has vanished', LISTED_WITHIN_MS, () => {
     for (const { server, item } of acknowledged.get(run) ?? []) {
       run.checked('F8')
-      if (!isListed(server, item)) return `${server.name} does not list ${item}`
+      if (!isListed(server, item) && !isInMesh(item)) return `${server.name} does not list ${item}`
     }
     return undefined
   })
