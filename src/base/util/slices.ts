@@ -14,20 +14,15 @@ export async function inSlices<Value>(
   visit: (value: Value) => void,
   signal?: AbortSignal,
 ): Promise<void> {
-  let visited = 0
+  let steps = 0
   let untilMs = clock.monotonicMs() + SLICE_MS
   for (const value of values) {
     visit(value)
-    if (++visited % STEPS_BETWEEN_READINGS !== 0 || clock.monotonicMs() < untilMs) continue
+    if (++steps % STEPS_BETWEEN_READINGS !== 0 || clock.monotonicMs() < untilMs) continue
     await nextTurn(scheduler)
     if (signal?.aborted) return
     untilMs = clock.monotonicMs() + SLICE_MS
   }
-}
-
-/** Accounts for work that costs as much as `count` steps, in a generator whose caller pauses after a number of steps. */
-export function* steps(count: number): IterableIterator<undefined> {
-  for (let step = 0; step < count; step++) yield undefined
 }
 
 /** A stable sort that yields to the event loop as `inSlices` does. */

@@ -5,7 +5,7 @@
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { steps } from '../../../base/util/slices.js'
+import { steps } from '../../../base/util/steps.js'
 import { CellKind } from '../../model/cell.js'
 import type { Quantity } from '../../model/rights.js'
 import type { CellRow } from '../../model/rows.js'

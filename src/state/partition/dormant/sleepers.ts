@@ -9,7 +9,7 @@
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { steps } from '../../../base/util/slices.js'
+import { steps } from '../../../base/util/steps.js'
 import { CellKind, type CounterCell, type Delta } from '../../model/cell.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
