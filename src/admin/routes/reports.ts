@@ -100,6 +100,7 @@ const member = v.object({
   silent_ms: nullableNumber,
   flaps: v.number(),
   role: v.string(),
+  keeper: v.boolean(),
   self: v.boolean(),
   linked: v.boolean(),
   address: v.string(),

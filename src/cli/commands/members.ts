@@ -110,7 +110,7 @@ async function members(context: CommandContext, options: CommonOptions): Promise
     address === '' ? '(only dials)' : address,
     worlds.join(', '),
     version,
-    role,
+    member.keeper ? `${role}, keeper` : role,
     describeSpan(member.for_ms),
     self ? '' : String(member.flaps),
   ])

@@ -39,7 +39,18 @@ export interface MemberRecord {
   readonly secretGeneration?: number
   /** A summary of the options that must be equal on all servers, unless all have their default. */
   readonly settings?: string | undefined
+  /** Undefined unless the server is a keeper. */
+  readonly keeper?: KeeperState | undefined
+  /** Its options have lowered its role to 'member'. */
+  readonly declinesVote?: boolean
 }
+
+const KEEPER_STATES = ['keeping', 'handing-over'] as const
+/** A keeper that is handing over its rights must be given no further ones. */
+export type KeeperState = (typeof KEEPER_STATES)[number]
+
+/** Fills the place of `settings` when further fields follow, because earlier versions accept only text there. */
+const DEFAULT_SETTINGS = '{}'
 
 const MAX_ADDRESS_LENGTH = 512
 const MAX_VERSION_LENGTH = 64
@@ -49,10 +60,11 @@ const PUBLIC_KEY_BYTES = 32
 
 export function memberToValue(record: MemberRecord): ObjectValue {
   const { replica, address, worlds, version, publicKey, memoryOnly, departed, startedMs } = record
-  const { hub, protocolVersion, secretGeneration = 0, settings } = record
+  const { declinesVote = false, hub, keeper, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
-  if (settings !== undefined) later.push(settings)
+  if (keeper || declinesVote) later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote)
+  else if (settings !== undefined) later.push(settings)
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
 }
 
@@ -76,6 +88,10 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
     }),
     ...(value.length > 12 && {
       settings: intern(expectString(value[12], MAX_SETTINGS_LENGTH, 'member.settings')),
+    }),
+    ...(value.length > 14 && {
+      keeper: KEEPER_STATES.find((state) => state === value[13]),
+      declinesVote: expectBoolean(value[14], 'member.declines_vote'),
     }),
   }
 }

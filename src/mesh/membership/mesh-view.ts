@@ -74,13 +74,14 @@ export class MeshView {
     )
   }
 
-  /** A server that joined with the mesh secret instead of a token has the unrestricted role. */
+  /** A server that joined with the mesh secret instead of a token is a voter, unless its options decline that. */
   roleOf(server: string): ServerRole {
-    return this.bindings()?.role(server) ?? 'voter'
+    const invited = this.bindings()?.role(server) ?? 'voter'
+    return invited === 'voter' && this.directory.get(server)?.declinesVote ? 'member' : invited
   }
 
   isObserver(server: string): boolean {
-    return this.roleOf(server) === 'observer'
+    return this.bindings()?.role(server) === 'observer'
   }
 
   /** Like `knownServers`, but includes observers: a cell may be removed only once they too hold its replacement. */

@@ -19,6 +19,8 @@ export interface PresenceOptions {
   readonly hub: HubWish | undefined
   readonly secretGeneration: () => number
   readonly settings: MemberRecord['settings']
+  readonly keeper: boolean
+  readonly role: 'voter' | 'member'
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
 }
@@ -87,6 +89,8 @@ export class Presence {
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
       settings: this.options.settings,
+      keeper: this.options.keeper ? 'keeping' : undefined,
+      declinesVote: this.options.role === 'member',
     }
   }
 

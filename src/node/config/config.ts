@@ -34,6 +34,16 @@ export interface MeshNodeOptions {
   readonly keyFile?: string
   /** True on a server that has joined with an observer's token: it refuses writes, as its peers would. Default false. */
   readonly observer?: boolean
+  /**
+   * A 'member' does not vote in the strong group, so its absence never costs the majority. Use it for servers that are
+   * often off or thrown away. The option can only lower the role that an invitation gave. Default 'voter'.
+   */
+  readonly role?: 'voter' | 'member'
+  /**
+   * Makes this server hold the rights to idle items, so that they can be taken while other servers are away. Give it to
+   * two or more servers that stay up. It needs a `dataDir`. Default false.
+   */
+  readonly keeper?: boolean
   /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
   readonly protocolVersion?: number
   /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */
@@ -299,6 +309,10 @@ function checkTogether(config: CheckedOptions): void {
   if (config.observer && (dataDir === undefined || found || config.backend || config.worlds.length > 0))
     throw new ConfigError(
       'observer: it needs a dataDir, and has no backend, hosts no world and founds no group',
+    )
+  if (config.keeper && (dataDir === undefined || config.observer))
+    throw new ConfigError(
+      'keeper: it holds rights for the others, so it needs a dataDir and cannot be an observer',
     )
   if (config.onlyCopy && dataDir === undefined) throw new ConfigError('onlyCopy: it needs a dataDir')
   if (ephemeral && dataDir !== undefined) throw new ConfigError('ephemeral: goes without a dataDir')

@@ -189,6 +189,19 @@ export const NODE_OPTIONS = {
     inFile: true,
     meaning: "true on a server that has joined with an observer's token: it only reads",
   },
+  role: {
+    schema: v.picklist(['voter', 'member']),
+    default: 'voter',
+    inFile: true,
+    meaning:
+      "'member' on a server that is often off or thrown away, so that it does not vote; it never raises the role of an invitation",
+  },
+  keeper: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning: 'true on two or more servers that stay up; the others give them the rights to idle items',
+  },
   protocolVersion: {
     schema: v.pipe(
       v.number(),

@@ -20,6 +20,8 @@ export interface MemberStatus {
   readonly flaps: number
   /** The server's role. `node.raft.view()` shows which servers currently vote. */
   readonly role: ServerRole
+  /** Whether it runs with `keeper: true`, or last did if it is away. False once it has left the mesh for good. */
+  readonly keeper: boolean
   /** Whether it is this server. */
   readonly self: boolean
   /** Whether this server has a link to it that is not silent. */
@@ -60,6 +62,7 @@ function describeMember(core: NodeCore, serverId: string, record: MemberRecord):
     silentMs: detail && Math.round(detail.silentMs),
     flaps: detail?.flaps ?? 0,
     role: view.roleOf(serverId),
+    keeper: record.keeper !== undefined && !departed,
     self,
     linked: links.links.has(serverId) && !isSilent,
     address,
