@@ -178,6 +178,7 @@ export {
   RevisionCompactedError,
   SaveCallbackError,
   SaveDamagedError,
+  SaveOverdueError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
@@ -279,12 +280,12 @@ export type {
   RemainingItems,
 } from './items/checkpoints/reconciliation.js'
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
-export type { SaveDebt, SaveEnvelope } from './items/saves/save-envelope.js'
+export type { SaveCorrection, SaveReconciliation } from './items/saves/core/save-correction.js'
+export type { SaveDebt, SaveEnvelope } from './items/saves/core/save-envelope.js'
 export type {
   NewSave,
   SaveApplyContext,
   SaveCallContext,
-  SaveCorrection,
   SaveOptions,
   SaveStore,
   SaveWriteContext,

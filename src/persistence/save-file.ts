@@ -5,7 +5,7 @@ import { decodeText } from '../base/util/decode-text.js'
 import { readFileBytes } from '../base/util/file-bytes.js'
 import { strictJson } from '../base/util/strict-json.js'
 import { writeTextFile } from '../base/util/text-file.js'
-import { parseSaveMark } from '../items/saves/save-mark.js'
+import { parseSaveMark } from '../items/saves/core/save-mark.js'
 import type { NewSave, StoredSave } from '../items/saves/save-options.js'
 import { createRealDisk } from '../platform/real-disk.js'
 

@@ -50,7 +50,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
  * base/util that hold no port. `base/ports` is what drivers are given, so a pure path does not even import that.
  */
 const PURE =
-  /^(base\/(model|codec)\/|state\/|structure\/(raft|kv)\/|durable\/ledger\/entry\.ts|(.+\/)?core\/)/
+  /^(base\/(model|codec)\/|state\/|structure\/(raft|kv)\/|durable\/(ledger\/entry|checkpoints\/(mark|scope))\.ts|(.+\/)?core\/)/
 
 /** Built-in modules are effects unless named here; src/platform may use any. */
 const BUILT_INS: Readonly<

@@ -720,6 +720,12 @@ export class SaveWriteStalledError extends SiloMeshError {
   override readonly indeterminate = true
 }
 
+/** An earlier move of the session has been unsaved for too long, so nothing has moved. Moves resume with the next stored save. */
+export class SaveOverdueError extends SiloMeshError {
+  readonly code = 'SAVE_OVERDUE'
+  readonly retryable = true
+}
+
 /** A trade is not possible as a whole, so nothing has moved. */
 export class TradeRefusedError extends SiloMeshError {
   readonly code = 'TRADE_REFUSED'

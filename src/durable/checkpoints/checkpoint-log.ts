@@ -17,7 +17,7 @@ import type { JournalNote } from '../../state/partition/journal-notes.js'
 import type { MarkFacts } from './mark.js'
 import { OperationInterner } from './operation-interner.js'
 import { type CheckpointScope, scopeKeys } from './scope.js'
-import { ScopeFence } from './scope-fence.js'
+import { type OperationTraits, ScopeFence } from './scope-fence.js'
 import {
   encodeMarks,
   MAX_MARKS,
@@ -110,9 +110,12 @@ export class CheckpointLog {
 
   /**
    * Checks that an operation may name these scopes now, and returns their keys.
-   * @throws ScopeClosedError, InvalidArgumentError, OverloadedError
+   * @throws ScopeClosedError, InvalidArgumentError, OverloadedError, SaveOverdueError
    */
-  admit(scopes: CheckpointScope | readonly CheckpointScope[]): readonly string[] {
+  admit(
+    scopes: CheckpointScope | readonly CheckpointScope[],
+    traits: OperationTraits = {},
+  ): readonly string[] {
     const keys = scopeKeys(scopes)
     const isRevoked = Array.isArray(scopes)
       ? scopes.some((scope) => this.fence.isRevoked(scope))
@@ -127,6 +130,7 @@ export class CheckpointLog {
         throw new InvalidArgumentError(
           `scope: ${key} belongs to a save session and must be the only scope of an operation`,
         )
+      this.fence.guardOf(key)?.admit(traits)
       // Giving up the mark instead would leave a save that cannot be reconciled.
       if ((this.scopes.get(key)?.changes ?? 0) + MAX_BATCH_CHANGES > MAX_CHANGES_OF_SCOPE)
         throw new OverloadedError(`${key} has too many changes since its last save; call session.save()`)
@@ -149,6 +153,7 @@ export class CheckpointLog {
     const compact = operation instanceof SingleChange ? operation : this.interner.intern(operation)
     const kept: Kept = { operation: compact, journalled: undefined }
     this.keep(kept)
+    for (const scope of compact.scopes) this.fence.guardOf(scope)?.logged()
     return noteOf(kept)
   }
 
@@ -309,7 +314,11 @@ export class CheckpointLog {
 
   /** The record that ends the reconciliation of a managed mark. */
   sealing(facts: MarkFacts): ScopeMarks {
-    return { scope: facts.scope, marks: [{ ...this.require(facts), kind: 'sealed' }] }
+    const { scope } = facts
+    const mark = this.require(facts)
+    // A session that has lost the save may ask again, when a mark that followed the seal is already the stored one.
+    if (mark.kind === 'sealed' && !this.remoteMark(scope)) return this.committing(facts)
+    return { scope, marks: [{ ...mark, kind: 'sealed' }] }
   }
 
   /** The record that frees the operations after a sealed or clean mark. The mark stays, because it keeps the scope fenced. */

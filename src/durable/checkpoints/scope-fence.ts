@@ -1,5 +1,19 @@
 import type { CheckpointScope } from './scope.js'
 
+/** What a session may object to in an operation. */
+export interface OperationTraits {
+  readonly operationId?: string | undefined
+  readonly mayBeProvisional?: boolean | undefined
+}
+
+/** Lets a session see every operation in its scope, through whichever handle it is made. */
+export interface ScopeGuard {
+  /** Refuses an operation by throwing, before anything has changed. */
+  admit(traits: OperationTraits): void
+  /** An operation has entered the undo log, and is about to be written. */
+  logged(): void
+}
+
 /**
  * The scopes that have an open save session in this process. A scope that `node.saves` manages accepts operations only
  * while it is listed here. The journal records that a scope is managed and never that it is open, so a restart leaves
@@ -7,7 +21,7 @@ import type { CheckpointScope } from './scope.js'
  */
 export class ScopeFence {
   /** The scopes with an open session, at most `MAX_SESSIONS`. Each is removed when its session ends. */
-  private readonly open = new Set<string>()
+  private readonly open = new Map<string, ScopeGuard | undefined>()
   /** The `scope` objects of ended sessions, which stay refused when a later session opens the same scope. */
   private readonly revoked = new WeakSet<CheckpointScope>()
 
@@ -19,13 +33,17 @@ export class ScopeFence {
     return this.revoked.has(scope)
   }
 
-  lift(key: string): void {
-    this.open.add(key)
+  guardOf(key: string): ScopeGuard | undefined {
+    return this.open.get(key)
+  }
+
+  lift(key: string, guard?: ScopeGuard): void {
+    this.open.set(key, guard)
   }
 
   /** Admits the operations of one synchronous step, for a session that is open in another process. */
   liftedFor<Result>(key: string, step: () => Result): Result {
-    this.open.add(key)
+    this.lift(key)
     try {
       return step()
     } finally {

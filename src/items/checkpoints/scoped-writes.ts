@@ -53,7 +53,7 @@ export class ScopedWrites {
    */
   noted(writes: readonly OwnWrite[], caller: Caller | undefined): readonly OwnWrite[] {
     if (caller?.scope === undefined) return writes
-    const note = this.note(writes, caller, this.log.admit(caller.scope))
+    const note = this.note(writes, caller, this.log.admit(caller.scope, caller))
     // A spread that is followed by a new field is several times slower in V8.
     return note ? writes.with(0, { note, ...writes[0]! }) : writes
   }
@@ -70,7 +70,8 @@ export class ScopedWrites {
     withdrawalId?: string,
   ): AlsoWrite | undefined {
     if (caller?.scope === undefined) return record
-    const scopes = this.log.admit(caller.scope)
+    const traits = { operationId: caller.operationId, mayBeProvisional: withdrawalId !== undefined }
+    const scopes = this.log.admit(caller.scope, traits)
     return () => {
       const recorded = record?.()
       const note = this.note([{ entry, withdrawn }], caller, scopes, withdrawalId)

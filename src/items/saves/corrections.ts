@@ -1,6 +1,10 @@
-import { isUndone, type ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import {
+  isUndone,
+  type ScopedChange,
+  type ScopedOperation,
+} from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
-import type { SaveCorrection } from './save-options.js'
+import type { SaveCorrection } from './core/save-correction.js'
 
 /** A correction under the item key that the log has, without the item's text. */
 export type NetChange = Omit<SaveCorrection, 'text'>
@@ -11,15 +15,32 @@ export type NetChange = Omit<SaveCorrection, 'text'>
  * depends only on the log, which lets an owner send the list in pages even across a restart.
  */
 export function netChanges(operations: readonly ScopedOperation[]): NetChange[] {
+  return sumChanges(
+    operations.filter((operation) => !isUndone(operation)),
+    // Only a single deposit is ever undone in part, so `undone` is 0 for anything else.
+    ({ deposited, withdrawn }, { undone }) => BigInt(withdrawn) - BigInt(deposited) + BigInt(undone),
+  )
+}
+
+/** Sums what has been undone of operations, as the player sees it: an undone insertion is an addition. */
+export function undoneChanges(operations: readonly ScopedOperation[]): NetChange[] {
+  return sumChanges(operations, ({ deposited, withdrawn }, operation) =>
+    isUndone(operation) ? BigInt(deposited) - BigInt(withdrawn) : BigInt(operation.undone),
+  )
+}
+
+function sumChanges(
+  operations: readonly ScopedOperation[],
+  amountOf: (change: ScopedChange, operation: ScopedOperation) => bigint,
+): NetChange[] {
   const sums = new Map<string, { -readonly [Name in keyof NetChange]: NetChange[Name] }>()
   for (const operation of operations) {
-    if (isUndone(operation)) continue
-    const { by, changes, partition, undone } = operation
-    for (const { deposited, item, storage, withdrawn } of changes) {
+    const { by, changes, partition } = operation
+    for (const change of changes) {
+      const { item, storage } = change
       const key = `${by ?? ''}\n${partition}\n${storage}\n${item}`
       const sum = sums.get(key) ?? { amount: 0n, item, by, storage, world: worldOfPartition(partition) }
-      // Only a single deposit is ever undone in part, so `undone` is 0 for anything else.
-      sum.amount += BigInt(withdrawn) - BigInt(deposited) + BigInt(undone)
+      sum.amount += amountOf(change, operation)
       sums.set(key, sum)
     }
   }

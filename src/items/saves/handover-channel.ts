@@ -1,12 +1,19 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { armLimit } from '../../base/util/deadline.js'
+import { armLimit, type Limit } from '../../base/util/deadline.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
+import {
+  afterReply,
+  type Handover,
+  type HandoverRequest,
+  nextRequest,
+  type PendingHandover,
+} from './core/handover.js'
 import {
   answerFromTuple,
   encodeAnswer,
   encodeRequest,
   type HandoverAnswer,
-  type HandoverRequest,
   requestFromTuple,
 } from './handover-messages.js'
 import type { SaveOwner } from './save-owner.js'
@@ -19,7 +26,7 @@ const MAX_CONTROL_ANSWER_BYTES = 4_096
 
 /** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
 export class HandoverChannel {
-  /** At most one request waits for each scope that is being opened. It is removed by its answer, or after a second. */
+  /** At most one request waits for each mark that is being handed over. It is removed by its answer, or after a second. */
   private readonly waiting = new Map<string, (answer: HandoverAnswer) => void>()
 
   constructor(
@@ -27,24 +34,40 @@ export class HandoverChannel {
     private readonly owner: SaveOwner,
   ) {}
 
+  /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
+  async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
+    const { freedIds, standingOf } = this.parts
+    const { checkpoint, owner } = handover.mark
+    const answer = await this.ask(nextRequest(handover), limit)
+    if (answer?.status !== 'done')
+      return afterReply(handover, answer ?? { status: 'silent', standing: standingOf(owner) })
+    const lagging = freedIds.lagging(answer.awaited)
+    if (lagging !== undefined) {
+      const world = worldOfPartition(lagging)
+      const detail = `the undo of its operations${world === undefined ? '' : ` in ${world}`} has not arrived here`
+      return afterReply(handover, { status: 'busy', detail })
+    }
+    freedIds.inherit(checkpoint.scope, answer.awaited)
+    return afterReply(handover, answer)
+  }
+
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
-  async ask(request: HandoverRequest, signal?: AbortSignal): Promise<HandoverAnswer | undefined> {
+  async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
     const { host, linkTo, refusesPositions, serverId } = this.parts
     if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
     const link = linkTo(request.mark.owner)
     if (!link) return undefined
-    if (request.mark.position !== undefined && refusesPositions(request.mark.owner))
+    if (request.mark.kind === 'remote' && refusesPositions(request.mark.owner))
       return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
     link.sendControl(encodeRequest(request))
     if (request.step === 'release') return undefined
     const key = keyOf(request)
+    const timeoutMs = Math.min(limit.timeoutMs ?? ANSWER_TIMEOUT_MS, ANSWER_TIMEOUT_MS)
     let disarm: (() => void) | undefined
     try {
       return await new Promise<HandoverAnswer | undefined>((resolve) => {
         this.waiting.set(key, resolve)
-        disarm = armLimit(host.environment.scheduler, { timeoutMs: ANSWER_TIMEOUT_MS, signal }, () =>
-          resolve(undefined),
-        )
+        disarm = armLimit(host.environment.scheduler, { ...limit, timeoutMs }, () => resolve(undefined))
       })
     } finally {
       disarm?.()

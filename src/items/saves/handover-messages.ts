@@ -17,9 +17,10 @@ import type { WritePosition } from '../../durable/commit/write-group.js'
 import { MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
 import { expectReplica } from '../../mesh/gossip/core/messages.js'
 import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_PARTITION_LENGTH } from '../../state/model/limits.js'
+import type { Done, HandoverRequest, NotDone } from './core/handover.js'
+import type { SaveCorrection } from './core/save-correction.js'
+import { MAX_SAVE_MARK_LENGTH, parseSaveMark } from './core/save-mark.js'
 import { MAX_FREEING_WRITES } from './freed-ids.js'
-import { MAX_SAVE_MARK_LENGTH, parseSaveMark, type SaveMark } from './save-mark.js'
-import type { SaveCorrection } from './save-options.js'
 
 /** The most corrections in one answer. */
 export const MAX_PAGE_CORRECTIONS = 256
@@ -28,30 +29,11 @@ const MAX_DETAIL_LENGTH = 512
 /** The wire carries positions in these lists. */
 const STEPS = ['fence', 'reconcile', 'release'] as const
 const STATUSES = ['done', 'busy', 'unverifiable'] as const
+/** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
+const UNFENCED_DETAIL = 'the save has been opened there since this login began'
 
-/**
- * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
- *
- * - 'fence': end the session that wrote the mark, so that it never writes again.
- * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
- * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
- */
-export interface HandoverRequest {
-  readonly step: (typeof STEPS)[number]
-  readonly mark: SaveMark
-  readonly offset: number
-}
-
-export type HandoverAnswer =
-  | {
-      readonly status: 'done'
-      readonly corrections: readonly SaveCorrection[]
-      readonly hasMore: boolean
-      /** The writes that the asker must hold before the player acts; see `FreedIds`. */
-      readonly awaited: readonly WritePosition[]
-    }
-  /** `detail` is a clause for an error message. */
-  | { readonly status: 'busy' | 'unverifiable'; readonly detail: string }
+/** `awaited` are the writes that the asker must hold before the player acts; see `FreedIds`. */
+export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[] }) | NotDone
 
 export function encodeRequest({ mark, offset, step }: HandoverRequest): Uint8Array {
   return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset])
@@ -59,18 +41,18 @@ export function encodeRequest({ mark, offset, step }: HandoverRequest): Uint8Arr
 
 /** An answer repeats its request in place of an id, since an answer to an earlier copy of the request is just as good. */
 export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: HandoverAnswer): Uint8Array {
-  const head = [
-    MessageType.saveAnswer,
-    STEPS.indexOf(step),
-    mark.text,
-    offset,
-    STATUSES.indexOf(answer.status),
-  ] as const
-  const body =
-    answer.status === 'done'
-      ? [answer.corrections.map(correctionToWire), answer.hasMore, answer.awaited.map(positionToWire)]
-      : [answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')]
-  return encodeMessage([...head, ...body], MAX_PARTED_BYTES)
+  const head = [MessageType.saveAnswer, STEPS.indexOf(step), mark.text, offset] as const
+  return encodeMessage([...head, ...answerToWire(answer)], MAX_PARTED_BYTES)
+}
+
+function answerToWire(answer: HandoverAnswer): WireValue[] {
+  if (answer.status === 'unfenced') return answerToWire({ status: 'busy', detail: UNFENCED_DETAIL })
+  const status = STATUSES.indexOf(answer.status)
+  if (answer.status !== 'done')
+    return [status, answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')]
+  const { awaited, corrections, hasMore, undone } = answer
+  const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
+  return undone.length > 0 ? [...fields, undone.map(correctionToWire)] : fields
 }
 
 /** Reads a request, or the request that an answer repeats. @throws FrameError */
@@ -86,8 +68,10 @@ export function requestFromTuple(tuple: WireTuple): HandoverRequest {
 export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const fields = expectTuple(tuple, 6, 'save_answer')
   const status = STATUSES[expectUint(fields[4], 'save_answer.status', STATUSES.length - 1)]!
-  if (status !== 'done')
-    return { status, detail: expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail') }
+  if (status !== 'done') {
+    const detail = expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail')
+    return detail === UNFENCED_DETAIL ? { status: 'unfenced' } : { status, detail }
+  }
   const corrections = expectArray(fields[5], MAX_PAGE_CORRECTIONS, 'save_answer.corrections').map(
     correctionFromWire,
   )
@@ -98,7 +82,10 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const awaited = expectArray(fields[7] ?? [], MAX_FREEING_WRITES, 'save_answer.awaited').map(
     positionFromWire,
   )
-  return { status, corrections, hasMore, awaited }
+  const undone = expectArray(fields[8] ?? [], MAX_PAGE_CORRECTIONS, 'save_answer.undone').map(
+    correctionFromWire,
+  )
+  return { status, corrections, hasMore, awaited, undone }
 }
 
 function positionToWire({ number, partition, replica }: WritePosition): WireValue {

@@ -14,14 +14,16 @@ import { pause } from '../../base/util/deadline.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey, scopeOfKey } from '../../durable/checkpoints/scope.js'
-import type { Mark } from '../../durable/checkpoints/scope-marks.js'
+import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
 import { beginMark } from '../checkpoints/marking.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import type { Storage } from '../storage/storage.js'
+import { correctionsOf } from './core/handover.js'
+import type { SaveCorrection } from './core/save-correction.js'
+import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './core/save-mark.js'
+import { nextState, type SessionEvent, type SessionState } from './core/session-machine.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { SaveLoader } from './save-loader.js'
-import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save-mark.js'
-import type { SaveCorrection } from './save-options.js'
 import type { SaveOwner } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 import { Trade, type TradeStep } from './trade.js'
@@ -61,12 +63,19 @@ export interface RemoteSession {
   readonly corrections: readonly SaveCorrection[]
 }
 
-interface Loaded {
+type Loaded = {
   readonly corrections: readonly SaveCorrection[]
   /** The mark of a save that was handed over, whose owner is released once a newer save is stored. */
   readonly handedOver?: SaveMark | undefined
-  /** The mark of a save that this server has gone back to without sealing it. */
-  readonly resumed?: Mark
+} & (
+  | { readonly how: 'loaded' }
+  /** This server has gone back to `mark` without sealing it. */
+  | { readonly how: 'resumed'; readonly mark: Mark }
+)
+
+/** A save that the game made with `checkpoints.begin`, before it used sessions. */
+interface ManualSave extends MarkFacts {
+  readonly kind: 'manual'
 }
 
 interface Opening {
@@ -127,8 +136,9 @@ export class RemoteSessions {
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (this.owner.isReconciling(key)) return undefined
-    if (mark === undefined) return this.begin(key, { corrections: [] })
-    if ('isClean' in mark && mark.isClean) return this.begin(key, { corrections: [], handedOver: mark })
+    if (mark === undefined) return this.begin(key, { how: 'loaded', corrections: [] })
+    if (mark.kind !== 'manual' && mark.isClean)
+      return this.begin(key, { how: 'loaded', corrections: [], handedOver: mark })
     const opening = this.openings.get(key)
     if (!opening) this.startOpening(key, mark, options)
     opening?.onAsked?.(opening.text === mark.text, options.request)
@@ -137,7 +147,7 @@ export class RemoteSessions {
     if (opening.text !== mark.text) return undefined
     const loaded = opening.outcome()
     // Another server has taken the save since this one went back to it, so it has to be loaded anew.
-    if (loaded.resumed && this.parts.log.newestMark(key) !== loaded.resumed) return undefined
+    if (loaded.how === 'resumed' && this.parts.log.newestMark(key) !== loaded.mark) return undefined
     return this.begin(key, loaded)
   }
 
@@ -150,9 +160,8 @@ export class RemoteSessions {
     const { checkpoint } = this.parse(session)
     const mark = this.requireLive(checkpoint)
     const replaced = this.replaced.get(mark)
-    changeMarks(journal, [
-      log.advancing(checkpoint, Math.max(position, mark.at), isClosed ? undefined : 'open'),
-    ])
+    const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
+    changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
     if (replaced) void this.channel.ask({ step: 'release', mark: replaced, offset: 0 })
   }
@@ -167,7 +176,7 @@ export class RemoteSessions {
   ): { readonly result: Result; readonly position: number | undefined } {
     const { log } = this.parts
     const { checkpoint } = this.parse(session)
-    if (this.requireLive(checkpoint).stage === 'opening')
+    if (stateOf(this.requireLive(checkpoint)) !== 'open')
       throw new ConflictError(
         `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
       )
@@ -183,24 +192,26 @@ export class RemoteSessions {
     return new Trade(this.parts, home, steps)
   }
 
-  private begin(scope: string, { corrections, handedOver, resumed }: Loaded): RemoteSession {
+  private begin(scope: string, loaded: Loaded): RemoteSession {
+    const { corrections, handedOver } = loaded
     const { log, serverId } = this.parts
-    // A stamp that no confirmed save has led to may exist only in the game's memory.
-    const isReady = resumed !== undefined && resumed.stage !== 'opening'
-    const { facts } = beginMark(this.parts, scope, 'managed', isReady ? 'open' : 'opening')
+    // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
+    const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
+    const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
+    const { facts } = beginMark(this.parts, scope, 'managed', stage)
     const mark = log.require(facts)
     if (handedOver) this.replaced.set(mark, handedOver)
     const { text } = makeSaveMark({
       owner: serverId,
-      session: '',
+      kind: 'remote',
       isClean: false,
       checkpoint: facts,
       position: mark.at,
     })
-    return { mark: text, position: mark.at, isReady, corrections }
+    return { mark: text, position: mark.at, isReady: stage === 'open', corrections }
   }
 
-  private startOpening(scope: string, mark: SaveMark | MarkFacts, options: RemoteOpenOptions): void {
+  private startOpening(scope: string, mark: SaveMark | ManualSave, options: RemoteOpenOptions): void {
     if (this.openings.size >= MAX_REMOTE_OPENINGS)
       throw new OverloadedError(`${MAX_REMOTE_OPENINGS} saves are being opened; try again`)
     const opening: Opening = { text: mark.text }
@@ -211,7 +222,7 @@ export class RemoteSessions {
       if (this.openings.get(scope) === opening) this.openings.delete(scope)
     }
     const loading =
-      'checkpoint' in mark ? this.load(mark, options, opening) : this.loadManual(mark, options, opening)
+      mark.kind === 'manual' ? this.loadManual(mark, options, opening) : this.load(mark, options, opening)
     loading.then(
       (loaded) => finish(() => loaded),
       (error: unknown) =>
@@ -227,11 +238,11 @@ export class RemoteSessions {
     opening: Opening,
   ): Promise<Loaded> {
     const { host, serverId } = this.parts
-    const { checkpoint, owner, position } = mark
+    const { checkpoint, owner } = mark
     const untilMs = host.environment.clock.monotonicMs() + timeoutMs
-    if (owner === serverId && position !== undefined) {
+    if (owner === serverId && mark.kind === 'remote') {
       // The handover refuses, or accepts, a save that this server cannot go back to.
-      const resumed = await this.resume(checkpoint, position, untilMs, opening).catch(ignoreUnverifiable)
+      const resumed = await this.resume(checkpoint, mark.position, untilMs, opening).catch(ignoreUnverifiable)
       if (resumed) return resumed
     }
     const game = {
@@ -241,7 +252,7 @@ export class RemoteSessions {
     }
     const options = { accept: accept ? mark.text : undefined, timeoutMs }
     const loader = new SaveLoader(this.parts, this.channel, checkpoint.scope, game, options, untilMs)
-    return { corrections: (await loader.load()).corrections, handedOver: mark }
+    return { how: 'loaded', corrections: correctionsOf((await loader.load()).handover), handedOver: mark }
   }
 
   /**
@@ -264,7 +275,6 @@ export class RemoteSessions {
     throw new AbortedError(`the game no longer asks for the save of ${scope}`)
   }
 
-  /** Loads a save that the game made with `checkpoints.begin`, before it used sessions. */
   private async loadManual(
     facts: MarkFacts,
     { accept, timeoutMs }: RemoteOpenOptions,
@@ -277,7 +287,7 @@ export class RemoteSessions {
     if (!accept)
       throw new SaveUnverifiableError(save, 'a checkpoint is valid only on its own server, and for a time')
     this.parts.logger.warn(save, 'a save was accepted without reconciliation; items may be doubled or lost')
-    return { corrections: [] }
+    return { how: 'loaded', corrections: [] }
   }
 
   /** Resolves with undefined if the save has been, or is being, handed over. */
@@ -296,12 +306,12 @@ export class RemoteSessions {
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
     const corrections = await this.owner.goBack(facts, position)
     const resumed = log.require(facts)
-    return { corrections, resumed, handedOver: this.replaced.get(resumed) }
+    return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed) }
   }
 
   private parse(session: string): SaveMark {
     if (this.lastParsed?.text !== session) this.lastParsed = parseSaveMark(session)
-    if (this.lastParsed?.position !== undefined) return this.lastParsed
+    if (this.lastParsed?.kind === 'remote') return this.lastParsed
     throw new InvalidArgumentError('session: pass on the mark that saves.open returned, unchanged')
   }
 
@@ -315,16 +325,29 @@ export class RemoteSessions {
   }
 }
 
+/** The state of a remote session is the stage of its mark, so that the journal restores it. */
+function stateOf(mark: Mark): SessionState {
+  return mark.stage ?? 'ended'
+}
+
+function stageAfter(state: SessionState, event: SessionEvent): RemoteStage | undefined {
+  const next = nextState(state, event)
+  return next === 'opening' || next === 'open' ? next : undefined
+}
+
 /**
  * Returns the mark of a session with the game's position in it, or the facts of a manual checkpoint.
  * @throws SaveDamagedError
  */
-function readSave(scope: string, { closed = false, mark: text, position }: RemoteSave): SaveMark | MarkFacts {
+function readSave(
+  scope: string,
+  { closed = false, mark: text, position }: RemoteSave,
+): SaveMark | ManualSave {
   const manual = parseMark(text)?.facts
   if (manual && manual.scope !== scope) throw new SaveDamagedError(scope, `it belongs to ${manual.scope}`)
-  if (manual) return manual
+  if (manual) return { ...manual, kind: 'manual' }
   const mark = markOfStored({ state: null, mark: text }, scope)!
-  if (mark.position === undefined) return mark
+  if (mark.kind === 'embedded') return mark
   if (position === undefined || position < mark.position)
     throw new SaveDamagedError(scope, 'its position is missing or altered')
   return makeSaveMark({ ...mark, isClean: closed, position })

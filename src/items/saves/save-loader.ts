@@ -5,24 +5,38 @@ import {
   SaveUnverifiableError,
 } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
-import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
+import {
+  beginHandover,
+  type FinishedHandover,
+  type Handover,
+  isPending,
+  judgeWait,
+  type PendingHandover,
+} from './core/handover.js'
+import { MAX_CARRIED_MARKS, takeOverFactsOf } from './core/save-envelope.js'
+import { markOfStored, type SaveMark } from './core/save-mark.js'
 import type { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
-import { markOfStored, type SaveMark } from './save-mark.js'
-import type { CheckedSaveOptions, SaveCorrection, StoredSave } from './save-options.js'
-import { BORROW_TIMEOUT_MS, NOT_FENCED } from './save-owner.js'
+import type { CheckedSaveOptions, StoredSave } from './save-options.js'
+import { BORROW_TIMEOUT_MS } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
 const FIRST_PAUSE_MS = 10
 const MAX_PAUSE_MS = 250
 
-/** A stored save that is consistent with the storages once its corrections are applied. */
-export interface ClaimedSave {
+/** A stored save that is consistent with the storages once all its marks are reconciled and their corrections applied. */
+export interface LoadedSave {
   readonly state: unknown
   readonly mark: SaveMark | undefined
-  readonly corrections: readonly SaveCorrection[]
+  /** The outcome for the save's own mark, or undefined if it needed no handover or is being taken over. */
+  readonly handover: FinishedHandover | undefined
+  /** The outcome for a mark of this server that the save carried. */
+  readonly returned: FinishedHandover | undefined
+  /** The marks that the next save has to carry, which include `mark` in a take-over. */
+  readonly carried: readonly SaveMark[]
+  readonly isTakeOver: boolean
 }
 
 interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
@@ -30,17 +44,8 @@ interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
   confirmWanted?(): Promise<void>
 }
 
-/** How far the handover of one stored save has come. It starts over whenever the stored mark changes. */
-interface Handover {
-  readonly mark: SaveMark
-  stage: 'fence' | 'reconcile' | 'done'
-  corrections: SaveCorrection[]
-  /** Set when the owner can never reconcile this save. */
-  refusal?: Error
-}
-
 /**
- * The side of a handover that runs on the server which opens a save.
+ * Drives the handovers that a login has to wait for.
  *
  * The save is read again after every answer. This matters most between the fence and the reconciliation: until the
  * former session is fenced it may still replace the save, and undoing back to a replaced save would reverse operations
@@ -49,36 +54,53 @@ interface Handover {
 export class SaveLoader {
   private pauseMs = FIRST_PAUSE_MS
   private hasAwaitedPeers = false
+  /** Silence belongs to a server and not to a mark, because an owner that is only cut off goes on saving. */
+  private silence: { readonly owner: string; readonly sinceMs: number } | undefined
+  /** The owner for which this login has stopped waiting. */
+  private overtaken: string | undefined
 
   constructor(
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly scope: string,
     private readonly game: LoadingGame,
-    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'timeoutMs'>,
+    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'takeOverAfterMs' | 'timeoutMs'>,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
   ) {}
 
   /** @throws as `Saves.open` */
-  async load(): Promise<ClaimedSave> {
+  async load(): Promise<LoadedSave> {
+    const { serverId } = this.parts
     let handover: Handover | undefined
+    let returned: Handover | undefined
     for (;;) {
       const stored = await this.read()
       const mark = markOfStored(stored, this.scope)
-      if (mark === undefined || mark.isClean) return { state: stored?.state, mark, corrections: [] }
-      if (handover?.mark.text !== mark.text) handover = { mark, stage: 'fence', corrections: [] }
-      if (handover.refusal) {
-        if (this.options.accept !== mark.text) throw handover.refusal
-        const fields = { scope: this.scope, serverId: mark.owner }
-        this.parts.logger.warn(
-          fields,
-          'a save was accepted without reconciliation; items may be doubled or lost',
-        )
-        return { state: stored?.state, mark, corrections: [] }
+      const facts = takeOverFactsOf(stored?.state, this.scope)
+      const carried = facts.carried.filter(({ owner }) => owner !== serverId)
+      const usesTakeOver = facts.mayBeTakenOver && this.options.takeOverAfterMs !== undefined
+      const mayTakeOver = usesTakeOver && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
+      const isTakeOver = mayTakeOver && mark?.isClean === false && mark.owner === this.overtaken
+
+      handover = continued(handover, mark?.isClean || isTakeOver ? undefined : mark)
+      if (handover && isPending(handover)) {
+        handover = await this.advance(handover, mayTakeOver)
+        continue
       }
-      if (handover.stage === 'done') return { state: stored?.state, mark, corrections: handover.corrections }
-      await this.advance(handover)
+      if (handover && !usesTakeOver) this.requireAccepted(handover)
+
+      // The commit of a new mark would free the operations that followed this server's carried one.
+      returned = continued(
+        returned,
+        facts.carried.find(({ owner }) => owner === serverId),
+      )
+      if (returned && isPending(returned)) {
+        returned = await this.advance(returned, false)
+        continue
+      }
+      if (isTakeOver) carried.push(mark)
+      return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
     }
   }
 
@@ -92,77 +114,92 @@ export class SaveLoader {
   }
 
   /** Sends the next request, and waits a moment if it brought no progress. */
-  private async advance(handover: Handover): Promise<void> {
-    const { corrections, mark } = handover
-    const step = handover.stage === 'fence' ? 'fence' : 'reconcile'
-    if (mark.owner === this.parts.serverId) await this.awaitPeers()
-    const answer = await this.channel.ask({ step, mark, offset: corrections.length }, this.options.signal)
-    const facts = { scope: this.scope, serverId: mark.owner, mark: mark.text }
-    const { freedIds } = this.parts
-    const lagging = answer?.status === 'done' ? freedIds.lagging(answer.awaited) : undefined
-    if (lagging !== undefined) {
-      const world = worldOfPartition(lagging)
-      const detail = `the undo of its operations${world === undefined ? '' : ` in ${world}`} has not arrived here`
-      await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', detail))
-    } else if (answer?.status === 'done') {
-      freedIds.inherit(this.scope, answer.awaited)
-      corrections.push(...answer.corrections)
-      if (!answer.hasMore) handover.stage = step === 'fence' ? 'reconcile' : 'done'
+  private async advance(before: PendingHandover, mayTakeOver: boolean): Promise<Handover> {
+    const { accept, signal, takeOverAfterMs = 0 } = this.options
+    const { mark } = before
+    const { owner } = mark
+    if (owner === this.parts.serverId) await this.awaitPeers()
+    const sinceMs = this.silence?.owner === owner ? this.silence.sinceMs : this.nowMs()
+    const patienceMs = () =>
+      mayTakeOver ? Math.max(0, sinceMs + takeOverAfterMs - this.nowMs()) : Number.POSITIVE_INFINITY
+
+    const handover = await this.channel.advance(before, { timeoutMs: patienceMs(), signal })
+    const obstacle = isPending(handover) ? handover.obstacle : undefined
+    this.silence = obstacle && obstacle.reason !== 'busy' ? { owner, sinceMs } : undefined
+    if (!obstacle) {
       this.pauseMs = FIRST_PAUSE_MS
-      if (step === 'fence') await this.confirmWanted()
-    } else if (answer?.status === 'unverifiable')
-      handover.refusal = new SaveUnverifiableError(facts, answer.detail)
-    else if (answer) {
-      if (answer.detail === NOT_FENCED) handover.stage = 'fence'
-      await this.wait(() => new SaveOwnerUnavailableError(facts, 'busy', answer.detail))
-    } else {
-      const standing = this.parts.standingOf(mark.owner)
-      if (standing === 'departed') handover.refusal = new SaveOwnerRetiredError(facts)
-      else if (standing === 'member')
-        await this.wait(() => new SaveOwnerUnavailableError(facts, 'unreachable', 'it is down or cut off'))
-      else {
-        const error = new SaveOwnerUnavailableError(facts, 'unknown', 'this server has not heard of it')
-        // The save may come from a mesh that no longer exists, where there is no server to retire.
-        if (this.options.accept === mark.text && this.isLate) handover.refusal = error
-        else await this.wait(() => error)
-      }
+      if (before.state === 'fencing' && isPending(handover)) await this.confirmWanted()
+      return handover
     }
+
+    this.requireWanted()
+    const isLate = this.nowMs() >= this.untilMs
+    const isOwnerSilent = this.silence !== undefined && patienceMs() < 1
+    switch (judgeWait(obstacle, { isLate, isOwnerSilent, mayTakeOver, isAccepted: accept === mark.text })) {
+      case 'give-up':
+        throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail)
+      case 'accept':
+        return { state: 'unverifiable', mark, detail: obstacle.detail }
+      case 'take-over':
+        this.overtaken = owner
+        return handover
+      case 'wait':
+        await pause(this.parts.host.environment.scheduler, Math.min(this.pauseMs, patienceMs()), signal)
+        this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS)
+        return handover
+    }
+  }
+
+  /** @throws SaveOwnerRetiredError, SaveUnverifiableError */
+  private requireAccepted(handover: FinishedHandover): void {
+    if (handover.state === 'reconciled') return
+    const facts = this.factsOf(handover.mark)
+    if (this.options.accept !== facts.mark)
+      throw handover.state === 'owner-retired'
+        ? new SaveOwnerRetiredError(facts)
+        : new SaveUnverifiableError(facts, handover.detail)
+    this.parts.logger.warn(
+      { scope: this.scope, serverId: facts.serverId },
+      'a save was accepted without reconciliation; items may be doubled or lost',
+    )
   }
 
   /** The timeout is for the owner, so it stands still while the game is awaited. */
   private async confirmWanted(): Promise<void> {
     if (!this.game.confirmWanted) return
-    const { clock } = this.parts.host.environment
-    const sinceMs = clock.monotonicMs()
+    const sinceMs = this.nowMs()
     await this.game.confirmWanted()
-    this.untilMs += clock.monotonicMs() - sinceMs
+    this.untilMs += this.nowMs() - sinceMs
   }
 
   /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */
   private async awaitPeers(): Promise<void> {
-    const { host, isCertain } = this.parts
-    if (this.hasAwaitedPeers || isCertain()) return
+    if (this.hasAwaitedPeers || this.parts.isCertain()) return
     this.hasAwaitedPeers = true
-    await awaitStartupCheck(this.parts, this.untilMs, this.options.signal)
+    const { signal, timeoutMs, takeOverAfterMs = Number.POSITIVE_INFINITY } = this.options
+    const silentSinceMs = this.silence?.sinceMs ?? this.nowMs()
+    await awaitStartupCheck(this.parts, Math.min(this.untilMs, silentSinceMs + takeOverAfterMs), signal)
     this.requireWanted()
-    this.untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS + this.options.timeoutMs
+    this.untilMs = this.nowMs() + BORROW_TIMEOUT_MS + timeoutMs
   }
 
-  private get isLate(): boolean {
-    return this.parts.host.environment.clock.monotonicMs() >= this.untilMs
+  private factsOf({ owner, text }: SaveMark): { scope: string; serverId: string; mark: string } {
+    return { scope: this.scope, serverId: owner, mark: text }
   }
 
-  private async wait(timeoutError: () => Error): Promise<void> {
-    this.requireWanted()
-    if (this.isLate) throw timeoutError()
-    await pause(this.parts.host.environment.scheduler, this.pauseMs, this.options.signal)
-    this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS)
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
   }
 
   private requireWanted(): void {
     requireNotAborted(this.options.signal, this.scope)
     this.parts.host.requireWritable()
   }
+}
+
+/** A handover starts over whenever the stored save has another mark. */
+function continued(handover: Handover | undefined, mark: SaveMark | undefined): Handover | undefined {
+  return handover?.mark.text === mark?.text ? handover : mark && beginHandover(mark)
 }
 
 /** @throws AbortedError */

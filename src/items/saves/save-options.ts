@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { type Container, checkContainer } from '../containers/container.js'
+import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
@@ -45,22 +46,6 @@ export interface SaveWriteContext {
    * should throw when it holds another mark, which rules out two servers opening one save at the same instant.
    */
   readonly replaces: string | null
-}
-
-/** A change to a loaded state that makes up for operations which could not be undone in the storages. */
-export interface SaveCorrection {
-  /** Positive: give so many items to the player or container. Negative: take so many away. Never 0. */
-  readonly amount: bigint
-  /** The canonical item key, under the item's present name. */
-  readonly item: string
-  /** The item's canonical text. It differs from `item` only for a large item, whose key contains a hash. */
-  readonly text: string
-  /** The `by` of the operations, which tells a world which of its containers is meant. */
-  readonly by: string | undefined
-  /** The id of the storage on the other side of the operations. */
-  readonly storage: string
-  /** The world of that storage, or undefined if all servers share it. */
-  readonly world: string | undefined
 }
 
 /** Where a save is kept. `saveFile()` returns such a store, and docs/guide/saves.md has one for a SQL table. */
@@ -114,13 +99,27 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly autosaveMs?: number | undefined
   /**
+   * Lets a player log in while the server that last had the save is away. Once that server has been silent for so many
+   * milliseconds, `open` loads the stored save, and the session reconciles it when the server is back. 2,000 suits players.
+   *
+   * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
+   * The session saves after every move, refuses moves with SaveOverdueError while one has been unsaved for this long, and
+   * refuses operation ids and provisional withdrawals.
+   */
+  readonly takeOverAfterMs?: number | undefined
+  /**
+   * Tells the game what a reconciliation has undone or corrected, or that none is possible, so that it can tell the
+   * player. It is called after `open` has resolved, and only once the outcome is saved. There is nothing left to apply.
+   */
+  readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
+  /**
    * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
    * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
    */
   readonly accept?: string | undefined
   /**
    * How long `open` waits for the server that last had the save, and how long a save waits for `SaveSession.run()`, in
-   * milliseconds. The default is 10,000.
+   * milliseconds. The default is 10,000, or `takeOverAfterMs` if that is longer.
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -167,6 +166,8 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   correct: true,
   snapshot: true,
   autosaveMs: true,
+  takeOverAfterMs: true,
+  onReconciled: true,
   accept: true,
   timeoutMs: true,
   callbackTimeoutMs: true,
@@ -177,7 +178,9 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
 export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSaveOptions {
   const options = given as CheckedSaveOptions
   requireKnownOptions('saves.open', options, NAMES)
-  const { accept, autosaveMs, comparesAndSwaps, correct, inventory, timeoutMs = DEFAULT_TIMEOUT_MS } = options
+  const { accept, autosaveMs, comparesAndSwaps, correct, inventory, onReconciled, takeOverAfterMs } = options
+  if (takeOverAfterMs !== undefined) checkTakeOver(options, takeOverAfterMs)
+  const { timeoutMs = Math.max(DEFAULT_TIMEOUT_MS, takeOverAfterMs ?? 0) } = options
   const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
   for (const name of ['read', 'write'] as const)
     if (typeof options[name] !== 'function')
@@ -193,6 +196,8 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs }))
     if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
       refuse(`${name} must be a number of milliseconds above 0`)
+  if (onReconciled !== undefined && typeof onReconciled !== 'function')
+    refuse('onReconciled must be a function')
   if (comparesAndSwaps !== undefined && typeof comparesAndSwaps !== 'boolean')
     refuse('comparesAndSwaps must be true or false')
   if (options.signal && typeof options.signal.addEventListener !== 'function')
@@ -200,6 +205,21 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
   return { ...options, timeoutMs, callbackTimeoutMs }
+}
+
+function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {
+  const { comparesAndSwaps, correct, inventory, timeoutMs = afterMs } = options
+  if (!(Number.isFinite(afterMs) && afterMs > 0))
+    refuse('takeOverAfterMs must be a number of milliseconds above 0, such as 2000')
+  if (inventory === undefined || correct !== undefined)
+    refuse(
+      'takeOverAfterMs needs an inventory and no correct(), because the session makes corrections during play; onReconciled reports them',
+    )
+  if (comparesAndSwaps !== true)
+    refuse(
+      'takeOverAfterMs needs a store that compares and swaps, which saveFile() does not; docs/guide/save-stores.md lists those of the package',
+    )
+  if (timeoutMs < afterMs) refuse('timeoutMs must not be less than takeOverAfterMs')
 }
 
 function refuse(problem: string): never {

@@ -1,4 +1,9 @@
-import { CheckpointTooOldError, CheckpointUnknownError, SiloMeshError } from '../../base/model/errors.js'
+import {
+  assertInvariant,
+  CheckpointTooOldError,
+  CheckpointUnknownError,
+  SiloMeshError,
+} from '../../base/model/errors.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
@@ -6,20 +11,19 @@ import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { Decisions } from '../checkpoints/decisions.js'
 import { releaseIds, rollBack } from '../checkpoints/roll-back.js'
-import { type NetChange, netChanges } from './corrections.js'
-import { type HandoverAnswer, type HandoverRequest, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
-import type { SaveMark } from './save-mark.js'
-import type { SaveCorrection } from './save-options.js'
+import type { HandoverRequest } from './core/handover.js'
+import { busy, judgeMark, judgeScope, UNDOING } from './core/owner-rules.js'
+import type { SaveCorrection } from './core/save-correction.js'
+import { isOfSession, type SaveMark } from './core/save-mark.js'
+import { type NetChange, netChanges, undoneChanges } from './corrections.js'
+import { type HandoverAnswer, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveParts } from './save-parts.js'
 
 /** How long a reconciliation waits for rights before it turns the rest into corrections. A player is waiting. */
 export const BORROW_TIMEOUT_MS = 3_000
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
-const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [] }
-
-/** The detail of the one busy answer that waiting does not resolve. The asker has to send its fence again. */
-export const NOT_FENCED = 'the save has been opened there since this login began'
+const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] }
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
@@ -40,8 +44,8 @@ export interface HeldScope {
 export class SaveOwner {
   /** The scopes whose reconciliation is running. Each is removed when its seal is durable. */
   private readonly running = new Set<string>()
-  /** The sealed marks that are known to be durable, and whose freed ids are being tracked. */
-  private readonly settled = new WeakSet<Mark>()
+  /** The sealed marks that are known to be durable, and whose freed ids are being tracked, with what was undone. */
+  private readonly settled = new WeakMap<Mark, readonly SaveCorrection[]>()
   /** The servers that have fenced a scope while this was its newest mark. They go with the mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
 
@@ -88,38 +92,42 @@ export class SaveOwner {
     }
   }
 
-  private fence({ checkpoint, session: id }: SaveMark, asker: string): HandoverAnswer {
+  private fence(save: SaveMark, asker: string): HandoverAnswer {
+    const { checkpoint } = save
     const newest = this.parts.log.newestMark(checkpoint.scope)
     if (newest) this.fencedBy.set(newest, (this.fencedBy.get(newest) ?? new Set<string>()).add(asker))
     const session = this.sessionOf(checkpoint.scope)
-    if (session?.id !== id) return DONE
+    if (!session || !isOfSession(save, session.id)) return DONE
     session.surrender(asker)
     return busy(session.holdsBecause)
   }
 
-  private reconcile(
-    { mark: { checkpoint, position }, offset }: HandoverRequest,
-    asker: string,
-  ): HandoverAnswer {
+  private reconcile({ mark: save, offset }: HandoverRequest, asker: string): HandoverAnswer {
     const { isCertain, journal, log, runningTime, serverId, unfinishedWithdrawals } = this.parts
+    const { checkpoint } = save
     const { scope } = checkpoint
-    if (asker !== serverId && this.sessionOf(scope)) return busy('it is opening the save itself')
-    if (this.running.has(scope)) return busy('it is undoing the operations since the save')
-    // A restored directory knows the mark but not all that followed it, and only the peers can reveal that. This
-    // server's own loader has already waited for them, as `checkpoints.reconcile` does.
-    if (asker !== serverId && !isCertain())
-      return busy('it has just started and has yet to hear from its peers')
+    const notYet = judgeScope({
+      isOwnRequest: asker === serverId,
+      hasSession: this.sessionOf(scope) !== undefined,
+      isUndoing: this.running.has(scope),
+      isCertain: isCertain(),
+    })
+    if (notYet) return notYet
+
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
-    const advance = position === undefined ? undefined : log.advancing(checkpoint, position)
-    // The asker's player may have left it and come back here, and this game would keep the moves that are undone.
-    // That holds for a session that has ended, too. Only an embedded session makes later marks by itself.
-    const live = log.remoteMark(scope)
-    const later = position === undefined ? live : log.newestMark(scope)
-    if (later && later !== mark && !this.fencedBy.get(later)?.has(asker)) return busy(NOT_FENCED)
-    // A game in another process may be opening the same save here. Sealing once more ends its session.
-    if (this.settled.has(mark) && !live) return this.page(scope, mark, offset, asker)
-    const undecided = unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state))
-    if (undecided) return busy(`its provisional withdrawal ${undecided.id} is still ${undecided.state}`)
+    const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
+    const remote = log.remoteMark(scope)
+    // An embedded session makes later marks by itself. After a remote one, any later mark is that of another session.
+    const successor = save.kind === 'embedded' ? remote : log.newestMark(scope)
+    const verdict = judgeMark({
+      hasUnfencedSuccessor: !!successor && successor !== mark && !this.fencedBy.get(successor)?.has(asker),
+      hasRemoteSession: remote !== undefined,
+      isDurablySealed: this.settled.has(mark),
+      undecidedWithdrawal: unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state)),
+    })
+    if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
+    if (verdict !== 'undo-and-seal') return verdict
+
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     this.running.add(scope)
@@ -128,7 +136,7 @@ export class SaveOwner {
         this.parts.logger.warn({ scope, error }, 'the reconciliation of a save was interrupted'),
       )
       .finally(() => this.running.delete(scope))
-    return busy('it is undoing the operations since the save')
+    return UNDOING
   }
 
   private async seal(checkpoint: MarkFacts, mark: Mark): Promise<void> {
@@ -146,6 +154,8 @@ export class SaveOwner {
         operations.filter((operation) => outcomeOf(operation) === 'items-gone'),
       )
     }
+    // The seal frees the operations that have been undone.
+    const undone = this.pageOf(undoneChanges(log.since(scope, log.require(checkpoint))))
     const position = changeMarks(journal, [log.sealing(checkpoint)])
     const sealed = log.require(checkpoint)
     const withIds = log.since(scope, sealed).filter(({ operationId }) => operationId !== undefined)
@@ -153,42 +163,51 @@ export class SaveOwner {
       (name) => partition(name) ?? [],
     )
     await Promise.all([whenDurable(position), freedIds.announce(scope, homes)])
-    this.settled.add(sealed)
+    this.settled.set(sealed, undone)
   }
 
   private page(scope: string, mark: Mark, offset: number, asker: string): HandoverAnswer {
+    assertInvariant(
+      mark.kind === 'sealed',
+      'U2',
+      'corrections must not leave a server before their mark is sealed',
+    )
     const awaited = asker === this.parts.serverId ? [] : this.parts.freedIds.positionsOf(scope)
     if (!awaited) return busy('it has yet to replicate the undo')
     const changes = netChanges(this.parts.log.since(scope, mark))
+    const corrections = this.pageOf(changes.slice(offset))
+    const hasMore = offset + corrections.length < changes.length
+    return { status: 'done', corrections, hasMore, awaited, undone: hasMore ? [] : this.settled.get(mark)! }
+  }
+
+  /** Describes as many of the first changes as fit into an answer. */
+  private pageOf(changes: readonly NetChange[]): SaveCorrection[] {
     const corrections: SaveCorrection[] = []
     let characters = 0
-    for (const change of changes.slice(offset, offset + MAX_PAGE_CORRECTIONS)) {
+    for (const change of changes.slice(0, MAX_PAGE_CORRECTIONS)) {
       const correction = this.describe(change)
       corrections.push(correction)
       characters += correction.text.length
       if (characters >= PAGE_CHARACTERS) break
     }
-    return { status: 'done', corrections, hasMore: offset + corrections.length < changes.length, awaited }
+    return corrections
   }
 
   private describe(change: NetChange): SaveCorrection {
     return jsonSafe({ ...change, ...this.parts.describeItem(change.item) })
   }
 
-  private release({ checkpoint, isClean, position }: SaveMark): HandoverAnswer {
+  private release(save: SaveMark): HandoverAnswer {
+    const { checkpoint, isClean } = save
     const { freedIds, journal, log } = this.parts
     const { isKept, kind } = log.require(checkpoint)
     // A session here has either reopened the save or is taking it back, and still needs the positions.
     if (!this.sessionOf(checkpoint.scope)) freedIds.handedOver(checkpoint.scope)
     // A game in another process closes its saves without this server, which may only now learn of that.
     const isClosedRemotely =
-      isKept && isClean && position !== undefined && !this.running.has(checkpoint.scope)
-    if (isClosedRemotely) changeMarks(journal, [log.advancing(checkpoint, position)])
+      isKept && isClean && save.kind === 'remote' && !this.running.has(checkpoint.scope)
+    if (isClosedRemotely) changeMarks(journal, [log.advancing(checkpoint, save.position)])
     if (isClosedRemotely || (isKept && kind === 'sealed')) changeMarks(journal, [log.releasing(checkpoint)])
     return DONE
   }
-}
-
-function busy(detail: string): HandoverAnswer {
-  return { status: 'busy', detail }
 }

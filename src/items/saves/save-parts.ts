@@ -4,6 +4,7 @@ import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
 import type { Storage } from '../storage/storage.js'
+import type { Standing } from './core/handover.js'
 import type { FreedIds } from './freed-ids.js'
 import type { StoreTurns } from './store-turns.js'
 
@@ -32,6 +33,10 @@ export interface SaveParts extends CheckpointParts {
   readonly linkTo: (server: string) => PeerLink | undefined
   /** Whether a server runs a version that takes a mark with a position for a broken message, and closes the link. */
   readonly refusesPositions: (server: string) => boolean
-  /** 'departed': it was retired or has left for good. 'unknown': this server has never heard of it. */
-  readonly standingOf: (server: string) => 'member' | 'departed' | 'unknown'
+  readonly standingOf: (server: string) => Standing
+  /**
+   * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
+   * host is linked, and never rejects.
+   */
+  readonly replicated: (partition: string, timeoutMs: number) => Promise<void>
 }

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Container, GuardedContainer } from '../containers/container.js'
-import type { SaveDebt } from './save-envelope.js'
+import type { SaveDebt } from './core/save-envelope.js'
 import type { SaveParts } from './save-parts.js'
 import type { SessionDriver } from './session-driver.js'
 import type { SessionInventory } from './session-inventory.js'
@@ -41,6 +41,14 @@ export class SaveSession implements AsyncDisposable {
    */
   get debts(): SaveDebt[] {
     return this.#driver.inventory?.debts() ?? []
+  }
+
+  /**
+   * The servers from which this save was taken over, and which have yet to reconcile it. Until they have, the storages
+   * still reflect the last unsaved moves there, and a correction may follow.
+   */
+  get awaitedServers(): string[] {
+    return this.#driver.inherited.carried.map(({ owner }) => owner)
   }
 
   /** @internal One of this session's containers as the session calls it, and the name under which its moves are booked. */

@@ -1,23 +1,29 @@
 import { SaveDamagedError, SaveWriteStalledError, SiloMeshError } from '../../base/model/errors.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { commitMark } from '../checkpoints/marking.js'
+import type { FinishedHandover } from './core/handover.js'
+import { takeOverFactsOf } from './core/save-envelope.js'
+import { parseSaveMark, type SaveMark } from './core/save-mark.js'
+import { judgeStored, type Replacement, type StoreVerdict } from './core/stored-save.js'
 import type { GameCallbacks } from './game-callbacks.js'
-import { parseSaveMark, type SaveMark } from './save-mark.js'
-import type { CheckedSaveOptions, SaveCallContext } from './save-options.js'
+import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 
 /** A snapshot with the mark of the same moment. */
 export interface CapturedSave {
   readonly state: unknown
   readonly mark: SaveMark
+  /** The reconciliations that this save contains, and the stored one may lack. */
+  readonly outcomes: readonly FinishedHandover[]
 }
 
 /** The session on whose behalf a writer works. */
 export interface WritingSession {
   readonly id: string
   readonly key: string
-  /** Another session has replaced the save. Returns the error with which this session has ended. */
-  overwrittenBy(owner: string): Error
+  /** Another session has replaced the save. Returns the error with which the write fails. */
+  replaced(replacement: Replacement): Error
+  stored(save: CapturedSave): void
 }
 
 /** A write that was sent to the store and is not known to be stored. */
@@ -127,7 +133,7 @@ export class SaveWriter {
         if (!comparesAndSwaps) attempt.isStalled = false
         throw error
       }
-      if (this.attempt === attempt) this.confirm(mark)
+      if (this.attempt === attempt) this.confirm(save)
     }
     await this.game.limited(write, () => {
       attempt.isStalled = true
@@ -142,9 +148,9 @@ export class SaveWriter {
    */
   private async checkStored(): Promise<string | null> {
     const { saved } = this
-    let text: string | null
+    let stored: StoredSave<unknown> | undefined
     try {
-      text = (await this.game.read())?.mark ?? null
+      stored = await this.game.read()
     } catch (error) {
       if (!(error instanceof SaveDamagedError)) throw error
       this.parts.logger.warn(
@@ -153,16 +159,14 @@ export class SaveWriter {
       )
       return (this.saved ?? this.loaded)?.text ?? null
     }
+    const text = stored?.mark ?? null
     // A stalled write has answered during the read, which may therefore show the save before it.
     if (this.saved !== saved) return text
-    const stored = parseSaveMark(text)
-    const sent = this.attempt?.save.mark
-    const isForeign = stored && stored.session !== this.session.id && stored.text !== this.loaded?.text
-    // Other servers open a clean save without asking. A save of theirs is then the proof that ours was stored.
-    if (sent && (stored?.text === sent.text || (isForeign && sent.isClean))) this.confirm(sent)
-    else if (isForeign) {
+    const verdict = this.judge(stored)
+    if (verdict.kind === 'landed') this.confirm(this.attempt!.save)
+    else if (verdict.kind !== 'unchanged') {
       this.attempt = undefined
-      throw this.session.overwrittenBy(stored.owner)
+      throw this.session.replaced(verdict)
     } else if (this.saved && text !== this.saved.text && !this.hasAlerted) {
       this.hasAlerted = true
       const advice = 'write() must resolve only once the save is stored, and read() must not use a cache'
@@ -175,11 +179,18 @@ export class SaveWriter {
     return text
   }
 
+  judge(stored: StoredSave<unknown> | undefined): StoreVerdict {
+    const { id, key } = this.session
+    const known = { session: id, loaded: this.loaded, sent: this.attempt?.save.mark }
+    return judgeStored(known, parseSaveMark(stored?.mark), takeOverFactsOf(stored?.state, key).carried)
+  }
+
   private nowMs(): number {
     return this.parts.host.environment.clock.monotonicMs()
   }
 
-  private confirm(mark: SaveMark): void {
+  private confirm(save: CapturedSave): void {
+    const { mark } = save
     const { journal, log, logger } = this.parts
     this.attempt = undefined
     this.saved = mark
@@ -192,5 +203,6 @@ export class SaveWriter {
       if (!(error instanceof SiloMeshError)) throw error
       logger.warn({ scope: this.session.key, error }, 'the mark of a stored save could not be committed')
     }
+    this.session.stored(save)
   }
 }

@@ -3,10 +3,10 @@ import { AbortedError, NotRunningError, OverloadedError } from '../../base/model
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { SaveMark } from './core/save-mark.js'
 import { HandoverChannel } from './handover-channel.js'
 import { RemoteSessions } from './remote-sessions.js'
-import { requireNotAborted, SaveLoader } from './save-loader.js'
-import type { SaveMark } from './save-mark.js'
+import { requireNotAborted } from './save-loader.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import { SaveOwner } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
@@ -215,33 +215,23 @@ export class Saves {
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
-    const driver = new SessionDriver(this.#parts, key, options, {
+    const driver = new SessionDriver(this.#parts, this.#channel, key, options, {
       stopped: this.#stopped.signal,
       ended: () => this.#sessions.delete(key),
       overwritten: (mark) => this.#abandon(mark),
     })
     this.#sessions.set(key, driver)
     try {
-      const claimed = await new SaveLoader(
-        this.#parts,
-        this.#channel,
-        key,
-        driver.game,
-        options,
-        untilMs,
-      ).load()
-      await driver.apply(claimed)
-      requireNotAborted(options.signal, key)
-      await driver.start()
-      const { mark } = claimed
-      if (mark && !mark.isClean) await this.#channel.ask({ step: 'release', mark, offset: 0 })
+      await driver.open(untilMs)
     } catch (error) {
-      driver.end(error)
+      // A session that got as far as being open is already writing its last save.
+      if (driver.isOpening) driver.end(error)
       throw error
     }
     // The stored save now names this server. A clean close spares the next server from asking it.
     if (options.signal?.aborted) await driver.close()
     requireNotAborted(options.signal, key)
+    driver.inherited.loggedIn()
     return new SaveSession(this.#parts, driver)
   }
 
@@ -249,7 +239,7 @@ export class Saves {
   #abandon(mark: SaveMark): void {
     const { logger, serverId } = this.#parts
     const answer = this.#owner.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
-    const fields = { scope: mark.checkpoint.scope, ...(answer.status !== 'done' && { here: answer.detail }) }
+    const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
     logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
   }
 }

@@ -1,23 +1,45 @@
-import { InvalidArgumentError, SaveCallbackError, ScopeClosedError } from '../../base/model/errors.js'
+import {
+  InvalidArgumentError,
+  SaveCallbackError,
+  SaveOwnerUnavailableError,
+  ScopeClosedError,
+} from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { pause } from '../../base/util/deadline.js'
 import { isThenable } from '../../base/util/host-callback.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import { beginMark } from '../checkpoints/marking.js'
+import { correctionsOf } from './core/handover.js'
+import type { SaveCorrection } from './core/save-correction.js'
+import { type SaveDebt, type SaveEnvelope, unwrapState, wrapState } from './core/save-envelope.js'
+import { makeSaveMark, type SaveMark, SESSION_ID_BYTES } from './core/save-mark.js'
+import {
+  isLoggingIn,
+  isOver,
+  isPlaying,
+  nextState,
+  type SessionEvent,
+  type SessionState,
+} from './core/session-machine.js'
+import type { Replacement } from './core/stored-save.js'
 import { GameCallbacks } from './game-callbacks.js'
+import type { HandoverChannel } from './handover-channel.js'
+import { InheritedMarks, type InheritingSession } from './inherited-marks.js'
 import { OperationGate } from './operation-gate.js'
-import { unwrapState, wrapState } from './save-envelope.js'
-import type { ClaimedSave } from './save-loader.js'
-import { makeSaveMark, type SaveMark, SESSION_ID_BYTES } from './save-mark.js'
+import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
 import type { CheckedSaveOptions, SaveApplyContext } from './save-options.js'
 import type { HeldScope } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
+import { RETRY_MS, SaveSchedule, type ScheduledSession } from './save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from './save-writer.js'
 import { SessionInventory } from './session-inventory.js'
 
-/** The pause before a session that is ending tries its store again. */
-const RETRY_MS = 500
+/** How often a login tries to take over a save that its owner, which is only cut off, keeps replacing. */
+const MAX_CLAIMS = 8
+/** The longest that a save which may be taken over waits for a peer to hold its moves. */
+const REPLICATION_WAIT_MS = 250
 
 /** What a session learns from the registry of sessions, and reports to it. */
 export interface SessionEvents {
@@ -35,13 +57,23 @@ interface Capture extends CapturedSave {
   readonly durable: () => Promise<void>
 }
 
-/** The life of one session: it loads the state, serialises the saves, and fences the scope at the end. */
-export class SessionDriver implements HeldScope, WritingSession {
+/** What a stored save holds for the game. */
+interface Contents {
+  readonly state: unknown
+  readonly debts: readonly SaveDebt[]
+}
+
+/** Drives a session in the node's process through the states of `SESSION_TRANSITIONS`, and serialises its saves. */
+export class SessionDriver
+  implements HeldScope, InheritingSession, ScheduledSession, ScopeGuard, WritingSession
+{
   readonly id: string
   readonly scope: CheckpointScope
-  readonly game: GameCallbacks
+  readonly inherited: InheritedMarks
   readonly inventory: SessionInventory | undefined
-  private phase: 'opening' | 'open' | 'closing' | 'ended' = 'opening'
+  private state: SessionState = 'loading'
+  private readonly game: GameCallbacks
+  private readonly schedule: SaveSchedule
   private readonly ending = new AbortController()
   private readonly gate: OperationGate
   private readonly writer: SaveWriter
@@ -59,6 +91,7 @@ export class SessionDriver implements HeldScope, WritingSession {
 
   constructor(
     private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
     readonly key: string,
     private readonly options: CheckedSaveOptions,
     private readonly events: SessionEvents,
@@ -69,6 +102,8 @@ export class SessionDriver implements HeldScope, WritingSession {
     this.gate = new OperationGate(scheduler)
     this.game = new GameCallbacks(scheduler, key, options, events.stopped)
     this.writer = new SaveWriter(parts, this, this.game, options)
+    this.schedule = new SaveSchedule(parts, this, options)
+    this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory = options.inventory && new SessionInventory(parts, key, options.inventory, this.signal)
   }
 
@@ -77,11 +112,11 @@ export class SessionDriver implements HeldScope, WritingSession {
   }
 
   get isOpen(): boolean {
-    return this.phase === 'open'
+    return isPlaying(this.state)
   }
 
   get isOpening(): boolean {
-    return this.phase === 'opening'
+    return isLoggingIn(this.state)
   }
 
   get isInsideRun(): boolean {
@@ -97,13 +132,67 @@ export class SessionDriver implements HeldScope, WritingSession {
     return this.stalledError?.message ?? 'it is writing the last save of its session'
   }
 
-  /** Hands a claimed save to the game, and corrects it. */
-  async apply({ corrections, mark, state: stored }: ClaimedSave): Promise<void> {
-    const { game, inventory, key, options } = this
-    const { debts, state } = unwrapState(stored, key)
-    if (debts.length > 0 && !inventory)
-      throw new InvalidArgumentError(`saves.open: the save of ${key} has debts, so it needs an inventory`)
-    this.writer.loaded = mark
+  /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
+  async open(untilMs: number): Promise<void> {
+    const { channel, game, key, options, parts } = this
+    const loader = new SaveLoader(parts, channel, key, game, options, untilMs)
+    let loaded: LoadedSave
+    let contents: Contents
+    let claims = 0
+    do {
+      loaded = await loader.load()
+      contents = this.adopt(loaded)
+    } while (loaded.isTakeOver && !(await this.claim(contents, ++claims < MAX_CLAIMS)))
+
+    this.step('loaded')
+    await this.apply(contents, correctionsOf(loaded.handover))
+    requireNotAborted(options.signal, key)
+    // The scope stays fenced until the stored save names this server as its owner.
+    await this.write()
+    this.step('saved')
+    parts.log.fence.lift(key, this)
+    this.schedule.start()
+    await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
+    this.signal.throwIfAborted()
+  }
+
+  /** @throws SaveDamagedError, InvalidArgumentError */
+  private adopt(loaded: LoadedSave): Contents {
+    const { debts, state } = unwrapState(loaded.state, this.key)
+    debts.push(...correctionsOf(loaded.returned))
+    if (!this.inventory && debts.length + loaded.carried.length > 0) {
+      const what = debts.length > 0 ? 'has debts' : 'awaits corrections after a take-over'
+      throw new InvalidArgumentError(`saves.open: the save of ${this.key} ${what}, so it needs an inventory`)
+    }
+    this.writer.loaded = loaded.mark
+    this.inherited.adopt(loaded)
+    return { state, debts }
+  }
+
+  /**
+   * Fences an absent owner by writing its save back under a mark of this session. That precedes `apply`, which is called
+   * only once, so that the login can start over if the owner has saved again. Returns false in that case.
+   */
+  private async claim({ debts, state }: Contents, mayRepeat: boolean): Promise<boolean> {
+    this.step('take-over')
+    const save = this.marked(this.envelope(state, debts), undefined, false)
+    await save.durable()
+    try {
+      await this.writer.write(save).catch(async (error: unknown) => {
+        // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+        await this.writer.resolveDoubt()
+        if (!this.writer.saved) throw error
+      })
+    } catch (error) {
+      if (this.state === 'loading' && mayRepeat) return false
+      throw error
+    }
+    this.parts.logger.info({ scope: this.key, serverId: this.writer.loaded?.owner }, 'a save was taken over')
+    return true
+  }
+
+  private async apply({ debts, state }: Contents, corrections: readonly SaveCorrection[]): Promise<void> {
+    const { game, inventory, options } = this
     const give: SaveApplyContext['give'] = (item, amount, by) => {
       if (!inventory || !this.isOpening)
         throw new InvalidArgumentError('give() works only during apply(), in a session with an inventory')
@@ -116,13 +205,34 @@ export class SessionDriver implements HeldScope, WritingSession {
       await game.call('correct', (context) => options.correct?.(corrections, context))
   }
 
-  /** Writes the first save. The scope stays fenced until the stored save names this server as its owner. */
-  async start(): Promise<void> {
-    await this.write()
-    this.signal.throwIfAborted()
-    this.parts.log.fence.lift(this.key)
-    this.phase = 'open'
-    if (this.options.autosaveMs !== undefined) void this.autosave(this.options.autosaveMs)
+  correctLate(corrections: readonly SaveCorrection[]): void {
+    for (const correction of corrections) this.inventory?.owe(correction)
+    this.inventory?.settle()
+    this.schedule.saveSoon()
+  }
+
+  /** The next owner of a save that is taken over cannot wait for an id to be freed, or for a withdrawal to be decided. */
+  admit({ mayBeProvisional, operationId }: OperationTraits): void {
+    if (this.options.takeOverAfterMs !== undefined && (mayBeProvisional || operationId !== undefined)) {
+      const what = mayBeProvisional ? 'a provisional withdrawal' : 'an operationId'
+      throw new InvalidArgumentError(
+        `the session of ${this.key} has takeOverAfterMs, which rules out ${what} in its scope; use session.storage()`,
+      )
+    }
+    if (this.state === 'overdue') throw this.schedule.overdueError()
+  }
+
+  logged(): void {
+    this.schedule.moved()
+  }
+
+  setOverdue(isOverdue: boolean): void {
+    if (this.state === (isOverdue ? 'open' : 'overdue')) this.step(isOverdue ? 'fell-behind' : 'saved')
+  }
+
+  stored({ outcomes }: CapturedSave): void {
+    this.schedule.stored()
+    this.inherited.stored(outcomes)
   }
 
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
@@ -154,8 +264,8 @@ export class SessionDriver implements HeldScope, WritingSession {
 
   close(closed: Error = this.closedError('it was closed')): Promise<void> {
     if (this.closing) return this.closing
-    if (this.phase === 'ended') return Promise.reject(this.signal.reason)
-    this.phase = 'closing'
+    if (isOver(this.state)) return Promise.reject(this.signal.reason)
+    this.step('close')
     this.closing = new Promise((resolve, reject) => {
       this.enqueue(() => this.writeLast(reject).finally(() => this.end(closed))).then(resolve, reject)
     })
@@ -182,22 +292,38 @@ export class SessionDriver implements HeldScope, WritingSession {
 
   /** Closes the session when the game has not asked for that, and so would not learn of a failure. */
   async closeUnattended(reason: Error): Promise<void> {
-    await this.close(reason).catch((error: unknown) => this.alert('the last save', error))
+    await this.close(reason).catch((error: unknown) => {
+      // `replaced` has already reported that another session has the save.
+      if (!(error instanceof ScopeClosedError && this.options.takeOverAfterMs))
+        this.parts.alert({ scope: this.key, error }, `the last save of ${this.key} failed: ${String(error)}`)
+    })
   }
 
   /** Ends the session without a further save. */
   end(reason: unknown): void {
-    if (this.phase === 'ended') return
-    this.phase = 'ended'
+    if (isOver(this.state)) return
+    this.step('end')
+    this.schedule.stop()
     this.parts.log.fence.close(this.key, this.scope)
     void this.releaseScope()
     this.ending.abort(reason)
   }
 
-  overwrittenBy(owner: string): Error {
-    const error = this.closedError(`${owner} has overwritten the save`)
+  replaced({ by, kind }: Replacement): Error {
+    const { loaded, saved } = this.writer
+    const facts = { scope: this.key, serverId: by.owner }
+    if (this.state === 'claiming' && kind === 'overwritten' && by.owner === loaded?.owner) {
+      this.step('claim-lost')
+      return new SaveOwnerUnavailableError({ ...facts, mark: by.text }, 'busy', 'it keeps writing the save')
+    }
+    const error = this.closedError(
+      `${by.owner} has ${kind === 'taken-over' ? 'taken over' : 'overwritten'} the save`,
+    )
     this.end(error)
-    if (this.writer.saved) this.events.overwritten(this.writer.saved)
+    // A take-over may have loaded a later save than the last one that the store acknowledged, so only the carried mark says
+    // how far to undo. That mark is missing if this server has been retired meanwhile.
+    if (this.options.takeOverAfterMs !== undefined) this.parts.logger.info(facts, error.message)
+    else if (saved) this.events.overwritten(saved)
     return error
   }
 
@@ -209,26 +335,11 @@ export class SessionDriver implements HeldScope, WritingSession {
       // The failure that ended the session has been reported, and only the end of the stall matters here.
       await this.writer.resolveDoubt().catch(() => undefined)
     }
+    this.state = nextState(this.state, 'drained')
     this.events.ended()
   }
 
-  private async autosave(intervalMs: number): Promise<void> {
-    let isFailing = false
-    for (;;) {
-      await pause(this.parts.host.environment.scheduler, intervalMs, this.signal)
-      if (this.signal.aborted) return
-      try {
-        if (!this.isSaved()) await this.save()
-        isFailing = false
-      } catch (error) {
-        if (!isFailing && !this.signal.aborted) this.alert('an autosave', error)
-        isFailing = true
-      }
-    }
-  }
-
-  /** Whether the stored save is known to equal the live state. */
-  private isSaved(): boolean {
+  isSaved(): boolean {
     const { saved } = this.writer
     if (this.savedJson === undefined || !saved || this.isInsideRun) return false
     return this.parts.log.isUnchangedSince(saved.checkpoint) && this.snapshot().json === this.savedJson
@@ -279,13 +390,22 @@ export class SessionDriver implements HeldScope, WritingSession {
     const save = await this.gate.whenIdle(() => this.last?.() ?? this.capture(isLast), this.options.timeoutMs)
     // After a power cut the storages must not be older than the save.
     await save.durable()
+    if (this.options.takeOverAfterMs !== undefined) await this.replicated(this.options.takeOverAfterMs)
     this.requireNotEnded()
     return save
   }
 
+  /** If this server never returns, the storages' side of the saved moves survives only on its peers. */
+  private async replicated(takeOverAfterMs: number): Promise<void> {
+    const { log, replicated } = this.parts
+    const partitions = new Set(log.since(this.key, { at: 0 }).map(({ partition }) => partition))
+    const timeoutMs = Math.min(REPLICATION_WAIT_MS, takeOverAfterMs / 4)
+    await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs)))
+  }
+
   /** Takes the snapshot and its mark in one synchronous step, so that no operation can fall between them. */
   private capture(isLast: boolean): Capture {
-    const { log, serverId, unfinishedWithdrawals } = this.parts
+    const { log, unfinishedWithdrawals } = this.parts
     this.requireNotEnded()
     this.queued = undefined
     this.collectCompensations()
@@ -297,9 +417,23 @@ export class SessionDriver implements HeldScope, WritingSession {
     const isSettled = unfinishedWithdrawals(this.key).length === 0
     // Every save asks about the freed ids, so that the answer is up to date for the last one.
     const isClean = this.parts.freedIds.areKnownEverywhere(this.key) && isSettled && isLast
+    const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
+    this.schedule.captured()
+    return save
+  }
+
+  private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {
     const { durable, facts } = beginMark(this.parts, this.key, 'managed')
-    const mark = makeSaveMark({ owner: serverId, session: this.id, isClean, checkpoint: facts })
-    return { state: json === undefined ? state : JSON.parse(json), json, mark, durable }
+    const owner = this.parts.serverId
+    const mark = makeSaveMark({ kind: 'embedded', owner, session: this.id, isClean, checkpoint: facts })
+    return { state, json, mark, durable, outcomes: this.inherited.unsaved }
+  }
+
+  private envelope(state: unknown, debts: readonly SaveDebt[]): SaveEnvelope<unknown> {
+    // Only a handover passes on the ids that the undo of an earlier session, without this option, has freed.
+    const mayBeTakenOver =
+      this.options.takeOverAfterMs !== undefined && this.parts.freedIds.areKnownEverywhere(this.key)
+    return wrapState(state, debts, { mayBeTakenOver, carried: this.inherited.carried })
   }
 
   /** With an inventory the state is serialised at once, so that a game which returns its live objects is safe too. */
@@ -307,7 +441,7 @@ export class SessionDriver implements HeldScope, WritingSession {
     const state = this.options.snapshot()
     if (state === undefined || isThenable(state))
       throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
-    return { state, json: this.inventory && strictJson(wrapState(state, this.inventory.debts())) }
+    return { state, json: this.inventory && strictJson(this.envelope(state, this.inventory.debts())) }
   }
 
   /** Saving a state that ignores the inventory would make the storages' side of its moves final, and double or lose them. */
@@ -320,12 +454,14 @@ export class SessionDriver implements HeldScope, WritingSession {
     this.previous = now
   }
 
-  private alert(what: string, error: unknown): void {
-    this.parts.alert({ scope: this.key, error }, `${what} of ${this.key} failed: ${String(error)}`)
+  /** @throws the reason why the session has ended, which can happen during any wait */
+  private step(event: SessionEvent): void {
+    this.requireNotEnded()
+    this.state = nextState(this.state, event)
   }
 
   private requireNotEnded(): void {
-    if (this.phase === 'ended') throw this.signal.reason
+    if (isOver(this.state)) throw this.signal.reason
   }
 
   private closedError(why: string): ScopeClosedError {

@@ -11,7 +11,7 @@ import {
   checkContainer,
   GuardedContainer,
 } from '../containers/container.js'
-import type { SaveDebt } from './save-envelope.js'
+import type { SaveDebt } from './core/save-envelope.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The game does not report changes of its inventory, so open debts are tried again at this interval. */

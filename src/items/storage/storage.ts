@@ -2,6 +2,7 @@ import { checkAmount } from '../../base/model/checks.js'
 import { AbortedError, ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import type { Limit } from '../../base/util/deadline.js'
+import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CrdtCounter } from '../../state/counter/crdt-counter.js'
 import { counterOf } from '../../state/counter/entry-counter.js'
@@ -408,7 +409,7 @@ export class Storage {
     if (mode === 'optimistic') return this.#withdrawAtOnce(key, quantity, call, options)
     const entry = this.#knownEntry(key, quantity)
     // Waiting for rights cannot help with a closed scope or too few items, so these are refused at once.
-    if (options.scope !== undefined) this.#shared.checkpoints.admit(options.scope)
+    if (options.scope !== undefined) this.#shared.checkpoints.admit(options.scope, options)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
     this.#withdrawals.dryRun(place, quantity, 'optimistic')
     const wanted = { items: [{ entry, amount: quantity }], acceptsFewer: false, waitsForUnreachable: true }
@@ -448,6 +449,10 @@ export class Storage {
    */
   withdrawNow(item: string | ItemKey, amount: Amount, options?: OperationOptions): Withdrawal {
     const quantity = countOf(this.#shared.settings, item, amount)
+    // A session that rules this call out must refuse it every time, and not only when the rights happen to be elsewhere.
+    if (options?.scope !== undefined)
+      for (const key of scopeKeys(options.scope))
+        this.#shared.checkpoints.fence.guardOf(key)?.admit({ mayBeProvisional: true })
     const taken = this.#tryWithdrawWith(item, quantity, options, false)
     if (taken) return taken
     const key = this.#lookup.key(item)

@@ -97,6 +97,15 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     refusesPositions: (server) => isBefore(directory.get(server)?.version ?? VERSION, '0.3.0'),
+    replicated: async (name, timeoutMs) => {
+      const partition = core.partition(name)
+      const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
+      if (!partition || !hasPeer) return
+      // A peer that is slow must not keep a player from saving.
+      await core.consistency.waiters
+        .reach(core.groupOf(partition).numbered, 'ANY', { timeoutMs })
+        .catch(() => undefined)
+    },
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'

@@ -267,6 +267,7 @@ export const EXPECTED = {
     U1: 'must occur',
     U2: 'must occur',
     U3: 'must occur',
+    U4: 'must occur',
     V1: 'must occur',
     W3: 'must occur',
     W4: 'must occur',

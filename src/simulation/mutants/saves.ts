@@ -1,13 +1,17 @@
 import { GuardedContainer } from '../../items/containers/container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
+import { InheritedMarks } from '../../items/saves/inherited-marks.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
+import { SaveLoader } from '../../items/saves/save-loader.js'
 import { SaveOwner } from '../../items/saves/save-owner.js'
 import { SaveWriter } from '../../items/saves/save-writer.js'
+import { SessionDriver, type SessionEvents } from '../../items/saves/session-driver.js'
 import { SessionInventory } from '../../items/saves/session-inventory.js'
 import { Settlement } from '../../items/withdrawals/core/settlement.js'
 import type { Mutant } from './mutant.js'
 
 const shared = { workload: 'saves', invariant: 'U2' } as const
+const ofTakeOvers = { workload: 'take-overs', invariant: 'U2', withinSeeds: 60 } as const
 
 /** Save sessions that skip one of the steps on which conservation depends. */
 export const saveMutants: readonly Mutant[] = [
@@ -21,6 +25,7 @@ export const saveMutants: readonly Mutant[] = [
         corrections: [],
         hasMore: false,
         awaited: [],
+        undone: [],
       }))
     },
   },
@@ -80,6 +85,54 @@ export const saveMutants: readonly Mutant[] = [
       run.override(Settlement.prototype, 'acknowledge', (original) => {
         return function (this: Settlement, id, nowMs) {
           return original.call(this, id, nowMs)
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'a-take-over-proves-that-a-clean-save-was-stored',
+    apply(run) {
+      run.override(SaveWriter.prototype, 'judge', (original) => {
+        return function (this: SaveWriter, stored) {
+          return original.call(this, stored && { ...stored, state: null })
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'an-owner-undoes-back-to-its-last-acknowledged-save',
+    apply(run) {
+      run.override(SessionDriver.prototype, 'replaced', (original) => {
+        return function (this: SessionDriver, replacement) {
+          const error = original.call(this, replacement)
+          const { events, writer } = this as unknown as { events: SessionEvents; writer: SaveWriter }
+          if (writer.saved) events.overwritten(writer.saved)
+          return error
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'a-save-drops-its-carried-marks',
+    apply(run) {
+      run.override(InheritedMarks.prototype, 'adopt', (original) => {
+        return function (this: InheritedMarks, loaded) {
+          original.call(this, { ...loaded, carried: loaded.isTakeOver ? loaded.carried : [] })
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'a-login-waits-for-a-silent-owner',
+    invariant: 'U4',
+    apply(run) {
+      run.override(SaveLoader.prototype, 'load', (original) => {
+        return function (this: SaveLoader) {
+          return original.call(Object.assign(this, { options: { timeoutMs: 0 } }))
         }
       })
     },

@@ -1,4 +1,4 @@
-import { unwrapState } from '../../items/saves/save-envelope.js'
+import { unwrapState } from '../../items/saves/core/save-envelope.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import type { Run } from './run.js'
 
@@ -7,6 +7,8 @@ export const TRAVELLERS_ITEM = 'sim:carried'
 /** What a traveller owns at the first login. */
 export const STARTING_ITEMS = 100
 export const TRAVELLERS_STORAGES = ['vault', 'bank'] as const
+/** Travellers with take-over also use this storage, wherever its world is hosted. */
+export const TRAVELLERS_DEN = { storage: 'den', world: 'nether' } as const
 
 /** A player who moves between servers. The save lies in a store that all servers share and that never loses it. */
 export interface Traveller {
@@ -18,6 +20,8 @@ export interface Traveller {
   stored: StoredSave<unknown> | undefined
   /** From this time on the game gives its sessions an inventory, as after an update of its plugin. */
   readonly hasInventoryFromUs: number
+  /** The option of most of the traveller's sessions. The others stand for servers with an older plugin. */
+  readonly takeOverAfterMs: number | undefined
   /** The last logout of the run has been saved. */
   hasLeft: boolean
 }
@@ -30,18 +34,20 @@ export function savedItems({ scope, stored }: Traveller): { items: number; owed:
 
 const travellers = new WeakMap<Run, Traveller[]>()
 
-/** The travellers of a run. Only the workload `saves` has any. */
+/** The travellers of a run. Only the workloads `saves` and `take-overs` have any. */
 export function travellersOf(run: Run): Traveller[] {
   const all = travellers.get(run) ?? []
   travellers.set(run, all)
   return all
 }
 
-/** How many of the travellers' items each running server sees in the storages. */
+/** How many of the travellers' items each running server sees in the storages. For the den it may have to go by a host. */
 export function storedOnEachServer(run: Run): bigint[] {
-  return run.cluster.servers.flatMap(({ node }) =>
-    node
-      ? [TRAVELLERS_STORAGES.reduce((sum, id) => sum + node.storage(id).quantity(TRAVELLERS_ITEM), 0n)]
-      : [],
-  )
+  const { storage, world } = TRAVELLERS_DEN
+  const nodes = run.cluster.servers.flatMap(({ node }) => node ?? [])
+  return nodes.map((node) => {
+    const host = [node, ...nodes].find(({ worlds }) => worlds.list().includes(world))
+    const inDen = host?.storage(storage, { world }).quantity(TRAVELLERS_ITEM) ?? 0n
+    return TRAVELLERS_STORAGES.reduce((sum, id) => sum + node.storage(id).quantity(TRAVELLERS_ITEM), inDen)
+  })
 }

@@ -31,7 +31,7 @@ import { repeatedIds } from './repeated-ids.js'
 import { requests } from './requests.js'
 import { retiredIds } from './retired-ids.js'
 import { retries } from './retries.js'
-import { saves } from './saves.js'
+import { saves, takeOvers } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { strong } from './strong.js'
 import { termHunt } from './term-hunt.js'
@@ -99,6 +99,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     freeing,
     checkpoints,
     saves,
+    takeOvers,
     worlds,
     worldHunt,
     crossings,

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { parseSaveMark } from '../../items/saves/save-mark.js'
+import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { type Buyer, faultOfBuyer, SHOP } from '../checkers/ids-follow-saves.js'
 import type { Server } from '../cluster/server.js'

@@ -1,7 +1,9 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import type { Run } from '../run/run.js'
 import { storedOnEachServer, type Traveller, travellersOf } from '../run/travellers.js'
 import { comeAbout } from './come-about.js'
+import { cutBetween } from './cut-between.js'
 import { type SaveStore, Visit } from './visit.js'
 import type { Workload } from './workload.js'
 
@@ -10,6 +12,9 @@ const STAY_MS = { least: 200, most: 4_000 } as const
 const RETRY_MS = 300
 /** The share of moves in which the traveller logs out first. In the others a proxy connects to the next server at once. */
 const LOGOUT_SHARE = 0.5
+/** With take-over, the share of moves before which the traveller's server is cut off or killed, and for how long. */
+const AMBUSH_SHARE = 0.3
+const AWAY_MS = { least: 500, most: 4_000 } as const
 /** In a healed mesh, every save can be opened and closed within this time. */
 const LEFT_WITHIN_MS = 20_000
 
@@ -28,7 +33,13 @@ export const saves: Workload = {
     for (let number = 0; number < count; number++) {
       const hasInventoryFromUs = random.pick([0, 0, (run.nowUs + untilUs) / 2, Number.POSITIVE_INFINITY])
       const scope = { player: `traveller-${number}` }
-      const traveller = { scope, stored: undefined, hasInventoryFromUs, hasLeft: false }
+      const traveller = {
+        scope,
+        stored: undefined,
+        hasInventoryFromUs,
+        takeOverAfterMs: undefined,
+        hasLeft: false,
+      }
       travellersOf(run).push(traveller)
       travel(run, traveller, store, random.fork(number), untilUs)
     }
@@ -45,6 +56,42 @@ export const saves: Workload = {
   },
 }
 
+/** The same with `takeOverAfterMs`, and with servers that go away just as their players move on. */
+export const takeOvers: Workload = {
+  ...saves,
+  name: 'take-overs',
+  begin(run) {
+    const random = run.cluster.kernel.random.fork('workload-take-overs')
+    const untilUs = run.nowUs + run.options.safetyMs * 1_000
+    const store = {
+      isConditional: true,
+      failureShare: random.pick([0, 0.05, 0.3]),
+      stallShare: random.pick([0, 0.05, 0.15]),
+    }
+    const count = random.integer(2, 5)
+    for (let number = 0; number < count; number++) {
+      const scope = { player: `traveller-${number}` }
+      const takeOverAfterMs = random.pick([100, 300, 1_000])
+      const traveller = { scope, stored: undefined, hasInventoryFromUs: 0, takeOverAfterMs, hasLeft: false }
+      travellersOf(run).push(traveller)
+      travel(run, traveller, store, random.fork(number), untilUs)
+    }
+  },
+}
+
+function ambush(run: Run, { server }: Visit, random: SeededRandom, untilUs: number): void {
+  const { cluster } = run
+  const awayMs = random.integer(AWAY_MS.least, AWAY_MS.most)
+  if (run.nowUs + awayMs * 1_000 >= untilUs) return
+  if (random.chance(0.7)) {
+    const others = cluster.servers.filter((other) => other !== server)
+    cluster.after(awayMs, cutBetween(run, [server], others))
+  } else {
+    server.kill()
+    cluster.after(awayMs, () => server.start())
+  }
+}
+
 function travel(
   run: Run,
   traveller: Traveller,
@@ -59,6 +106,8 @@ function travel(
     run.cluster.after(RETRY_MS, () => step(number + 1))
     if ((visit?.isPlaying || visit?.isOpening) && run.nowUs < leavesAtUs) return
     const draw = random.fork(number)
+    if (traveller.takeOverAfterMs && visit?.isPlaying && draw.chance(AMBUSH_SHARE))
+      ambush(run, visit, draw, untilUs)
     if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
     // Without compare-and-swap the game has to ensure that one server at a time opens a save.
     if (visit?.isOpening && !store.isConditional) return
@@ -89,7 +138,10 @@ function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): vo
     last.begin(0, () => {
       isClosing = true
       last.leave(() => {
-        traveller.hasLeft = true
+        // A short visit may end before the owners of its carried marks have answered.
+        traveller.hasLeft =
+          takeOverFactsOf(traveller.stored?.state, `player:${traveller.scope.player}`).carried.length === 0
+        isClosing = false
       })
     })
   }

@@ -1,3 +1,4 @@
+import { SaveOwnerUnavailableError } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../items/saves/save-options.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
@@ -6,7 +7,13 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import { EventKind } from '../../virtual/kernel/event.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
-import { STARTING_ITEMS, TRAVELLERS_ITEM, TRAVELLERS_STORAGES, type Traveller } from '../run/travellers.js'
+import {
+  STARTING_ITEMS,
+  TRAVELLERS_DEN,
+  TRAVELLERS_ITEM,
+  TRAVELLERS_STORAGES,
+  type Traveller,
+} from '../run/travellers.js'
 import { hasCode } from './counters.js'
 import { GAME_FAILED, gameFailure, TravellersInventory } from './travellers-inventory.js'
 
@@ -15,6 +22,7 @@ const REFUSALS = new Set([
   GAME_FAILED,
   'SAVE_CALLBACK_FAILED',
   'SAVE_WRITE_STALLED',
+  'SAVE_OVERDUE',
   'TRADE_REFUSED',
   'OUTCOME_UNKNOWN',
   'SAVE_OWNER_UNAVAILABLE',
@@ -40,6 +48,9 @@ const WITHDRAW_TIMEOUT_MS = 1_000
 /** In a session with an inventory, the remaining steps move one side by hand, and bring about compensations. */
 const TWO_SIDED_SHARE = 0.7
 const TAKE_BACK_SHARE = 0.6
+const OLDER_PLUGIN_SHARE = 0.1
+
+const WRITTEN_WITH_TAKE_OVER = new WeakSet<StoredSave<unknown>>()
 
 /** How the store of the saves behaves. */
 export interface SaveStore {
@@ -59,19 +70,25 @@ export class Visit {
   private readonly inventory: TravellersInventory
   /** Whether the session moves the inventory's side, rather than the game. */
   private readonly isTwoSided: boolean
+  private readonly takeOverAfterMs: number | undefined
+  /** Whether a session with that option wrote the save which this visit has read last. */
+  private mayTakeOver = false
   private isSettled = false
   private writesInFlight = 0
 
   constructor(
     private readonly run: Run,
     private readonly traveller: Traveller,
-    private readonly server: Server<MeshNode>,
+    readonly server: Server<MeshNode>,
     private readonly store: SaveStore,
     private readonly random: SeededRandom,
   ) {
     this.generation = server.generation
     this.inventory = new TravellersInventory(random.fork('inventory'), store.failureShare / 3)
     this.isTwoSided = run.nowUs >= traveller.hasInventoryFromUs
+    this.takeOverAfterMs = random.fork('plugin').chance(OLDER_PLUGIN_SHARE)
+      ? undefined
+      : traveller.takeOverAfterMs
   }
 
   /** Whether `open` may still write the save. */
@@ -102,6 +119,7 @@ export class Visit {
         this.session = await this.open(node).finally(() => {
           this.isSettled = true
         })
+        if (this.session.awaitedServers.length > 0) this.run.checked('U4')
         const takeBack = (lost: WithdrawalCase) => this.takeBack(node, lost)
         if (!this.isTwoSided) node.on('compensated', takeBack)
         this.session.signal.addEventListener('abort', () => node.off('compensated', takeBack))
@@ -139,6 +157,7 @@ export class Visit {
         ...common,
         inventory,
         autosaveMs: AUTOSAVE_MS,
+        takeOverAfterMs: this.takeOverAfterMs,
         apply: (state = STARTING_ITEMS, { give }) => {
           inventory.items = Math.max(0, state)
           give(TRAVELLERS_ITEM, Math.min(0, state))
@@ -165,6 +184,8 @@ export class Visit {
     const { stored } = this.traveller
     await this.delay(MOST_STORE_MS)
     this.failRarely('read')
+    this.mayTakeOver =
+      this.takeOverAfterMs !== undefined && stored !== undefined && WRITTEN_WITH_TAKE_OVER.has(stored)
     return stored
   }
 
@@ -172,6 +193,7 @@ export class Visit {
   private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
     const { random, store, traveller } = this
     this.writesInFlight += 1
+    if (this.takeOverAfterMs !== undefined) WRITTEN_WITH_TAKE_OVER.add(save)
     await this.storeDelay()
     const isOutdated = store.isConditional && (traveller.stored?.mark ?? null) !== replaces
     const fails = isOutdated || random.chance(store.failureShare)
@@ -192,13 +214,15 @@ export class Visit {
     this.later(this.random.integer(STEP_MS.least, STEP_MS.most), () => {
       if (session.signal.aborted) return
       this.watch('act in a session', () =>
-        this.isTwoSided && this.random.chance(TWO_SIDED_SHARE) ? this.move(session) : this.act(node, session),
+        this.isTwoSided && this.random.chance(TWO_SIDED_SHARE)
+          ? this.move(node, session)
+          : this.act(node, session),
       )
       this.play(node, session, untilUs)
     })
   }
 
-  private async move(session: SaveSession): Promise<void> {
+  private async move(node: MeshNode, session: SaveSession): Promise<void> {
     const { random } = this
     const [one, other] = random.shuffle([...TRAVELLERS_STORAGES])
     const storage = session.storage(one!)
@@ -206,9 +230,13 @@ export class Visit {
     const amount = random.integer(1, 60)
     const wait = { timeoutMs: WITHDRAW_TIMEOUT_MS }
     const kind = random.uniform()
+    const { storage: den, world } = TRAVELLERS_DEN
+    const isInDen =
+      this.takeOverAfterMs !== undefined && node.worlds.list().includes(world) && random.chance(0.4)
+    const near = isInDen ? session.storage(den, { world }) : storage
     if (kind < 0.15) this.inventory.changeOtherLoot()
-    else if (kind < 0.45) storage.insert(item, amount)
-    else if (kind < 0.75) await storage.take(item, amount, wait)
+    else if (kind < 0.45) near.insert(item, amount)
+    else if (kind < 0.75) await near.take(item, amount, wait)
     else
       await storage.trade(
         [
@@ -243,7 +271,7 @@ export class Visit {
         options,
       )
       this.inventory.items += amount
-    } else if (kind < 0.8 && !this.run.options.backedOnly) {
+    } else if (kind < 0.8 && !this.run.options.backedOnly && this.takeOverAfterMs === undefined) {
       storage.withdrawNow(item, amount, options)
       this.inventory.items += amount
     } else {
@@ -271,6 +299,12 @@ export class Visit {
   private watch(what: string, action: () => Promise<unknown>): void {
     const { run, server, traveller } = this
     run.ask(server, what, action(), (error) => {
+      if (this.mayTakeOver && error instanceof SaveOwnerUnavailableError && error.reason !== 'busy')
+        run.fail(
+          'U4',
+          `a silent server has locked ${traveller.scope.player} out: ${textOf(error)}`,
+          server.number,
+        )
       if (error !== undefined && !hasCode(error, REFUSALS))
         run.fail('U2', `${traveller.scope.player} cannot ${what}: ${textOf(error)}`, server.number)
     })

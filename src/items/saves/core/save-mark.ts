@@ -1,6 +1,6 @@
-import { SaveDamagedError } from '../../base/model/errors.js'
-import { contentHash } from '../../base/util/content-hash.js'
-import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+import { SaveDamagedError } from '../../../base/model/errors.js'
+import { contentHash } from '../../../base/util/content-hash.js'
+import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
 
 export const SESSION_ID_BYTES = 6
 /** The maximum length of the mark that a session writes into a save, in UTF-16 code units. */
@@ -12,27 +12,41 @@ const CHECKSUM_LENGTH = 8
  */
 const SAVE_MARK = /^save[12]:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
 
-/** The parsed mark of a save that a session wrote. */
-export interface SaveMark {
-  readonly text: string
+interface MarkOfSave {
   /** The server that wrote the save, and that alone knows what was done after it. */
   readonly owner: string
-  readonly session: string
   /** Whether the scope was fenced at this mark with nothing left to settle, so that the save needs no reconciliation. */
   readonly isClean: boolean
   readonly checkpoint: MarkFacts
-  /**
-   * Set in the mark of a game in another process, which keeps one checkpoint for its whole session. The save also contains
-   * the operations that follow the checkpoint and are numbered below this.
-   */
-  readonly position?: number
 }
 
-export function makeSaveMark(fields: Omit<SaveMark, 'text'>): SaveMark {
-  const { checkpoint, isClean, position, session } = fields
-  const detail = position?.toString(16).padStart(2 * SESSION_ID_BYTES, '0') ?? session
-  const body = `${isClean ? 'closed' : 'open'}:${detail}:${checkpoint.text}`
-  return { ...fields, text: `save${position === undefined ? 1 : 2}:${checksumOf(body)}:${body}` }
+/** A session in the node's process makes a checkpoint for each save. */
+interface EmbeddedMark extends MarkOfSave {
+  readonly kind: 'embedded'
+  readonly session: string
+}
+
+/** A game in another process keeps one checkpoint for its whole session. */
+interface RemoteMark extends MarkOfSave {
+  readonly kind: 'remote'
+  /** The save also contains the operations that follow the checkpoint and are numbered below this. */
+  readonly position: number
+}
+
+/** The parsed mark of a save that a session wrote. */
+export type SaveMark = (EmbeddedMark | RemoteMark) & { readonly text: string }
+
+export function makeSaveMark(mark: EmbeddedMark | RemoteMark): SaveMark {
+  const [format, detail] =
+    mark.kind === 'embedded'
+      ? ['save1', mark.session]
+      : ['save2', mark.position.toString(16).padStart(2 * SESSION_ID_BYTES, '0')]
+  const body = `${mark.isClean ? 'closed' : 'open'}:${detail}:${mark.checkpoint.text}`
+  return { ...mark, text: `${format}:${checksumOf(body)}:${body}` }
+}
+
+export function isOfSession(mark: SaveMark, session: string): boolean {
+  return mark.kind === 'embedded' && mark.session === session
 }
 
 /** Returns undefined unless the value is an intact mark. */
@@ -45,8 +59,8 @@ export function parseSaveMark(text: unknown): SaveMark | undefined {
     text: found[0],
     owner: inner.serverId,
     ...(found[0].startsWith('save1')
-      ? { session: found[4]! }
-      : { session: '', position: Number.parseInt(found[4]!, 16) }),
+      ? { kind: 'embedded', session: found[4]! }
+      : { kind: 'remote', position: Number.parseInt(found[4]!, 16) }),
     isClean: found[3] === 'closed',
     checkpoint: inner.facts,
   }

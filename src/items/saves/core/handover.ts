@@ -1,0 +1,126 @@
+import { assertInvariant } from '../../../base/model/errors.js'
+import type { SaveCorrection } from './save-correction.js'
+import type { SaveMark } from './save-mark.js'
+
+/**
+ * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
+ *
+ * - 'fence': end the session that wrote the mark, so that it never writes again.
+ * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
+ * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
+ */
+export interface HandoverRequest {
+  readonly step: 'fence' | 'reconcile' | 'release'
+  readonly mark: SaveMark
+  readonly offset: number
+}
+
+export interface Done {
+  readonly status: 'done'
+  readonly corrections: readonly SaveCorrection[]
+  readonly hasMore: boolean
+  /** What the owner has undone, for the game's information. It comes with the last page. */
+  readonly undone: readonly SaveCorrection[]
+}
+
+export type NotDone =
+  /** `detail` is a clause for an error message, and no decision depends on it. */
+  | { readonly status: 'busy' | 'unverifiable'; readonly detail: string }
+  /** The owner has had a later session, which the asker's fence did not cover. */
+  | { readonly status: 'unfenced' }
+
+/** 'departed': the server was retired or has left for good. 'unknown': this server has never heard of it. */
+export type Standing = 'member' | 'departed' | 'unknown'
+
+/** What became of a request. */
+export type Reply = Done | NotDone | { readonly status: 'silent'; readonly standing: Standing }
+
+/** Why the last request brought no progress. */
+export interface Obstacle {
+  readonly reason: 'busy' | 'unreachable' | 'unknown'
+  readonly detail: string
+}
+
+export interface PendingHandover {
+  readonly state: 'fencing' | 'reconciling'
+  readonly mark: SaveMark
+  /** The pages that have arrived so far. */
+  readonly corrections: readonly SaveCorrection[]
+  readonly obstacle?: Obstacle
+}
+
+export type FinishedHandover =
+  | {
+      readonly state: 'reconciled'
+      readonly mark: SaveMark
+      readonly corrections: readonly SaveCorrection[]
+      readonly undone: readonly SaveCorrection[]
+    }
+  /** Nobody will ever know what followed the mark. */
+  | { readonly state: 'unverifiable' | 'owner-retired'; readonly mark: SaveMark; readonly detail: string }
+
+/** The asker's side of the reconciliation of one mark, be it that of the stored save or one that the save carries. */
+export type Handover = PendingHandover | FinishedHandover
+
+const SILENCE: Readonly<Record<Exclude<Standing, 'departed'>, Obstacle>> = {
+  member: { reason: 'unreachable', detail: 'it is down or cut off' },
+  unknown: { reason: 'unknown', detail: 'this server has not heard of it' },
+}
+
+export function beginHandover(mark: SaveMark): PendingHandover {
+  assertInvariant(!mark.isClean, 'U2', 'a save that was closed cleanly needs no handover')
+  return { state: 'fencing', mark, corrections: [] }
+}
+
+export function isPending(handover: Handover): handover is PendingHandover {
+  return handover.state === 'fencing' || handover.state === 'reconciling'
+}
+
+export function correctionsOf(handover: FinishedHandover | undefined): readonly SaveCorrection[] {
+  return handover?.state === 'reconciled' ? handover.corrections : []
+}
+
+export function nextRequest({ corrections, mark, state }: PendingHandover): HandoverRequest {
+  return { step: state === 'fencing' ? 'fence' : 'reconcile', mark, offset: corrections.length }
+}
+
+export function afterReply(handover: PendingHandover, reply: Reply): Handover {
+  const { mark } = handover
+  switch (reply.status) {
+    case 'done': {
+      const corrections = [...handover.corrections, ...reply.corrections]
+      return handover.state === 'fencing' || reply.hasMore
+        ? { state: 'reconciling', mark, corrections }
+        : { state: 'reconciled', mark, corrections, undone: reply.undone }
+    }
+    case 'busy':
+      return { ...handover, obstacle: { reason: 'busy', detail: reply.detail } }
+    case 'unfenced':
+      return { ...beginHandover(mark), obstacle: { reason: 'busy', detail: 'it has opened the save again' } }
+    case 'unverifiable':
+      return { state: 'unverifiable', mark, detail: reply.detail }
+    case 'silent':
+      return reply.standing === 'departed'
+        ? { state: 'owner-retired', mark, detail: 'it is retired' }
+        : { ...handover, obstacle: SILENCE[reply.standing] }
+  }
+}
+
+/** The situation of a login whose handover has met an obstacle. */
+export interface Waiting {
+  /** Whether the login has used up its `timeoutMs`. */
+  readonly isLate: boolean
+  /** Whether the owner has answered nothing for `takeOverAfterMs`. */
+  readonly isOwnerSilent: boolean
+  readonly mayTakeOver: boolean
+  /** Whether the game has named this save in `accept`. */
+  readonly isAccepted: boolean
+}
+
+export function judgeWait(obstacle: Obstacle, waiting: Waiting): 'wait' | 'take-over' | 'accept' | 'give-up' {
+  // An owner that answers may be about to store a newer save, so it gets the whole time of the login.
+  if (waiting.mayTakeOver && (waiting.isOwnerSilent || waiting.isLate)) return 'take-over'
+  if (!waiting.isLate) return 'wait'
+  // The save may come from a mesh that no longer exists, where there is no server to retire.
+  return obstacle.reason === 'unknown' && waiting.isAccepted ? 'accept' : 'give-up'
+}

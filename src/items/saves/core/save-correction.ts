@@ -1,0 +1,31 @@
+/** A change to a loaded state that makes up for operations which could not be undone in the storages. */
+export interface SaveCorrection {
+  /** Positive: give so many items to the player or container. Negative: take so many away. Never 0. */
+  readonly amount: bigint
+  /** The canonical item key, under the item's present name. */
+  readonly item: string
+  /** The item's canonical text. It differs from `item` only for a large item, whose key contains a hash. */
+  readonly text: string
+  /** The `by` of the operations, which tells a world which of its containers is meant. */
+  readonly by: string | undefined
+  /** The id of the storage on the other side of the operations. */
+  readonly storage: string
+  /** The world of that storage, or undefined if all servers share it. */
+  readonly world: string | undefined
+}
+
+/** What became of the moves that followed a save on the server which wrote it. See `SessionOptions.onReconciled`. */
+export interface SaveReconciliation {
+  /** The server on which the earlier session ended without a last save. */
+  readonly serverId: string
+  /** Unless this is 'reconciled', that server's unsaved moves are unknown, and their items may be doubled or lost. */
+  readonly outcome: 'reconciled' | 'unverifiable' | 'owner-retired'
+  /**
+   * The moves that were undone in the storages, summed by item. A positive amount was inserted and is the player's again,
+   * and a negative one was taken and is back in its storage. The list is only for telling the player: it has at most 256
+   * entries, and may lack some if that server restarted during the reconciliation or runs version 0.3.0 or earlier.
+   */
+  readonly undone: readonly SaveCorrection[]
+  /** The changes that were made to the inventory, or became debts, for moves that could not be undone. */
+  readonly corrections: readonly SaveCorrection[]
+}

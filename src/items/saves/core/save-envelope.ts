@@ -1,0 +1,103 @@
+import { InvalidArgumentError, SaveDamagedError } from '../../../base/model/errors.js'
+import { parseSaveMark, type SaveMark } from './save-mark.js'
+
+/** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
+const PLAIN_VERSION = 1
+const CARRYING_VERSION = 2
+/** A save that carries so many marks, each of another absent server, is not taken over again. */
+export const MAX_CARRIED_MARKS = 16
+const WHOLE_NUMBER = /^-?\d{1,160}$/
+
+/** Items that are still to be given to an inventory, or taken from it. */
+export interface SaveDebt {
+  /** The item's canonical text. */
+  readonly text: string
+  /** Positive: the inventory is owed so many, and had no space. Negative: it owes so many, and did not have them. */
+  readonly amount: bigint
+  /** The name of the container, if the save has several. */
+  readonly by: string | undefined
+}
+
+/** What a session with an inventory stores as its `state`: the game's own state, and the debts. It is plain JSON. */
+export interface SaveEnvelope<State> {
+  /** The version of this format, which is 2 while the save carries marks. */
+  readonly siloMeshSave: 1 | 2
+  /** What `snapshot` returned. */
+  readonly state: State
+  /** The debts, with their amounts as decimal strings. */
+  readonly debts: readonly { readonly text: string; readonly amount: string; readonly by?: string }[]
+  /** Set if the session that wrote the save had `takeOverAfterMs`. */
+  readonly mayBeTakenOver?: true
+  /** The marks of saves that were taken over, and that their owners have yet to reconcile. */
+  readonly carried?: readonly string[]
+}
+
+export interface TakeOverFacts {
+  /** Only an owner that has set this knows what to do when it finds its mark carried. */
+  readonly mayBeTakenOver: boolean
+  readonly carried: readonly SaveMark[]
+}
+
+export function wrapState<State>(
+  state: State,
+  debts: readonly SaveDebt[],
+  { carried, mayBeTakenOver }: TakeOverFacts,
+): SaveEnvelope<State> {
+  return {
+    siloMeshSave: carried.length > 0 ? CARRYING_VERSION : PLAIN_VERSION,
+    state,
+    debts: debts.map(({ amount, by, text }) => ({
+      text,
+      amount: String(amount),
+      ...(by !== undefined && { by }),
+    })),
+    ...(mayBeTakenOver && { mayBeTakenOver }),
+    ...(carried.length > 0 && { carried: carried.map(({ text }) => text) }),
+  }
+}
+
+/** Skips whatever is damaged, since the save's owner may yet replace it. `unwrapState` refuses such an envelope. */
+export function takeOverFactsOf(stored: unknown, scope: string): TakeOverFacts {
+  if (!isEnvelope(stored)) return { mayBeTakenOver: false, carried: [] }
+  const marks = Array.isArray(stored.carried) ? [...new Set(stored.carried)].map(parseSaveMark) : []
+  return {
+    mayBeTakenOver: stored.mayBeTakenOver === true,
+    carried: marks.filter((mark): mark is SaveMark => mark?.checkpoint.scope === scope && !mark.isClean),
+  }
+}
+
+/**
+ * Opens an envelope. Any other value is a plain state without debts.
+ * @throws SaveDamagedError; InvalidArgumentError for an envelope of a later version
+ */
+export function unwrapState(stored: unknown, scope: string): { state: unknown; debts: SaveDebt[] } {
+  if (!isEnvelope(stored)) return { state: stored, debts: [] }
+  const { carried, debts, siloMeshSave: version, state } = stored
+  if (version > CARRYING_VERSION)
+    throw new InvalidArgumentError(
+      `the save of ${scope} has format ${version}, which a later version of silo-mesh wrote; upgrade this server`,
+    )
+  const isKnown = version === PLAIN_VERSION || version === CARRYING_VERSION
+  if (!isKnown || state === undefined || !Array.isArray(debts) || !debts.every(isStoredDebt))
+    throw new SaveDamagedError(
+      scope,
+      'its state must be { siloMeshSave: 1, state, debts }, as it was written',
+    )
+  if (version === CARRYING_VERSION && takeOverFactsOf(stored, scope).carried.length !== carried?.length)
+    throw new SaveDamagedError(scope, 'the marks that it carries are missing or altered')
+  return { state, debts: debts.map(({ amount, by, text }) => ({ text, amount: BigInt(amount), by })) }
+}
+
+function isEnvelope(stored: unknown): stored is SaveEnvelope<unknown> {
+  return typeof stored === 'object' && stored !== null && 'siloMeshSave' in stored
+}
+
+function isStoredDebt(debt: Partial<Record<keyof SaveDebt, unknown>> | null): boolean {
+  const { amount, by = '', text } = debt ?? {}
+  return (
+    typeof text === 'string' &&
+    typeof by === 'string' &&
+    typeof amount === 'string' &&
+    WHOLE_NUMBER.test(amount)
+  )
+}

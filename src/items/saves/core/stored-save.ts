@@ -1,0 +1,33 @@
+import { isOfSession, type SaveMark } from './save-mark.js'
+
+/** What a session knows when it reads its store before a write. */
+export interface WriterKnowledge {
+  readonly session: string
+  /** The mark of the save that the session loaded. */
+  readonly loaded: SaveMark | undefined
+  /** The mark of a write whose outcome is unknown. */
+  readonly sent: SaveMark | undefined
+}
+
+/** Another session has replaced the save, with the mark `by`. */
+export interface Replacement {
+  /** 'taken-over': that save carries a mark of this session, whose server will be asked to reconcile it. */
+  readonly kind: 'taken-over' | 'overwritten'
+  readonly by: SaveMark
+}
+
+export type StoreVerdict = Replacement | { readonly kind: 'landed' } | { readonly kind: 'unchanged' }
+
+/** Tells a session from the stored mark, and from the marks which that save carries, what became of its own saves. */
+export function judgeStored(
+  { loaded, sent, session }: WriterKnowledge,
+  stored: SaveMark | undefined,
+  carried: readonly SaveMark[],
+): StoreVerdict {
+  if (sent && stored?.text === sent.text) return { kind: 'landed' }
+  if (!stored || isOfSession(stored, session) || stored.text === loaded?.text) return { kind: 'unchanged' }
+  // A carried mark stays until its owner has answered a fence, which it does only after this session has ended.
+  if (carried.some((mark) => isOfSession(mark, session))) return { kind: 'taken-over', by: stored }
+  // Other servers open a clean save without asking. A save of theirs is then the proof that ours was stored.
+  return sent?.isClean ? { kind: 'landed' } : { kind: 'overwritten', by: stored }
+}
