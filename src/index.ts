@@ -4,7 +4,7 @@
  * inventory and a storage so that no crash doubles or loses one.
  *
  * ```ts
- * import { MeshNode, saveFile } from 'silo-mesh'
+ * import { folderSaves, MeshNode } from 'silo-mesh'
  *
  * await using node = await MeshNode.start({
  *   clusterId: 'skyblock',
@@ -18,7 +18,7 @@
  * // `inventory` is the player's Container, and `snapshot` and `apply` save and load the player's state.
  * await using session = await node.saves.open(
  *   { player: id },
- *   { ...saveFile(`./players/${id}.json`), autosaveMs: 5_000, inventory, snapshot, apply },
+ *   { ...folderSaves('./players').of(id), autosaveMs: 5_000, inventory, snapshot, apply },
  * )
  * const vault = session.storage('vault')
  * vault.insert('diamond', 64)
@@ -306,6 +306,16 @@ export {
 export { saveFile } from './persistence/save-file.js'
 export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './persistence/saved-state.js'
 export { type StateFileOptions, stateFile } from './persistence/state-file.js'
+export { folderSaves } from './persistence/stores/folder-saves.js'
+export { type MariadbSavesPool, mariadbSaves } from './persistence/stores/mariadb-saves.js'
+export { memorySaves } from './persistence/stores/memory-saves.js'
+export { type PostgresSavesPool, postgresSaves } from './persistence/stores/postgres-saves.js'
+export type {
+  AnyStateStore,
+  SaveStoreOptions,
+  SaveStores,
+  SwappingStore,
+} from './persistence/stores/save-stores.js'
 export {
   type MergedState,
   type StateConflict,

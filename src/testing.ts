@@ -1,5 +1,5 @@
 /**
- * Test support: a mesh of several nodes in one process, and conformance suites for backends, transports and disks.
+ * Test support: a mesh of several nodes in one process, and conformance suites for save stores, backends, transports and disks.
  * @module silo-mesh/testing
  */
 
@@ -12,4 +12,10 @@ export { backendProcess } from './testing/backend-process.js'
 export type { DefineTest } from './testing/define-test.js'
 export { type DiskUnderTest, diskConformance } from './testing/disk-conformance.js'
 export { type NetworkUnderTest, networkConformance } from './testing/network-conformance.js'
+export {
+  type SaveStoreConformanceOptions,
+  type SaveStoresUnderTest,
+  saveStoreConformance,
+} from './testing/save-store-conformance.js'
+export { saveStoreProcess } from './testing/save-store-process.js'
 export { TestMesh, type TestMeshOptions, type TestNodeOptions } from './testing/test-mesh.js'

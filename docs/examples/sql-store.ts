@@ -1,23 +1,22 @@
-import type { Pool } from 'pg'
-import type { SaveStore } from 'silo-mesh'
+import { log } from 'node:console'
+import { createPool } from 'mysql2/promise'
+import { Pool } from 'pg'
+import { mariadbSaves, postgresSaves, type SaveStores, saveFile } from 'silo-mesh'
 
-export const CREATE_TABLE = 'CREATE TABLE saves (id text PRIMARY KEY, state text NOT NULL, mark text)'
+export function onPostgres(url: string) {
+  const pool = new Pool({ connectionString: url })
+  pool.on('error', log) // Without a listener, pg ends the process when an idle connection drops.
+  const players = postgresSaves(pool, 'player_saves')
+  return { pool, players }
+}
 
-export function saveRow<State>(pool: Pool, id: string): SaveStore<State> {
-  return {
-    comparesAndSwaps: true,
-    async read() {
-      const [row] = (await pool.query('SELECT state, mark FROM saves WHERE id = $1', [id])).rows
-      return row && { state: JSON.parse(row.state), mark: row.mark }
-    },
-    async write({ state, mark }, { replaces }) {
-      const values = [id, JSON.stringify(state), mark]
-      const { rowCount } = await pool.query(
-        `INSERT INTO saves (id, state, mark) VALUES ($1, $2, $3)
-         ON CONFLICT (id) DO UPDATE SET state = $2, mark = $3 WHERE saves.mark IS NOT DISTINCT FROM $4`,
-        [...values, replaces],
-      )
-      if (rowCount !== 1) throw new Error(`another server has replaced the save of ${id}`)
-    },
-  }
+export function onMariadb(url: string) {
+  const pool = createPool(url) // From mysql2/promise, or from mysql2.
+  const players = mariadbSaves(pool, 'player_saves')
+  return { pool, players }
+}
+
+export function movedFromFiles(players: SaveStores, id: string) {
+  const store = players.of(id, { from: saveFile(`data/players/${encodeURIComponent(id)}.json`) })
+  return store
 }

@@ -24,7 +24,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   backends: ['base', 'state', 'structure', 'mesh'],
   node: ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
   persistence: ['base', 'structure', 'items', 'platform', 'node'],
-  testing: ['base', 'platform', 'virtual', 'node'],
+  testing: ['base', 'items', 'platform', 'virtual', 'node'],
   admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
   'game-api': ['base', 'state', 'structure', 'durable', 'items', 'node'],
   terminal: ['base', 'platform'],
@@ -120,9 +120,9 @@ const BUILT_INS: Readonly<
     why: 'sees a lock taken inside itself; the same in every run',
   },
   'node:child_process': {
-    where: /^(chaos\/processes\/|testing\/backend-processes\.ts$)/,
+    where: /^(chaos\/processes\/|testing\/(backend|save-store)-processes\.ts$)/,
     names: /^(fork|ChildProcess)$/,
-    why: 'the demo, chaos scripts and the tests of a backend start servers',
+    why: 'the demo, chaos scripts and the conformance suites start servers',
   },
 }
 
@@ -188,7 +188,7 @@ const MAY_TOUCH: readonly { readonly where: RegExp; readonly what: string; reado
   { where: /^(terminal\/(context|signals)|cli\/main)\.ts$/, what: 'process', why: 'the edge of the program' },
   { where: /^cli\/commands\/(dht|join)\.ts$/, what: 'process', why: 'prints its own process id' },
   {
-    where: /^testing\/backend-process\.ts$/,
+    where: /^testing\/(backend|save-store)-process\.ts$/,
     what: 'process',
     why: 'answers the process that has started it',
   },

@@ -1,0 +1,110 @@
+import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { strictJson } from '../../base/util/strict-json.js'
+import type {
+  NewSave,
+  SaveCallContext,
+  SaveStore,
+  SaveWriteContext,
+  StoredSave,
+} from '../../items/saves/save-options.js'
+import { carryingOver } from './carry-over.js'
+import type { SaveSlot } from './save-slot.js'
+
+/** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
+const MAX_ID_LENGTH = 255
+/** PostgreSQL cannot store NUL, and UTF-8 turns all lone surrogates into one character, which would merge their ids. */
+const UNSTORABLE = /[\0\p{Surrogate}]/u
+
+/**
+ * The callbacks of a store that holds any state that JSON can. Calls use the first signature of each. TypeScript infers
+ * from the last, which mentions no state, so that the type of a session's state follows from its `snapshot`.
+ */
+export interface AnyStateStore<WriteArguments extends unknown[]> {
+  /** As `SaveStore.read`. */
+  readonly read: {
+    <State>(context?: SaveCallContext): Promise<StoredSave<State> | undefined>
+    (): Promise<unknown>
+  }
+  /** As `SaveStore.write`. */
+  readonly write: {
+    (save: NewSave<unknown>, ...rest: WriteArguments): Promise<void>
+    (save: never, ...rest: WriteArguments): Promise<void>
+  }
+}
+
+/** The store of one save. Its `write` throws a ConflictError unless the stored mark equals `replaces`. */
+export interface SwappingStore extends AnyStateStore<[context: SaveWriteContext & Partial<SaveCallContext>]> {
+  /** As `SaveStore.comparesAndSwaps`. */
+  readonly comparesAndSwaps: true
+}
+
+/** The options of `SaveStores.of()`. */
+export interface SaveStoreOptions {
+  /**
+   * Where the game used to keep this save, such as `saveFile(path)`. That save is loaded while the new store has none. The
+   * first write then labels it as moved, so that a server which still uses it refuses the login.
+   */
+  readonly from?: SaveStore<unknown> | undefined
+}
+
+/** Many saves in one table, in one folder or in memory. Make it once, when the game starts. */
+export interface SaveStores {
+  /**
+   * Returns the store of one save; spread it into the options of `Saves.open()`. An id has 1 to 255 characters, and is
+   * compared exactly.
+   * @throws InvalidArgumentError
+   */
+  of(id: string, options?: SaveStoreOptions): SwappingStore
+}
+
+/**
+ * Adds what all stores have in common to their slots: the checks of arguments, JSON and the carry-over.
+ * @param formerStoresOf where to look for an earlier save if the game names no place
+ */
+export function saveStores(
+  slotOf: (id: string) => SaveSlot,
+  formerStoresOf: (id: string) => SaveStore<unknown>[] = () => [],
+): SaveStores {
+  return {
+    of(id, options = {}) {
+      checkId(id)
+      requireKnownOptions('of', options, { from: true })
+      const { from } = options
+      if (from !== undefined && (typeof from?.read !== 'function' || typeof from.write !== 'function'))
+        throw new InvalidArgumentError('of: from must be the store of one save, such as saveFile(path)')
+      const formerStores = from ? [from] : formerStoresOf(id)
+      return storeOf(id, formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id))
+    },
+  }
+}
+
+function storeOf(id: string, slot: SaveSlot): SwappingStore {
+  const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
+  return {
+    comparesAndSwaps: true,
+    read: ((context?: SaveCallContext) => slot.read(signalOf(context))) as SwappingStore['read'],
+    async write({ mark, state }: NewSave<unknown>, context: SaveWriteContext & Partial<SaveCallContext>) {
+      const json: string | undefined = strictJson(state)
+      if (json === undefined || typeof mark !== 'string' || context?.replaces === undefined)
+        throw new InvalidArgumentError(
+          `the save of ${id}: write({ state, mark }, { replaces }) needs all three values`,
+        )
+      const signal = signalOf(context)
+      signal.throwIfAborted()
+      if (!(await slot.swap(context.replaces, { json, mark }, signal)))
+        throw new ConflictError(
+          `the save of ${id} has been replaced since it was read, so this write had no effect`,
+        )
+    },
+  }
+}
+
+function checkId(id: unknown): void {
+  if (typeof id !== 'string' || id === '' || id.length > MAX_ID_LENGTH)
+    throw new InvalidArgumentError(`the id of a save must be a string of 1 to ${MAX_ID_LENGTH} characters`)
+  if (UNSTORABLE.test(id))
+    throw new InvalidArgumentError(
+      `the id of a save must not contain NUL or half of a surrogate pair, as ${JSON.stringify(id)} does`,
+    )
+}

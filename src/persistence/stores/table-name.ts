@@ -1,0 +1,16 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+
+/** PostgreSQL truncates longer names, and the two databases disagree about upper case. */
+const TABLE_NAME = /^([a-z\d_-]{1,63}\.)?[a-z\d_-]{1,63}$/
+
+/** Quotes `table` or `schema.table` for a statement. @throws InvalidArgumentError */
+export function quoteTableName(caller: string, name: unknown, quote: '"' | '`'): string {
+  if (typeof name !== 'string' || !TABLE_NAME.test(name))
+    throw new InvalidArgumentError(
+      `${caller}: the second argument must name a table, such as 'player_saves' or 'game.saves', in up to 63 lower-case letters, digits, _ and -`,
+    )
+  return name
+    .split('.')
+    .map((part) => quote + part + quote)
+    .join('.')
+}
