@@ -149,6 +149,7 @@ export {
   ForeignStateError,
   ForeignStoreError,
   FrameError,
+  HandOverFailedError,
   HomeMovingError,
   InsufficientQuantityError,
   InsufficientRightsError,
@@ -427,6 +428,8 @@ export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
 
 // Deprecated names of earlier releases
 
+export type { NodeHandOverOptions } from './items/keepers/keepers.js'
+export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'
 export type { HubWish } from './mesh/overlay/core/ranking.js'
 export {
   ControlProtocolError,

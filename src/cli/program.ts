@@ -15,6 +15,7 @@ import { addDemo } from './commands/demo.js'
 import { addDht } from './commands/dht.js'
 import { addDoctor } from './commands/doctor.js'
 import { addDuplicate } from './commands/duplicate.js'
+import { addHandOver } from './commands/hand-over.js'
 import { addHome } from './commands/home.js'
 import { addInit } from './commands/init.js'
 import { addInvite } from './commands/invite.js'
@@ -81,6 +82,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
   addJoin(program, context)
   addInvite(program, context)
   addStop(program, context)
+  addHandOver(program, context)
   addConfig(program, context)
   addStatus(program, context)
   addDoctor(program, context, setExitCode)

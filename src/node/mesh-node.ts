@@ -11,10 +11,12 @@ import { INSPECT, inspected } from '../base/util/inspection.js'
 import { partitionOfWorld, worldOfPartition } from '../durable/commit/partitions.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import { Containers } from '../items/containers/containers.js'
+import type { NodeHandOverOptions } from '../items/keepers/keepers.js'
 import type { Saves } from '../items/saves/saves.js'
 import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import type { Storage } from '../items/storage/storage.js'
+import type { HandOverResult } from '../items/withdrawals/hand-over.js'
 import { warningsAboutKeys } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { EntryRow } from '../state/model/rows.js'
@@ -302,18 +304,43 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   }
 
   /**
+   * Gives all of this server's rights to the keepers, however long that takes. Call it before a long downtime of a
+   * keeper that has more than `stop` can hand over. The node keeps serving, and after a success it acts as no keeper
+   * until its next start. A call that failed has lost nothing and can be repeated.
+   * @throws HandOverFailedError if no other keeper takes them; AbortedError, NotRunningError
+   */
+  async handOver(options: NodeHandOverOptions = {}): Promise<HandOverResult> {
+    requireKnownOptions('handOver', options, { signal: true, onProgress: true })
+    if (options.onProgress !== undefined && typeof options.onProgress !== 'function')
+      throw new InvalidArgumentError('handOver: onProgress must be a function')
+    this.#core.requireWritable()
+    return this.#core.keepers.handOver(options)
+  }
+
+  /**
    * Stops the node. It first closes the open save sessions, for at most `saveTimeoutMs` (default 10,000); a session
    * that has not saved by then ends as in a crash. It then refuses new writes, makes earlier ones durable, informs its
    * peers, and closes links and files. Pending promises settle, and the node no longer keeps the process alive. The
    * call is idempotent.
+   *
+   * If another keeper is running, the node hands it its rights, for at most five seconds. `keepRights` skips that, for a
+   * shutdown of the whole network. A server without a `dataDir` cannot keep any, and ignores the option.
    *
    * With `depart` the server leaves the mesh for good. It settles its debts and hands over its rights, it stops
    * counting towards majorities, and the others take over its writes. If it is started again, it begins as a new
    * server.
    * @throws DepartureRefusedError with `depart`, in which case the node keeps running
    */
-  async stop(options: { readonly depart?: boolean; readonly saveTimeoutMs?: number } = {}): Promise<void> {
-    requireKnownOptions('stop', options, { depart: true, saveTimeoutMs: true })
+  async stop(
+    options: {
+      readonly depart?: boolean
+      readonly keepRights?: boolean
+      readonly saveTimeoutMs?: number
+    } = {},
+  ): Promise<void> {
+    requireKnownOptions('stop', options, { depart: true, keepRights: true, saveTimeoutMs: true })
+    if (options.depart && options.keepRights)
+      throw new InvalidArgumentError('stop: a server that departs cannot keep its rights')
     const { saveTimeoutMs = DEFAULT_SAVE_TIMEOUT_MS } = options
     if (!(Number.isFinite(saveTimeoutMs) && saveTimeoutMs >= 0))
       throw new InvalidArgumentError('stop: saveTimeoutMs must be a number of 0 or more')
@@ -329,7 +356,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       const closing = this.saves.closeForStop(saveTimeoutMs)
       if (closing) await closing
       if (options.depart && !this.#core.stopping) this.saves.warnOfUnreconciled()
-      await this.#core.stop(options.depart ?? false)
+      await this.#core.stop(options)
     } finally {
       this.#storages.end()
       this.#letProcessEnd()

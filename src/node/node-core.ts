@@ -14,6 +14,7 @@ import type { DurableState, DurableStateOwner } from '../durable/commit/durable-
 import type { Incarnation } from '../durable/commit/journal-records.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
 import type { JournalStatus } from '../durable/journal/journal.js'
+import type { Keepers } from '../items/keepers/keepers.js'
 import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
@@ -51,7 +52,7 @@ import { createGossip } from './assembly/create-gossip.js'
 import { createDuplicateServerCheck, createLinks } from './assembly/create-links.js'
 import { createStructure, type Structure } from './assembly/create-structure.js'
 import { NodeSwarm } from './assembly/create-swarm.js'
-import { createWithdrawalDrivers } from './assembly/create-withdrawal-drivers.js'
+import { createKeepers, createWithdrawalDrivers } from './assembly/create-withdrawal-drivers.js'
 import type { NodeParts } from './assembly/node-parts.js'
 import { NodeTrust } from './assembly/node-trust.js'
 import { type OpenParts, openParts } from './assembly/open-parts.js'
@@ -61,7 +62,7 @@ import { answerDoctor } from './health/mesh-health.js'
 import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
-import { shutDown } from './lifecycle/shut-down.js'
+import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { cutLedger } from './rollback/cut-ledger.js'
 import type { Monitor } from './status/monitor.js'
@@ -84,6 +85,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly departedNames: DepartedNames
   readonly itemNames = new RenamedIds()
   readonly settlements: WithdrawalDrivers
+  readonly keepers: Keepers
   readonly duplicates: DuplicateWatch
   readonly auditor: MeshAuditor
   /** Undefined if the node keeps no ledger. */
@@ -112,6 +114,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   /** It exists while the node is served to operators. */
   monitor: Monitor | undefined
   stopping: Promise<void> | undefined
+  /** Set by `silo-mesh stop --keep-rights`, which leaves the call of `stop` to the program that owns the node. */
+  keepsRightsAtStop = false
 
   private constructor(
     readonly config: NodeConfig,
@@ -155,6 +159,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts)
+    this.keepers = createKeepers(parts, this.settlements, this.presence)
     this.duplicates = createDuplicateWatch(parts, this, this.settlements)
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
@@ -392,6 +397,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const has = (replica: ReplicaId) =>
       view.isCurrent(replica) && gossip.linkTo(serverOfReplica(replica)) !== undefined
     this.settlements.setReachable({ has })
+    this.keepers.membersChanged()
     this.consistency.membersMayDiffer()
   }
 
@@ -483,8 +489,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     await Promise.all([committer.whenLanded(), ...newest.map((group) => this.reached(group, level, options))])
   }
 
-  stop(depart = false): Promise<void> {
-    this.stopping ??= shutDown(this, depart)
+  stop(options: ShutDownOptions = {}): Promise<void> {
+    this.stopping ??= shutDown(this, options)
     return this.stopping
   }
 

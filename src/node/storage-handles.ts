@@ -71,6 +71,7 @@ export class StorageHandles {
       world,
       partition,
       host: world === undefined ? core : worldStorageHost(core, partition, world),
+      fetchFromKeepers: (storage) => core.keepers.fetch(partition, storage),
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
       awaitsDisk: this.awaitsDisk,

@@ -1,5 +1,6 @@
 import { ConfigError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
+import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { isAway } from '../../node/health/absences.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
@@ -11,6 +12,9 @@ import type { Handlers } from '../handler.js'
 import type { healthRoutes } from '../routes/health.js'
 import type { ServedNode } from '../served-node.js'
 import { toWire } from '../wire.js'
+
+/** The time between two lines of a hand-over's progress. */
+const PROGRESS_MS = 200
 
 export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes> {
   const { environment, monitor, node, onStop } = served
@@ -35,12 +39,26 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
         'this server has no HTTP port: start it with --http 127.0.0.1:9464, or give `http` in config.json or to serveAdmin()',
       )
     },
-    stop: async () => {
+    hand_over: async (_, send, signal) => {
+      let progress = { done: 0, total: 0 }
+      const onProgress = (latest: typeof progress) => {
+        progress = latest
+      }
+      const handingOver = node.handOver({ signal, onProgress })
+      for (;;) {
+        const result = await Promise.race([handingOver, pause(environment.scheduler, PROGRESS_MS)])
+        await send({ ...progress, result: result ? toWire(result) : null })
+        if (result) return
+      }
+    },
+    stop: async ({ keep_rights: keepRights }) => {
       if (!onStop)
         throw new RefusedError(
           'this node is embedded in a game: stop the game, or let it pass `onStop` to serveAdmin()',
         )
-      const { logger } = coreOf(node).config
+      const core = coreOf(node)
+      const { logger } = core.config
+      core.keepsRightsAtStop = keepRights
       environment.scheduler.soon(() =>
         callHost(onStop, [], (error) => logger.error({ error }, 'onStop failed')),
       )

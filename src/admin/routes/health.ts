@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { VERDICTS } from '../../node/health/verdict.js'
-import { call } from '../route.js'
+import { call, stream } from '../route.js'
 import { flag, nullableNumber, nullableText, quantity } from './fields.js'
 
 const health = {
@@ -68,10 +68,22 @@ export const healthRoutes = {
     {},
     v.object({ url: v.string() }),
   ),
+  hand_over: stream(
+    'POST /v1/hand-over',
+    "Give this server's rights to the keepers; each line counts storages, and the last has the result",
+    {},
+    v.object({
+      done: v.number(),
+      total: v.number(),
+      result: v.nullable(
+        v.object({ handed_over: v.number(), kept_for_undo: v.number(), without_keeper: v.number() }),
+      ),
+    }),
+  ),
   stop: call(
     'POST /v1/stop',
     'Ask this server to stop; it stays a member of the mesh',
-    {},
+    { keep_rights: flag },
     v.object({ server_id: v.string() }),
   ),
 }

@@ -594,6 +594,16 @@ export class DepartureRefusedError extends SiloMeshError {
   }
 }
 
+/** No keeper has taken all of this server's rights. Nothing is lost, and the hand-over can be repeated. */
+export class HandOverFailedError extends SiloMeshError {
+  readonly code = 'HAND_OVER_FAILED'
+  readonly retryable = true
+
+  constructor(advice: string) {
+    super(`this server cannot hand over its rights: ${advice}`)
+  }
+}
+
 /** Why a token did not let a server join. */
 export type JoinRefusal =
   | 'unknown'

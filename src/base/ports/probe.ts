@@ -117,10 +117,12 @@ export interface ProbeEvents {
     readonly granted: number | bigint
   }
   /**
-   * This server, the donor, raised its cumulative grant to `total` without being asked, because it is leaving or the
-   * items are in transit to the receiver.
+   * This server, the donor, raised its cumulative grant to `total` without being asked, because it is leaving, the
+   * items are in transit to the receiver, or the receiver is their keeper.
    */
   rightsHandedOver: {
+    /** Why a server that stays a member has given them to a keeper. */
+    readonly cause?: 'idle' | 'absence' | undefined
     readonly partition: string
     readonly storage: string
     readonly item: string

@@ -6,6 +6,10 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
 
+interface StopOptions extends CommonOptions {
+  readonly keepRights?: true
+}
+
 const STOP_MS = 60_000
 const LOOK_MS = 100
 
@@ -21,16 +25,17 @@ export function addDashboard(program: Command, context: CommandContext): void {
 
 export function addStop(program: Command, context: CommandContext): void {
   addClientOptions(program.command('stop').description('End a running server cleanly, and wait for it'))
+    .option('--keep-rights', 'hand nothing to the keepers, as when all servers stop')
     .addHelpText(
       'after',
-      '\nIt has the effect of SIGTERM: the server stays a member and keeps its rights. Compare `leave`.',
+      '\nIt has the effect of SIGTERM: the server stays a member, and hands its rights to the keepers, if any are running.\nCompare `hand-over` and `leave`.',
     )
-    .action((options: CommonOptions) => stop(context, options))
+    .action((options: StopOptions) => stop(context, options))
 }
 
-async function stop(context: CommandContext, options: CommonOptions): Promise<void> {
+async function stop(context: CommandContext, options: StopOptions): Promise<void> {
   const { clock, scheduler } = context.environment
-  const { server_id } = await ask(context, options, 'stop', {})
+  const { server_id } = await ask(context, options, 'stop', { keep_rights: options.keepRights })
   const endMs = clock.monotonicMs() + STOP_MS
   // The socket closes only after the journal, so the directory is free once nothing answers.
   while (await isRunning(context, options)) {

@@ -35,6 +35,7 @@ import {
   type ScopedOperation,
 } from './scoped-operation.js'
 import { SingleChange } from './single-change.js'
+import { UndoableDeposits } from './undoable-deposits.js'
 
 /**
  * The most item changes that are retained since the oldest mark of one scope: 1,000 a second for almost eleven
@@ -92,6 +93,8 @@ export class CheckpointLog {
   private next = 1
   private changes = 0
   private interner = new OperationInterner()
+  /** Undefined until somebody asks, so that only a mesh with keepers pays for it. */
+  private deposits: UndoableDeposits | undefined
 
   /**
    * The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item.
@@ -176,6 +179,18 @@ export class CheckpointLog {
     return found
   }
 
+  /** The deposits among the operations that may yet be undone. The caller must not keep the result. */
+  undoableDeposits(): UndoableDeposits {
+    if (this.deposits) return this.deposits
+    this.deposits = new UndoableDeposits()
+    for (const [scope, followed] of this.scopes) this.countDeposits(scope, followed)
+    return this.deposits
+  }
+
+  private countDeposits(scope: string, { marks, operations }: Followed): void {
+    this.deposits?.replace(scope, marks.at(-1)?.kind === 'sealed' ? [] : operations.values())
+  }
+
   /**
    * Gives an operation the present keys of its items. Returns the record that the caller has to journal, or undefined if
    * nothing has changed or the operation's own note has yet to be encoded.
@@ -191,6 +206,7 @@ export class CheckpointLog {
   private rekey(operation: ScopedOperation, changes: readonly ScopedChange[]): boolean {
     if (operation.changes.every(({ item }, index) => item === changes[index]?.item)) return false
     operation.changes = changes
+    this.deposits = undefined
     // The interner may remember the operation under its former key.
     this.interner = new OperationInterner()
     return true
@@ -343,9 +359,11 @@ export class CheckpointLog {
     const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
     // The undone operations with ids show, even after a restart, which partitions the next owner has to wait for.
     const isSpent = (operation: ScopedOperation) => isUndone(operation) && operation.operationId === undefined
-    if (isSealed || from !== firstNumber(followed.marks))
+    const isPruned = isSealed || from !== firstNumber(followed.marks)
+    if (isPruned)
       this.prune(followed, (operation) => operation.number >= from && !(isSealed && isSpent(operation)))
     followed.marks = marks
+    if (isPruned) this.countDeposits(scope, followed)
     this.scopes.delete(scope)
     this.released.delete(scope)
     if (marks.length === 0) return
@@ -464,6 +482,7 @@ export class CheckpointLog {
       // Operations are still journalled after all marks were given up, so that a replay gives them up as well.
       if (!followed || number < firstNumber(followed.marks)) continue
       this.retain(followed, kept)
+      this.deposits?.add(scope, kept.operation)
       if (followed.changes > MAX_CHANGES_OF_SCOPE) this.giveUpOldest(scope)
       if (this.changes > MAX_SCOPED_CHANGES) this.giveUpOldest(this.largest())
     }

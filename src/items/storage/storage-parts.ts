@@ -16,6 +16,8 @@ export interface PartitionParts {
   readonly partition: Partition
   readonly host: StorageHost
   readonly withdrawals: WithdrawalDriver
+  /** Borrows the rights that keepers hold to an awake storage. */
+  readonly fetchFromKeepers: (storage: string) => Promise<void>
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
   readonly search: SearchIndex

@@ -270,10 +270,14 @@ export class Storage {
   /**
    * Brings a dormant storage into memory without blocking the event loop. Call it at a login, and no later call in the
    * next half minute waits for the disk. Calling it is never required, since every call wakes its storage by itself.
+   *
+   * It also fetches the rights that keepers hold to the first 256 kinds of item, and waits up to a second for them, so
+   * that a first `tryWithdraw` succeeds. They stay for that half minute, unless another server asks for them.
    * @throws StorageDamagedError
    */
-  preload(): Promise<void> {
-    return this.#partition.sleepers.preload(this.id, () => !this.#shared.hasEnded())
+  async preload(): Promise<void> {
+    await this.#partition.sleepers.preload(this.id, () => !this.#shared.hasEnded())
+    await this.#shared.fetchFromKeepers(this.id)
   }
 
   /**

@@ -1,14 +1,16 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
+import type { ProbeEvents } from '../../base/ports/probe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import type { WriteGroup, WritePosition } from '../../durable/commit/write-group.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
-import type { Wanted } from '../../state/partition/dormant/dormant-cells.js'
-import { visitCounters } from '../../state/partition/dormant/scans.js'
+import { visitCounters, withOwnRights } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { hasItems } from '../../state/table/namespace.js'
+import { hasItems, isStorage, type Namespace } from '../../state/table/namespace.js'
+import { keeperOf } from '../keepers/core/keeper-of.js'
 import type { WithdrawalCase } from './withdrawal.js'
 
 export interface HandOverOptions {
@@ -19,12 +21,46 @@ export interface HandOverOptions {
   readonly openWithdrawals: () => readonly WithdrawalCase[]
   /** Linked replicas that may get rights in a partition, the best first. */
   readonly receivers: (partition: Partition) => readonly ReplicaId[]
+  /** The other keepers that can be granted rights in a partition now, linked or not. They come before `receivers`. */
+  readonly keepers: (partition: Partition) => readonly ReplicaId[]
   /** Whether a linked server has yet to announce its replica, and so may still become a receiver. */
   readonly areMoreExpected: () => boolean
-  /** Whether the given server's journal holds the given write of this server. */
+  /** Whether the given write no longer needs this server in order to reach the given one. */
   readonly isHeld: (server: string, position: WritePosition) => boolean
   readonly groupOf: (partition: Partition) => WriteGroup
+  /** Undefined if the server leaves the partitions for good. */
+  readonly absence?: Absence
 }
+
+/** The terms on which a server that will return hands over its rights. */
+export interface Absence {
+  /** The part of its rights that it can do without. */
+  readonly spare: (partition: Partition, entry: EntryRow) => Quantity
+  /** Whether it is a keeper, and has just written that it takes no further rights. */
+  readonly isAnnounced: boolean
+  readonly isCancelled: () => boolean
+  readonly onProgress?: ((progress: HandOverProgress) => void) | undefined
+}
+
+/** How far `MeshNode.handOver()` has come. */
+export interface HandOverProgress {
+  /** The storages that it has dealt with. */
+  readonly done: number
+  /** All storages on this server. */
+  readonly total: number
+}
+
+/** What `MeshNode.handOver()` did, counted in entries. An entry is one kind of item in one storage. */
+export interface HandOverResult {
+  /** The entries of which a keeper got rights. */
+  readonly handedOver: number
+  /** The entries of which rights stay here, because the game has yet to save their deposit. */
+  readonly keptForUndo: number
+  /** The entries whose rights stay here, because no reachable keeper hosts their world. */
+  readonly withoutKeeper: number
+}
+
+type Given = [server: string, position: WritePosition]
 
 /** How long a server that leaves waits for its debts to be covered. */
 export const SETTLE_BEFORE_LEAVING_MS = 2_000
@@ -34,6 +70,10 @@ const MEET_MS = 2_000
 const HAND_OVER_MS = 5_000
 /** How long it waits for the journal or for a new pack of dormant storages, before it goes on to further ones. */
 const PACKING_MS = 120_000
+/** A stop makes no grants in this last part of its time, so that the earlier ones can still arrive. */
+const DELIVERY_MS = 1_000
+/** How long a keeper waits for the other keepers to learn that it is handing over. */
+const ANNOUNCE_MS = 500
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
@@ -41,12 +81,16 @@ const ITEMS_PER_TURN = 1_000
 /**
  * Hands over a server's rights before it leaves for good, because they would otherwise be stranded. The server first
  * settles its debts, as far as peers can cover them in time, and then grants the rest to a server that stays.
+ *
+ * Before a mere absence, a server grants only to keepers, and keeps its debts and what its undo log may need.
  */
 export class HandOver {
   /** Whether the last pass over the items found none with rights. */
   private hasNothing = false
-  /** When `giveRights` gives up. */
+  /** When the hand-over gives up. */
   private untilMs = 0
+  private wasCancelled = false
+  private readonly counts = { handedOver: 0, keptForUndo: 0, withoutKeeper: 0 }
 
   constructor(private readonly options: HandOverOptions) {}
 
@@ -90,14 +134,60 @@ export class HandOver {
     return isGiven
   }
 
+  /** Hands over what the time allows. The awake storages go first, because players are most likely to want them. */
+  async giveBeforeStop(): Promise<void> {
+    const { environment, logger } = this.options
+    this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
+    await this.spreadAnnouncement()
+    const given = await this.give(({ table }) => table.awakeNamespaces())
+    await this.giveAll()
+    await this.delivered(given)
+    if (this.leftMs > DELIVERY_MS) return
+    logger.warn(
+      { handedOver: this.counts.handedOver },
+      'the time for handing over is up, so items may stay locked until this server returns. Run `silo-mesh hand-over` before a long downtime',
+    )
+  }
+
+  /**
+   * Goes over all storages without a deadline, and only once, since a running game keeps making new rights. Returns
+   * undefined if it was cancelled, or if a receiver went away without its grants.
+   */
+  async giveWhileRunning(): Promise<HandOverResult | undefined> {
+    const { absence, isHeld } = this.options
+    this.untilMs = Number.POSITIVE_INFINITY
+    await this.spreadAnnouncement()
+    const given = await this.give()
+    await this.delivered(given)
+    if (this.isCancelled() || !given.every((one) => isHeld(...one))) return undefined
+    absence?.onProgress?.(this.progressAt())
+    return this.counts
+  }
+
+  /** Without this wait, the other keepers would pass the rights back, and two that stop together would swap theirs. */
+  private async spreadAnnouncement(): Promise<void> {
+    const { absence, isHeld, keepers, partitions } = this.options
+    const shared = partitions.get(SHARED_PARTITION)!
+    const position = absence?.isAnnounced && (await this.lastWriteIn(shared))
+    if (!position) return
+    await this.until(
+      () => keepers(shared).every((keeper) => isHeld(serverOfReplica(keeper), position)),
+      Math.min(ANNOUNCE_MS, this.leftMs),
+    )
+  }
+
+  /** Waits for the acknowledgements, except those of a receiver that is leaving too. Returns false on timeout. */
+  private delivered(given: readonly Given[]): Promise<boolean> {
+    const isDone = ([server, position]: Given) =>
+      this.options.isHeld(server, position) || this.isGone(server, position)
+    return this.until(() => given.every(isDone), this.leftMs)
+  }
+
   private async giveAll(): Promise<boolean> {
-    const { environment, isHeld, logger } = this.options
+    const { isHeld, logger } = this.options
     // Repeat, because rights that this server requested earlier may still arrive.
     for (let given = await this.give(); given.length > 0; given = await this.give()) {
-      // A receiver that is leaving too will never acknowledge.
-      const isDone = () =>
-        given.every(([server, position]) => isHeld(server, position) || this.isGone(server))
-      const isInTime = await this.until(isDone, this.untilMs - environment.clock.monotonicMs())
+      const isInTime = await this.delivered(given)
       const servers = given.filter((one) => !isHeld(...one)).map(([server]) => server)
       if (servers.length > 0)
         logger.warn(
@@ -117,104 +207,163 @@ export class HandOver {
     return [...partitions.values()].some((partition) => receivers(partition).length > 0)
   }
 
-  private isGone(server: string): boolean {
-    const { partitions, receivers } = this.options
-    const replicas = [...partitions.values()].flatMap((partition) => receivers(partition))
+  private isGone(server: string, position: WritePosition): boolean {
+    const { keepers, partitions, receivers } = this.options
+    const partition = partitions.get(position.partition)
+    const replicas = partition ? [...keepers(partition), ...receivers(partition)] : []
     return !replicas.some((replica) => serverOfReplica(replica) === server)
   }
 
-  /** Grants away all local rights, and returns each receiver with the write that it must acknowledge. */
-  private async give(): Promise<[server: string, position: WritePosition][]> {
-    const { environment, groupOf, partitions } = this.options
-    const given: [server: string, position: WritePosition][] = []
+  /** Grants away the local rights that a scan finds, and returns each receiver with the write that it must acknowledge. */
+  private async give(scan = (partition: Partition) => this.everything(partition)): Promise<Given[]> {
+    const given: Given[] = []
     this.hasNothing = true
-    for (const partition of partitions.values()) {
-      const servers = await this.grantAll(partition)
+    for (const partition of this.options.partitions.values()) {
+      const servers = await this.grantAll(partition, scan(partition))
       if (servers.size === 0) continue
-      const { numbered } = groupOf(partition)
-      let position: WritePosition | undefined
-      numbered.wait().then(
-        (found) => {
-          position = found
-        },
-        () => undefined,
-      )
-      // The wait is bounded so that a stalled disk cannot keep the process alive.
-      await this.until(() => position !== undefined, this.untilMs - environment.clock.monotonicMs())
+      const position = await this.lastWriteIn(partition)
       if (position) for (const server of servers) given.push([server, position])
     }
     return given
   }
 
-  /** Returns the servers that got something. */
-  private async grantAll(partition: Partition): Promise<Set<string>> {
-    const { receivers } = this.options
-    const servers = new Set<string>()
-    const self = partition.ownReplica
-    const { folds } = partition
-    const wanted: Wanted = {
-      writer: (state) => state === self,
-      receiver: (replica) => replica === self.replica || folds.isSuccessor(self.replica, replica),
-    }
-    let left = ITEMS_PER_TURN
-    const onDamaged = () => {
+  /** The wait is bounded so that a stalled disk cannot keep the process alive. */
+  private async lastWriteIn(partition: Partition): Promise<WritePosition | undefined> {
+    const { numbered } = this.options.groupOf(partition)
+    let position: WritePosition | undefined
+    numbered.waitOut().then(
+      (found) => {
+        position = found
+      },
+      () => undefined,
+    )
+    await this.until(() => position !== undefined, this.leftMs)
+    return position
+  }
+
+  private everything(partition: Partition): Iterable<Namespace> {
+    return visitCounters(partition, withOwnRights(partition), () => {
       this.hasNothing = false
-    }
-    for (const namespace of visitCounters(partition, wanted, onDamaged)) {
-      for (const entry of hasItems(namespace) ? namespace.entries.values() : []) {
-        const rights = partition.own.rights(entry)
-        const receiver = rights > 0 && receivers(partition).find((replica) => partition.own.canGrant(replica))
-        if (rights > 0) this.hasNothing = false
+    })
+  }
+
+  /** Returns the servers that got something. */
+  private async grantAll(partition: Partition, namespaces: Iterable<Namespace>): Promise<Set<string>> {
+    const { absence, environment } = this.options
+    const servers = new Set<string>()
+    if (absence && !this.mayGoOn(partition)) return servers
+    // Items in transit must stay with a host of their target's world, for as long as that host is a member.
+    const isGiven = absence ? isStorage : hasItems
+    let receiverFor = this.chooseReceivers(partition)
+    let left = ITEMS_PER_TURN
+    for (const namespace of namespaces) {
+      for (const entry of isGiven(namespace) ? namespace.entries.values() : []) {
+        const amount = this.amountToGive(partition, entry)
+        const receiver = amount > 0 && receiverFor(namespace)
+        if (amount > 0) this.hasNothing = false
         if (receiver) {
-          this.grant(partition, entry, receiver, rights)
+          grantUnasked(partition, { entry, receiver, amount }, environment.probe, absence && 'absence')
           servers.add(serverOfReplica(receiver))
-        }
+          this.counts.handedOver += 1
+        } else if (amount > 0) this.counts.withoutKeeper += 1
         if (--left > 0) continue
         left = ITEMS_PER_TURN
-        if (await this.pauseIn(partition)) continue
-        this.hasNothing = false
-        return servers
+        absence?.onProgress?.(this.progressAt(partition, namespace.ordinal))
+        if (!(await this.pauseIn(partition))) {
+          this.hasNothing = false
+          return servers
+        }
+        receiverFor = this.chooseReceivers(partition)
       }
     }
     return servers
   }
 
+  private amountToGive(partition: Partition, entry: EntryRow): Quantity {
+    const rights = partition.own.rights(entry)
+    const amount = this.options.absence?.spare(partition, entry) ?? rights
+    if (amount < rights) this.counts.keptForUndo += 1
+    return amount
+  }
+
+  /** A storage goes to its keeper if it has one. The choice holds for one turn of the event loop. */
+  private chooseReceivers(partition: Partition): (namespace: Namespace) => ReplicaId | undefined {
+    const keepers = this.options.keepers(partition)
+    const other = this.options.receivers(partition).find((replica) => partition.own.canGrant(replica))
+    return (namespace) => (isStorage(namespace) && keeperOf(namespace.name, keepers)) || other
+  }
+
+  /** Without a partition, the progress at the end. */
+  private progressAt(current?: Partition, ordinal = 0): HandOverProgress {
+    let done: number | undefined
+    let total = 0
+    for (const partition of this.options.partitions.values()) {
+      if (partition === current) done = total + ordinal
+      total += partition.table.storages.count
+    }
+    return { done: done ?? total, total }
+  }
+
   /**
    * Lets the event loop turn, and returns whether there is time left. A million dormant storages take minutes, so their
-   * time does not count. The grants must then reach the journal, and the storages a pack, while the scan goes on.
+   * time does not count for a server that leaves. The grants must then reach the journal, and the storages a pack, while
+   * the scan goes on.
    */
   private async pauseIn(partition: Partition): Promise<boolean> {
-    const { environment, groupOf } = this.options
+    const { absence, environment, groupOf } = this.options
     const { own, sleepers } = partition
     await nextTurn(environment.scheduler)
-    if (sleepers.cells.isEmpty) return environment.clock.monotonicMs() < this.untilMs
+    if (!absence && sleepers.cells.isEmpty) return this.leftMs > 0
     if (!own.isEmpty) groupOf(partition)
-    const hasRoom = await this.until(() => own.sealedCount === 0 && !sleepers.isCrowded, PACKING_MS)
+    const waitMs = absence ? this.leftMs - DELIVERY_MS : PACKING_MS
+    const hasRoom = await this.until(() => own.sealedCount === 0 && !sleepers.isCrowded, waitMs)
+    if (absence) return this.mayGoOn(partition)
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
     return hasRoom
   }
 
-  grant(partition: Partition, entry: EntryRow, receiver: ReplicaId, amount: Quantity): void {
-    const { own, ownReplica, table } = partition
-    own.grant(entry, receiver, amount)
-    this.options.environment.probe?.rightsHandedOver?.({
-      partition: partition.name,
-      storage: table.namespaceOf(entry).name,
-      item: table.keyOf(entry),
-      donor: ownReplica.replica,
-      receiver,
-      total: own.grantedTotal(entry, receiver),
-    })
+  /** Whether a server that stays a member may make further grants. A world that is being dropped has its own hand-over. */
+  private mayGoOn(partition: Partition): boolean {
+    return !this.isCancelled() && this.leftMs > DELIVERY_MS && partition.takes === 'everything'
   }
 
-  /** Polls `isDone`, and returns false on timeout. */
+  /** A cancellation is final even if its cause passes, because the scan has skipped storages by then. */
+  private isCancelled(): boolean {
+    this.wasCancelled ||= this.options.absence?.isCancelled() === true
+    return this.wasCancelled
+  }
+
+  private get leftMs(): number {
+    return this.untilMs - this.options.environment.clock.monotonicMs()
+  }
+
+  /** Polls `isDone`, and returns false on timeout or cancellation. */
   private async until(isDone: () => boolean, forMs: number): Promise<boolean> {
     const { clock, scheduler } = this.options.environment
     const untilMs = clock.monotonicMs() + forMs
     while (!isDone()) {
-      if (clock.monotonicMs() >= untilMs) return false
+      if (clock.monotonicMs() >= untilMs || this.isCancelled()) return false
       await new Promise<void>((resolve) => scheduler.after(LOOK_EVERY_MS, resolve))
     }
     return true
   }
+}
+
+/** Grants rights for which the receiver has not asked, and tells the probe so. */
+export function grantUnasked(
+  { name, own, ownReplica, table }: Partition,
+  { amount, entry, receiver }: { entry: EntryRow; receiver: ReplicaId; amount: Quantity },
+  probe: Environment['probe'],
+  cause: ProbeEvents['rightsHandedOver']['cause'],
+): void {
+  own.grant(entry, receiver, amount)
+  probe?.rightsHandedOver?.({
+    cause,
+    partition: name,
+    storage: table.namespaceOf(entry).name,
+    item: table.keyOf(entry),
+    donor: ownReplica.replica,
+    receiver,
+    total: own.grantedTotal(entry, receiver),
+  })
 }

@@ -162,6 +162,11 @@ export class WithdrawalDriver {
     this.settlement.wanted(entry, amount, this.nowMs())
   }
 
+  /** The rights that this server wants at hand for its coming withdrawals. */
+  inDemand(entry: EntryRow): Quantity {
+    return this.settlement.inDemand(entry, this.nowMs())
+  }
+
   /** Counts a backed withdrawal that was written elsewhere as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.settlement.took(entry, amount)

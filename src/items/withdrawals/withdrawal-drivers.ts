@@ -24,7 +24,7 @@ export interface WithdrawalEmitter {
   emit(name: 'compensated' | 'conflict' | 'settled', withdrawal: WithdrawalCase): void
 }
 
-export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWithdrawals'> {
+export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWithdrawals' | 'absence'> {
   readonly environment: Environment
   readonly runningTime: RunningTime
   readonly resolver: ConflictResolver
@@ -80,11 +80,12 @@ export class WithdrawalDrivers {
    */
   async leave(partition: Partition, mayReceive: (server: string) => boolean): Promise<boolean> {
     const withdrawals = this.of(partition)
-    const { receivers } = this.options
+    const { keepers, receivers } = this.options
     const handOver = new HandOver({
       ...this.options,
       partitions: new Map([[partition.name, partition]]),
       openWithdrawals: () => withdrawals.open().map(this.describe),
+      keepers: (of) => keepers(of).filter((replica) => mayReceive(serverOfReplica(replica))),
       receivers: (of) => receivers(of).filter((replica) => mayReceive(serverOfReplica(replica))),
     })
     if (await handOver.findsReceivers()) await handOver.settleDebts()

@@ -109,6 +109,8 @@ export class MemberDirectory {
    * accumulate.
    */
   private readonly present = new Map<string, MemberRecord>()
+  /** The keepers among `present`, which are removed with them. */
+  private readonly presentKeepers = new Map<string, MemberRecord>()
 
   constructor(
     private readonly shared: Partition,
@@ -125,6 +127,10 @@ export class MemberDirectory {
   /** Servers that have announced themselves, and have not departed. */
   members(): ReadonlyMap<string, MemberRecord> {
     return this.present
+  }
+
+  keepers(): ReadonlyMap<string, MemberRecord> {
+    return this.presentKeepers
   }
 
   /** Whether the server has announced itself and has not departed. */
@@ -148,7 +154,7 @@ export class MemberDirectory {
   changed(entry: EntryRow, writer: ReplicaState | undefined): void {
     if (writer === undefined) {
       const server = this.shared.table.keyOf(entry)
-      for (const records of [this.records, this.present]) records.delete(server)
+      for (const records of [this.records, this.present, this.presentKeepers]) records.delete(server)
       this.read(entry)
       return
     }
@@ -195,5 +201,7 @@ export class MemberDirectory {
     this.records.set(server, record)
     if (record.departed) this.present.delete(server)
     else this.present.set(server, record)
+    if (record.departed || !record.keeper) this.presentKeepers.delete(server)
+    else this.presentKeepers.set(server, record)
   }
 }

@@ -265,6 +265,19 @@ export class MeshView {
     return heirs.map(({ replica }) => replica)
   }
 
+  /** Whether another member is a keeper, running or not. */
+  hasOtherKeepers(): boolean {
+    return this.directory.keepers().size > (this.directory.keepers().has(this.self) ? 1 : 0)
+  }
+
+  /** The current replicas of the other keepers that are alive, host the partition and take rights. */
+  keepers(partition: string): ReplicaId[] {
+    return [...this.directory.keepers()]
+      .filter(([server, { keeper }]) => server !== this.self && keeper === 'keeping')
+      .filter(([server, { replica }]) => this.isKnown(server, partition) && this.isAliveAs(server, replica))
+      .map(([, { replica }]) => replica)
+  }
+
   /**
    * Whether one of these servers may be alive while the member cell that names its current replica has not arrived
    * yet.

@@ -4,7 +4,7 @@ import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
 import type { HubWish } from '../overlay/core/ranking.js'
-import { type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
+import { type KeeperState, type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
 
 export interface PresenceOptions {
   readonly serverId: string
@@ -42,6 +42,7 @@ export class Presence {
   private traceTimer: Timer | undefined
   private departed = false
   private isCellDue = false
+  private keeperState: KeeperState = 'keeping'
 
   constructor(private readonly options: PresenceOptions) {
     this.startedMs = Math.floor(options.environment.clock.wallMs())
@@ -89,7 +90,7 @@ export class Presence {
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
       settings: this.options.settings,
-      keeper: this.options.keeper ? 'keeping' : undefined,
+      keeper: this.options.keeper ? this.keeperState : undefined,
       declinesVote: this.options.role === 'member',
     }
   }
@@ -110,6 +111,12 @@ export class Presence {
   /** Servers that are not linked with this one learn from its member cell that it has a new mesh secret. */
   secretChanged(): void {
     if (!this.departed && this.options.durableState.journalStatus === 'ok') this.announce()
+  }
+
+  /** Tells the others whether this keeper refuses further rights. */
+  setHandingOver(isHandingOver: boolean): void {
+    this.keeperState = isHandingOver ? 'handing-over' : 'keeping'
+    if (this.options.durableState.journalStatus === 'ok') this.announce()
   }
 
   stop(): void {

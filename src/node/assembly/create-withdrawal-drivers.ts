@@ -1,14 +1,33 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
-import { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
+import { Keepers } from '../../items/keepers/keepers.js'
+import {
+  WithdrawalDrivers,
+  type WithdrawalDriversOptions,
+} from '../../items/withdrawals/withdrawal-drivers.js'
+import type { Presence } from '../../mesh/membership/presence.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeParts } from './node-parts.js'
 
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
+  return new WithdrawalDrivers(driverOptions(parts))
+}
+
+export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, presence: Presence): Keepers {
+  return new Keepers({
+    ...driverOptions(parts),
+    isKeeper: parts.config.keeper,
+    withdrawals: (partition) => drivers.of(partition),
+    areKnown: () => parts.view.hasOtherKeepers(),
+    announce: (isHandingOver) => presence.setHandingOver(isHandingOver),
+  })
+}
+
+function driverOptions(parts: NodeParts): WithdrawalDriversOptions {
   const { config, environment, durableState, emitter, recorder, view } = parts
   const { acknowledgements } = parts.gossip.replicator
-  return new WithdrawalDrivers({
+  return {
     partitions: durableState.partitions.byName,
     environment,
     runningTime: durableState.runningTime,
@@ -27,13 +46,7 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
         const holds = (server: string) => acknowledgements.get(server, name, ownReplica.replica) >= number
         return view.knownServers(name).every((server) => server === config.serverId || holds(server))
       },
-      exchangesDeltasWith: (replica) => {
-        if (partition.name === SHARED_PARTITION) return true
-        const server = serverOfReplica(replica)
-        const isHost = (other: string) => view.isKnown(other, partition.name)
-        // A former host that still holds rights must be asked, because that makes it fetch the world again.
-        return !isHost(server) || parts.gossip.hasPathOfHosts(server, isHost)
-      },
+      exchangesDeltasWith: (replica) => exchangesDeltas(parts, partition, serverOfReplica(replica)),
     }),
     names: parts.names,
     checkpoints: durableState.checkpoints,
@@ -43,7 +56,26 @@ export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
     canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
     areMoreExpected: () => view.expectsRecords(parts.gossip.replicator.peers.keys()),
-    isHeld: (server, { number, partition, replica }) =>
-      acknowledgements.get(server, partition, replica) >= number,
-  })
+    keepers: (partition) =>
+      view.keepers(partition.name).filter((replica) => {
+        const server = serverOfReplica(replica)
+        const isReachable = parts.gossip.linkTo(server) && exchangesDeltas(parts, partition, server)
+        return isReachable && partition.own.canGrant(replica)
+      }),
+    isHeld: (server, { number, partition, replica }) => {
+      const holds = (holder: string) => acknowledgements.get(holder, partition, replica) >= number
+      if (holds(server)) return true
+      // A keeper that is not linked with this server gets the write from one that is.
+      const { peers } = parts.gossip.replicator
+      const isRelayed = !peers.has(server) && view.keepers(partition).map(serverOfReplica).includes(server)
+      return isRelayed && view.heirs(peers.keys(), partition).map(serverOfReplica).some(holds)
+    },
+  }
+}
+
+function exchangesDeltas({ gossip, view }: NodeParts, { name }: Partition, server: string): boolean {
+  if (name === SHARED_PARTITION) return true
+  const isHost = (other: string) => view.isKnown(other, name)
+  // A former host that still holds rights must be asked, because that makes it fetch the world again.
+  return !isHost(server) || gossip.hasPathOfHosts(server, isHost)
 }

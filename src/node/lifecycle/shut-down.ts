@@ -2,6 +2,7 @@ import type { MeshAuditor } from '../../audit/mesh-auditor.js'
 import { NotRunningError } from '../../base/model/errors.js'
 import type { Coalesced } from '../../base/util/coalesced.js'
 import { pause } from '../../base/util/deadline.js'
+import type { Keepers } from '../../items/keepers/keepers.js'
 import type { Consistency } from '../../items/levels/consistency.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { TransferRunner } from '../../items/transfers/transfer-runner.js'
@@ -36,6 +37,9 @@ export interface ShutDownParts extends LeavingParts {
   readonly garbageCollector: GarbageCollector
   readonly groups: GroupGuard
   readonly home: StoreMigrator
+  readonly keepers: Keepers
+  readonly keepsRightsAtStop: boolean
+  readonly membershipError: Error | undefined
   readonly presence: Presence
   readonly reachable: Coalesced
   readonly readiness: Readiness
@@ -49,8 +53,14 @@ export interface ShutDownParts extends LeavingParts {
   readonly writerIdentity: WriterIdentity
 }
 
+export interface ShutDownOptions {
+  readonly depart?: boolean
+  readonly keepRights?: boolean
+}
+
 /** Stops the parts of a node in order, each before the parts that it depends on. */
-export async function shutDown(core: ShutDownParts, depart: boolean): Promise<void> {
+export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<void> {
+  const { depart = false, keepRights = core.keepsRightsAtStop } = options
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   if (awaitsNumbering(core)) await untilNumbering(core)
@@ -65,7 +75,7 @@ export async function shutDown(core: ShutDownParts, depart: boolean): Promise<vo
     retirements,
   ])
     part.stop()
-  for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity]) part.stop()
+  for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity, core.keepers]) part.stop()
   consistency.stopReads()
   core.home.stop()
   await core.registry.stop()
@@ -74,6 +84,8 @@ export async function shutDown(core: ShutDownParts, depart: boolean): Promise<vo
     // Announce the departure, or servers that leave together would keep handing their rights to each other.
     const others = links.links.size > 0 ? consistency.waiters : undefined
     await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
+    const mayGrant = !core.membershipError && !core.config.observer
+    if (!isLeaving && !keepRights && mayGrant && core.keepers.canReceive) await core.keepers.handOverAtStop()
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   if (leavesGroup) {

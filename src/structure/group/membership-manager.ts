@@ -57,6 +57,7 @@ export class MembershipManager {
       () => this.promotion(status, current),
       admission,
       () => this.resignation(status, current),
+      () => this.abstention(status, current),
       () => this.replacement(status, current, nowMs),
       () => this.surplus(status),
       () => this.removal(status, servers, current),
@@ -72,10 +73,12 @@ export class MembershipManager {
 
   /**
    * The voter to which a memory-only leader transfers leadership. Entries acknowledged only by memory-only voters
-   * vanish with their processes, so such members do not vote once any member has a disk.
+   * vanish with their processes, so such members do not vote once any member has a disk. A leader whose role has been
+   * lowered does the same, because it cannot demote itself.
    */
   heir({ id, configuration: { voters }, members }: RaftStatus, servers: readonly ServerView[]) {
-    const isKept = (voter: NodeId) => servers.some((server) => server.replica === voter && !server.memoryOnly)
+    const isKept = (voter: NodeId) =>
+      servers.some((server) => server.replica === voter && !server.memoryOnly && !server.neverVotes)
     if (isKept(id)) return undefined
     return members.find(({ node, active }) => active && node !== id && voters.includes(node) && isKept(node))
       ?.node
@@ -112,6 +115,21 @@ export class MembershipManager {
   ) {
     const leaving = voters.find((voter) => voter !== id && current.get(voter)?.isLeaving)
     return leaving === undefined ? undefined : change('demote', leaving)
+  }
+
+  /**
+   * Takes the vote from a server whose role was lowered after its promotion. If that server leads, it needs an heir among
+   * the voters first.
+   */
+  private abstention(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
+    const { voters } = status.configuration
+    const lowered = voters.filter((voter) => current.get(voter)?.neverVotes)
+    if (lowered.length === voters.length) {
+      const [heir] = this.candidates(status, current).filter((node) => !current.get(node)!.memoryOnly)
+      return heir === undefined ? undefined : change('promote', heir)
+    }
+    const other = lowered.find((voter) => voter !== status.id)
+    return other === undefined ? undefined : change('demote', other)
   }
 
   private addition({ configuration: { voters, learners } }: RaftStatus, servers: readonly ServerView[]) {

@@ -40,6 +40,11 @@ export function cushionOf({ peak }: Demand, quantity: Quantity, replicas: number
   return Number.isSafeInteger(cushion) && cushion >= MIN_CUSHION_WITHDRAWALS * peak ? cushion : 0
 }
 
+export function wantedAtHand(demand: Demand, cushion: Quantity, nowMs: number): Quantity {
+  const forRate = demand.reserve(nowMs)
+  return cushion > forRate ? cushion : forRate
+}
+
 /** Asks for rights ahead of the demand. */
 export function fillReserve(
   { rights, cushion }: { readonly rights: Quantity; readonly cushion: number },
@@ -48,8 +53,7 @@ export function fillReserve(
   nowMs: number,
   effects: EffectQueue,
 ): void {
-  const forRate = state.demand.reserve(nowMs)
-  const reserve = cushion > forRate ? cushion : forRate
+  const reserve = wantedAtHand(state.demand, cushion, nowMs)
   // A debt has its own request, and must not keep the reserve from being refilled.
   const atHand = notNegative(rights)
   // Refill only below half of the reserve. Donors also keep their own reserve, so rights do not bounce between two

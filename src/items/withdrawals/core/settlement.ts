@@ -41,7 +41,7 @@ import { ItemEntries } from './item-entries.js'
 import type { ItemState } from './item-state.js'
 import { chooseLosers } from './overdraw.js'
 import { ProvisionalIndex } from './provisional-index.js'
-import { cushionOf, fillReserve, spareRights } from './reserves.js'
+import { cushionOf, fillReserve, spareRights, wantedAtHand } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
 import type { Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
@@ -296,6 +296,12 @@ export class Settlement {
    */
   wanted(entry: EntryRow, amount: Quantity, nowMs: number): void {
     this.items.of(entry, nowMs).demand.keep(amount, nowMs)
+  }
+
+  /** The rights that this server wants at hand: its reserve or its cushion, whichever is larger. */
+  inDemand(entry: EntryRow, nowMs: number): Quantity {
+    const state = this.items.get(entry)
+    return state ? wantedAtHand(state.demand, this.cushion(entry, state), nowMs) : 0
   }
 
   /** Counts a backed withdrawal that was written outside this class, such as a transfer's move, as demand. */

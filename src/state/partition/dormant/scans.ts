@@ -49,6 +49,14 @@ function lastKnownSummary(cells: DormantCells, ordinal: number): Summary | undef
   }
 }
 
+/** Describes the storages in which this server may have rights. */
+export function withOwnRights({ folds, ownReplica: self }: Partition): Wanted {
+  return {
+    writer: (state) => state === self,
+    receiver: (replica) => replica === self.replica || folds.isSuccessor(self.replica, replica),
+  }
+}
+
 /**
  * Yields each storage once. A dormant one is awake only for its turn, and is left out unless it is `wanted`. A row must
  * not be kept beyond the turn of the event loop in which it was read.

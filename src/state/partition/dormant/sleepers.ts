@@ -69,6 +69,8 @@ export class Sleepers {
   /** Whether storages may fall asleep, which needs a disk. Those that already sleep can be woken in any case. */
   isEnabled = false
   holder: RowHolder | undefined
+  /** Called in each round for an idle storage, to which it may still write. False keeps the storage awake. */
+  beforeSleep: (storage: Namespace) => boolean = () => true
   /** Whether somebody must hear of each change to a storage, so that a merge has to wake it. */
   isFollowed: (storage: string) => boolean = () => false
   /** The entries of idle storages that wait for a new pack, as of the last round. */
@@ -259,7 +261,7 @@ export class Sleepers {
     let idleEntries = 0
     for (const namespace of this.table.awakeNamespaces()) {
       if (beginsRound) namespace.unusedRounds += 1
-      const entries = namespace.unusedRounds >= IDLE_ROUNDS ? namespace.entries.size : -1
+      const entries = this.isIdle(namespace) ? namespace.entries.size : -1
       if (entries >= 0) idleEntries += this.restIdle(namespace)
       for (let step = -1; step <= entries; step += ENTRIES_A_STEP) yield
     }
@@ -282,6 +284,10 @@ export class Sleepers {
       namespace.packedIn = this.cells.generation
       namespace.packedSum = 0
     }
+    if (!this.beforeSleep(namespace)) {
+      namespace.unusedRounds = 0
+      return 0
+    }
     if (this.sleep(namespace)) return 0
     // A changed storage is asked only once, since it may have to wait many rounds for its pack.
     const isAsked = this.isPacked(namespace) || namespace.unusedRounds === IDLE_ROUNDS
@@ -290,7 +296,12 @@ export class Sleepers {
     return 0
   }
 
-  private maySleep({ entries, keepers, name }: Namespace): boolean {
+  isIdle({ unusedRounds }: Namespace): boolean {
+    return unusedRounds >= IDLE_ROUNDS
+  }
+
+  /** Whether nobody needs the storage's rows. */
+  maySleep({ entries, keepers, name }: Namespace): boolean {
     if (keepers > 0 || entries.size > MAX_DORMANT_KINDS) return false
     const { folds, foldWork, isHeld } = this.partition
     for (const entry of entries.values()) {
@@ -315,7 +326,7 @@ export class Sleepers {
       if (namespace.ordinal !== NO_ORDINAL && !this.isPacked(namespace)) {
         // An attempt that failed may have captured the storage too.
         namespace.packedIn = CHANGED
-        if (namespace.unusedRounds >= IDLE_ROUNDS && !written.has(namespace) && this.mayPack(namespace)) {
+        if (this.isIdle(namespace) && !written.has(namespace) && this.mayPack(namespace)) {
           this.captureInto(block, namespace)
           blocks.set(namespace.ordinal, Buffer.from(block.written))
           entries += namespace.entries.size

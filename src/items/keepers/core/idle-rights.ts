@@ -1,0 +1,203 @@
+import type { ReplicaId } from '../../../base/model/identity.js'
+import { subtractQuantities } from '../../../state/model/quantity.js'
+import type { Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import { despiteDamage } from '../../../state/packed/damage.js'
+import { READING_COST, WAKING_COST } from '../../../state/packed/limits.js'
+import { withOwnRights } from '../../../state/partition/dormant/scans.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import { isStorage, type Namespace } from '../../../state/table/namespace.js'
+import { keeperOf } from './keeper-of.js'
+
+/** Rights are idle once their amount has not changed for this long. */
+const IDLE_MS = 2_000
+/** A keeper gets idle rights once it has been reachable for this long, so one that flaps gets none. */
+const STEADY_MS = 3_000
+/** How long the rights of a preloaded storage stay although nobody uses them. */
+const PRELOADED_MS = 30_000
+/** The least time from the end of one pass over the dormant storages to the next. */
+export const PASS_PAUSE_MS = 60_000
+/** The work of each of the two scans in one tick, counted in entries looked at. */
+const WORK_PER_TICK = 2_048
+/** What a grant counts as. Every server has to merge it, so this keeps each scan to 64 grants in a tick. */
+const GRANT_COST = 32
+
+export interface IdleRightsPorts {
+  /** The other keepers that can be given rights now. */
+  keepers(): readonly ReplicaId[]
+  isKeeper(): boolean
+  mayGrant(): boolean
+  /** This server's rights, without those that an undo may need. */
+  spare(entry: EntryRow): Quantity
+  /** The reserve or the cushion that this server wants to have at hand. */
+  inDemand(entry: EntryRow): Quantity
+  grant(entry: EntryRow, keeper: ReplicaId, amount: Quantity): void
+}
+
+/** An item that had a surplus. It is named by its key, because its row may be freed before the second look. */
+interface Candidate {
+  readonly storage: Namespace
+  readonly item: string
+  readonly rights: Quantity
+  readonly dueMs: number
+}
+
+/**
+ * Moves the idle rights of one partition to the keepers, in three ways: a sweep over the storages in use, a last grant
+ * before a storage falls asleep, and a slow pass over those that fell asleep with rights. It is pure, and none of its
+ * state has to survive a crash.
+ */
+export class IdleRights {
+  /** Since when each reachable keeper has been so. Every tick replaces it. */
+  private reachableSinceMs = new Map<ReplicaId, number>()
+  /** The keepers among which storages are divided, which may include this server. Every tick replaces them. */
+  private keepers: readonly ReplicaId[] = []
+  /** Oldest first. A tick adds at most 64, and each is removed after `IDLE_MS`. */
+  private readonly candidates: Candidate[] = []
+  /** An entry goes with its storage's rows. */
+  private readonly preloadedUntilMs = new WeakMap<Namespace, number>()
+  private sweep: Iterator<number> | undefined
+  private pass: Iterator<number> | undefined
+  private nextPassMs = 0
+  /**
+   * How many cells had joined dormant storages when the last pass began, since any later one may bring rights. It is
+   * undefined if a storage may have fallen asleep with rights since then.
+   */
+  private passedAt: number | undefined
+  private nowMs = 0
+
+  constructor(
+    private readonly partition: Partition,
+    private readonly ports: IdleRightsPorts,
+  ) {}
+
+  /** Does a bounded amount of work. The driver calls it about ten times a second. */
+  tick(nowMs: number): void {
+    this.nowMs = nowMs
+    this.watchKeepers()
+    if (this.keepers.length === 0 || !this.ports.mayGrant()) return
+    while (this.candidates.length > 0 && this.candidates[0]!.dueMs <= nowMs)
+      this.grantIfIdle(this.candidates.shift()!)
+    this.sweep = advance(this.sweep ?? this.sweepAwake())
+
+    // Dormant rights are safe with any keeper, so a new or returning one wakes nothing on the others.
+    const { cells, isCrowded } = this.partition.sleepers
+    if (this.ports.isKeeper() || isCrowded) return
+    if (this.passedAt !== cells.absorbed && nowMs >= this.nextPassMs) this.pass ??= this.passDormant()
+    this.pass &&= advance(this.pass)
+  }
+
+  preloaded(storage: Namespace, nowMs: number): void {
+    this.preloadedUntilMs.set(storage, nowMs + PRELOADED_MS)
+  }
+
+  /**
+   * Gives up the rights to an unused storage, including its reserves, and returns whether it may sleep. Rights that
+   * cannot go yet keep it awake while memory allows, because the sweep and a stop find them much sooner there.
+   */
+  beforeSleep(storage: Namespace): boolean {
+    if (!this.hasRights(storage)) return true
+    const { sleepers } = this.partition
+    const keeper = this.receiverFor(storage)
+    if (keeper && this.ports.mayGrant() && sleepers.maySleep(storage)) {
+      for (const entry of storage.entries.values()) {
+        // The demand would borrow the rights back while the storage waits for its pack.
+        sleepers.holder?.forget(entry)
+        const spare = this.ports.spare(entry)
+        if (spare > 0) this.ports.grant(entry, keeper, spare)
+      }
+      if (!this.hasRights(storage)) return true
+    }
+    if (keeper && !sleepers.isFull) return false
+    this.passedAt = undefined
+    return true
+  }
+
+  private watchKeepers(): void {
+    const { nowMs, partition, ports, reachableSinceMs: before } = this
+    const reachable = ports.keepers()
+    this.reachableSinceMs = new Map(reachable.map((keeper) => [keeper, before.get(keeper) ?? nowMs]))
+    const steady = reachable.filter((keeper) => nowMs - this.reachableSinceMs.get(keeper)! >= STEADY_MS)
+    this.keepers = steady.length > 0 && ports.isKeeper() ? [...steady, partition.ownReplica.replica] : steady
+  }
+
+  /** Returns undefined if the storage has no keeper, or if that is this server. */
+  private receiverFor({ name }: Namespace): ReplicaId | undefined {
+    const keeper = keeperOf(name, this.keepers)
+    return keeper && this.partition.own.canGrant(keeper) ? keeper : undefined
+  }
+
+  /** Collects candidates, and yields the cost of each step. */
+  private *sweepAwake(): Generator<number> {
+    const { own, sleepers, table } = this.partition
+    for (const storage of table.awakeNamespaces()) {
+      yield 1
+      if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
+        continue
+      for (const entry of storage.entries.values()) {
+        const rights = own.rights(entry)
+        const isCandidate = rights > 0 && this.surplus(storage, entry) > 0
+        if (isCandidate)
+          this.candidates.push({ storage, item: table.keyOf(entry), rights, dueMs: this.nowMs + IDLE_MS })
+        yield isCandidate ? GRANT_COST : 1
+        if (storage.isGone) break
+      }
+    }
+  }
+
+  private grantIfIdle({ item, rights, storage }: Candidate): void {
+    const entry = storage.isGone ? undefined : storage.entries.get(item)
+    if (entry === undefined || this.partition.own.rights(entry) !== rights) return
+    const keeper = this.receiverFor(storage)
+    const surplus = this.surplus(storage, entry)
+    if (keeper && surplus > 0) this.ports.grant(entry, keeper, surplus)
+  }
+
+  /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */
+  private surplus(storage: Namespace, entry: EntryRow): Quantity {
+    const isPreloaded = this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
+    if (isPreloaded || this.partition.sleepers.holder?.needs(entry)) return 0
+    const inDemand = this.ports.inDemand(entry)
+    const surplus = subtractQuantities(this.ports.spare(entry), inDemand)
+    // Without this threshold, a reserve that decays would cost a write at every look.
+    return surplus > inDemand ? surplus : 0
+  }
+
+  /** Yields the cost of each storage. */
+  private *passDormant(): Generator<number> {
+    const { sleepers, table } = this.partition
+    this.passedAt = sleepers.cells.absorbed
+    const isWanted = sleepers.cells.testFor(withOwnRights(this.partition))
+    for (let ordinal = 0; isWanted && ordinal < table.storages.count; ordinal++)
+      yield despiteDamage(() => (isWanted(ordinal) ? this.visit(ordinal) : undefined)) ?? READING_COST
+    this.nextPassMs = this.nowMs + PASS_PAUSE_MS
+  }
+
+  /** Returns the cost of the visit. */
+  private visit(ordinal: number): number {
+    const { sleepers, table } = this.partition
+    const awake = table.awakeStorage(ordinal)
+    const storage = awake ?? sleepers.wake(ordinal)
+    const hasRights = this.hasRights(storage)
+    const cost = WAKING_COST + storage.entries.size * (hasRights ? GRANT_COST : READING_COST)
+    // Another scan may have woken it, and would put it back to sleep as it is.
+    if (awake && hasRights && sleepers.isPacked(awake)) this.passedAt = undefined
+    if (!awake && this.beforeSleep(storage)) sleepers.sleep(storage)
+    return cost
+  }
+
+  private hasRights({ entries }: Namespace): boolean {
+    for (const entry of entries.values()) if (this.partition.own.rights(entry) > 0) return true
+    return false
+  }
+}
+
+/** Runs a scan for one tick, and returns it unless it has ended. */
+function advance(scan: Iterator<number>): Iterator<number> | undefined {
+  for (let work = 0; work < WORK_PER_TICK; ) {
+    const { done, value } = scan.next()
+    if (done) return undefined
+    work += value
+  }
+  return scan
+}

@@ -1,0 +1,195 @@
+/**
+ * Rights can be borrowed only from a server that runs, so each absence locks some items. *Keepers* are servers that
+ * stay up, and the others give them the rights that they do not use. These are ordinary grants, so servers that
+ * disagree about a storage's keeper cost writes and never items. docs/internals/withdrawals.md describes the rules.
+ */
+
+import { AbortedError, HandOverFailedError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
+import type { Timer } from '../../base/ports/environment.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { CellKind } from '../../state/model/cell.js'
+import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
+import { notNegative, type Quantity } from '../../state/model/rights.js'
+import type { EntryRow } from '../../state/model/rows.js'
+import type { Partition } from '../../state/partition/partition.js'
+import {
+  type Absence,
+  grantUnasked,
+  HandOver,
+  type HandOverProgress,
+  type HandOverResult,
+} from '../withdrawals/hand-over.js'
+import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
+import type { WithdrawalDriversOptions } from '../withdrawals/withdrawal-drivers.js'
+import { IdleRights } from './core/idle-rights.js'
+
+const TICK_MS = 100
+/** How long `preload` waits for the rights that it has asked for. */
+const FETCH_MS = 1_000
+
+/** Options of `MeshNode.handOver()`. */
+export interface NodeHandOverOptions {
+  /** Ends the hand-over early. What has been handed over stays with its receivers. */
+  readonly signal?: AbortSignal
+  /** Called after every thousand items or so, and at the end. */
+  readonly onProgress?: (progress: HandOverProgress) => void
+}
+
+export interface KeepersOptions extends WithdrawalDriversOptions {
+  readonly isKeeper: boolean
+  readonly withdrawals: (partition: Partition) => WithdrawalDriver
+  /** Whether any other member is a keeper, reachable or not. */
+  readonly areKnown: () => boolean
+  /** Tells the mesh whether this keeper refuses further rights. */
+  readonly announce: (isHandingOver: boolean) => void
+}
+
+/** Drives everything that moves rights between this server and the keepers. In a mesh without any, it does nothing. */
+export class Keepers {
+  /** One for each partition, which goes with the partition. */
+  private readonly byPartition = new WeakMap<Partition, IdleRights>()
+  private timer: Timer | undefined
+  private isStopped = false
+  /** The hand-overs that are under way or have succeeded. While there is any, this server acts as no keeper. */
+  private handOvers = 0
+
+  constructor(private readonly options: KeepersOptions) {}
+
+  /** Starts the work in the background once the mesh has a keeper. */
+  membersChanged(): void {
+    if (!this.timer && !this.isStopped && this.options.areKnown()) this.tick()
+  }
+
+  /** Ends the work in the background, and any hand-over without a deadline. */
+  stop(): void {
+    this.isStopped = true
+    this.timer?.cancel()
+  }
+
+  /** Whether a keeper could be given rights now. */
+  get canReceive(): boolean {
+    const { canGiveRights, keepers, partitions } = this.options
+    return canGiveRights() && keepers(partitions.get(SHARED_PARTITION)!).length > 0
+  }
+
+  /** Hands over what five seconds allow. It must be called after the last withdrawal. */
+  async handOverAtStop(): Promise<void> {
+    await this.beginHandOver({ isCancelled: () => !this.canReceive }).giveBeforeStop()
+  }
+
+  /** @throws HandOverFailedError, AbortedError, NotRunningError */
+  async handOver({ onProgress, signal }: NodeHandOverOptions): Promise<HandOverResult> {
+    const isCancelled = () => this.isStopped || signal?.aborted === true || !this.canReceive
+    if (isCancelled()) throw this.whyFailed(signal)
+    try {
+      const result = await this.beginHandOver({ isCancelled, onProgress }).giveWhileRunning()
+      if (!result) throw this.whyFailed(signal)
+      return result
+    } catch (error) {
+      if (--this.handOvers === 0 && this.options.isKeeper && !this.isStopped) this.options.announce(false)
+      throw error
+    }
+  }
+
+  /** Borrows what the keepers hold of an awake storage. It is only a hint, so it resolves even if nothing comes. */
+  async fetch(partition: Partition, name: string): Promise<void> {
+    const { environment, keepers, withdrawals } = this.options
+    const storage = partition.table.awakeNamespace(CellKind.counter, name)
+    const holders = keepers(partition)
+    if (!storage || holders.length === 0 || !this.mayMoveRights(partition)) return
+    this.idleRightsOf(partition).preloaded(storage, environment.clock.monotonicMs())
+    const items: { entry: EntryRow; amount: Quantity }[] = []
+    for (const entry of storage.entries.values()) {
+      const rights = partition.rightsOf(entry)
+      const kept = holders.map((keeper) => notNegative(rights.get(keeper) ?? 0)).reduce(addQuantities)
+      if (kept > 0)
+        items.push({ entry, amount: addQuantities(kept, notNegative(partition.own.rights(entry))) })
+      if (items.length === MAX_BATCH_CHANGES) break
+    }
+    try {
+      const { acquisitions } = withdrawals(partition)
+      await acquisitions.acquire({ items, acceptsFewer: true }, { timeoutMs: FETCH_MS }, () => undefined)
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+    }
+  }
+
+  /**
+   * This server's rights without those that its undo log may need, since an undo must not depend on a keeper. During a
+   * rename the log may have the item under any of its names.
+   */
+  spare(partition: Partition, entry: EntryRow): Quantity {
+    const { own, table } = partition
+    let spare = own.rights(entry)
+    if (spare <= 0) return 0
+    const { checkpoints, names } = this.options
+    const storage = table.namespaceOf(entry).name
+    const item = names.current(table.keyOf(entry))
+    for (const key of [item, ...names.former(item)])
+      spare = subtractQuantities(spare, checkpoints.undoableDeposits().of(partition.name, storage, key))
+    return notNegative(spare)
+  }
+
+  private beginHandOver(absence: Omit<Absence, 'spare' | 'isAnnounced'>): HandOver {
+    const { announce, isKeeper, keepers } = this.options
+    if (++this.handOvers === 1 && isKeeper) announce(true)
+    return new HandOver({
+      ...this.options,
+      openWithdrawals: () => [],
+      receivers: keepers,
+      absence: {
+        ...absence,
+        isAnnounced: isKeeper,
+        spare: (partition, entry) => this.spare(partition, entry),
+      },
+    })
+  }
+
+  private whyFailed(signal: AbortSignal | undefined): SiloMeshError {
+    if (signal?.aborted) return new AbortedError('the signal fired before all rights were handed over')
+    if (this.isStopped) return new NotRunningError('the node is stopping')
+    if (!this.options.areKnown())
+      return new HandOverFailedError('no other server is a keeper. Set `keeper` to true on one that stays up')
+    if (!this.options.canGiveRights())
+      return new HandOverFailedError(
+        'it has yet to hear from its peers, or its disk refuses writes. See `silo-mesh doctor`',
+      )
+    return new HandOverFailedError(
+      'a keeper is away or is handing over too. Repeat this when `silo-mesh members` shows one that stays',
+    )
+  }
+
+  private tick(): void {
+    const { environment, partitions } = this.options
+    this.timer = environment.scheduler.after(TICK_MS, () => this.tick())
+    for (const partition of partitions.values())
+      this.idleRightsOf(partition).tick(environment.clock.monotonicMs())
+  }
+
+  private mayMoveRights(partition: Partition): boolean {
+    return this.options.canWrite() && this.options.canGiveRights() && partition.takes === 'everything'
+  }
+
+  private idleRightsOf(partition: Partition): IdleRights {
+    const known = this.byPartition.get(partition)
+    if (known) return known
+    const { conditions, environment, groupOf, isKeeper, keepers, withdrawals } = this.options
+    const { knowsNames } = conditions(partition)
+    const idleRights = new IdleRights(partition, {
+      keepers: () => keepers(partition),
+      isKeeper: () => isKeeper && this.handOvers === 0,
+      // The game's own writes come first when the journal is behind.
+      mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.sealedCount === 0,
+      spare: (entry) => this.spare(partition, entry),
+      inDemand: (entry) => withdrawals(partition).inDemand(entry),
+      grant: (entry, receiver, amount) => {
+        grantUnasked(partition, { entry, receiver, amount }, environment.probe, 'idle')
+        groupOf(partition)
+      },
+    })
+    partition.sleepers.beforeSleep = (storage) => idleRights.beforeSleep(storage)
+    this.byPartition.set(partition, idleRights)
+    return idleRights
+  }
+}
