@@ -57,6 +57,34 @@ for (const [name, poll] of Object.entries(BLOCKED)) {
   }
 }
 
+const SPENDING: Record<string, { turns: number; poll: (vault: Storage) => unknown }> = {
+  'a poller': { turns: 2, poll: (vault) => vault.tryWithdraw(COAL, 2) },
+  'a poller beside a full hopper': {
+    turns: 2,
+    poll: (vault) => [blockedHopper(vault), vault.tryWithdraw(COAL, 2)],
+  },
+  'a working hopper': {
+    turns: 10,
+    poll(vault) {
+      using transaction = vault.transaction()
+      transaction.extract(COAL, 64)
+      transaction.commit()
+    },
+  },
+}
+/** A full hopper keeps the rights for a second, and the next server then has to ask again. */
+const TICKS_PER_TURN = 28
+
+for (const [name, { poll, turns }] of Object.entries(SPENDING)) {
+  t.test(`${name} gets its turn although nine servers with full hoppers want theirs`, async (t) => {
+    await using mesh = new TestMesh()
+    const [vault, ...blocked] = await vaults(mesh, 8, [...'zabcdefghi'])
+    await everyTick(mesh, 10, () => blocked.map(blockedHopper))
+    await everyTick(mesh, turns * TICKS_PER_TURN, () => [blocked.map(blockedHopper), poll(vault)])
+    t.ok(vault.quantity(COAL) < 8n)
+  })
+}
+
 t.test('a hopper that left its rights unused gets them again once it can spend', async (t) => {
   await using mesh = new TestMesh()
   const [a, b] = await vaults(mesh, 20)

@@ -15,20 +15,20 @@ import { narrowQuantity } from '../../state/model/quantity.js'
 import { type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
 
 /**
- * [type, partition, asker, [[storage, item, target, is urgent, known, is claim, is awaited], …], donor]. Only claims
- * carry the last two fields. A version that does not know one of them gives the request another rank, which is safe
- * because any grant is.
+ * [type, partition, asker, [[storage, item, target, is urgent, known, is claim, is awaited, is tentative], …], donor].
+ * Only claims carry the last three fields. A version that does not know one of them gives the request another rank,
+ * which is safe because any grant is.
  */
 export function asksToTuple(
   { partition, from, to }: { readonly partition: string; readonly from: ReplicaId; readonly to: ReplicaId },
   asks: readonly BorrowAsk[],
 ): WireTuple {
-  const list = asks.map(({ storage, item, target, purpose, known, isAwaited }) => [
+  const list = asks.map(({ storage, item, target, purpose, known, ...claimant }) => [
     storage,
     item,
     bigintToWire(BigInt(target)),
     purpose !== 'reserve',
-    ...(known === undefined ? [] : [known, ...claimField(purpose), ...(isAwaited ? [true] : [])]),
+    ...(known === undefined ? [] : [known, ...claimField(purpose), ...claimantFields(claimant)]),
   ])
   return [MessageType.borrow, partition, from, list, to]
 }
@@ -49,6 +49,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
     purpose: purposeOf(fields),
     ...(fields.length > 4 && { known: expectUint(fields[4], 'borrow.known') }),
     ...(fields.length > 6 && { isAwaited: expectBoolean(fields[6], 'borrow.is_awaited') }),
+    ...(fields.length > 7 && { isTentative: expectBoolean(fields[7], 'borrow.is_tentative') }),
   }))
 }
 
@@ -111,4 +112,9 @@ function purposeOf(fields: WireTuple): BorrowAsk['purpose'] {
 
 function claimField(purpose: BorrowAsk['purpose']): boolean[] {
   return purpose === 'claim' ? [true] : []
+}
+
+function claimantFields({ isAwaited, isTentative }: Pick<BorrowAsk, 'isAwaited' | 'isTentative'>): boolean[] {
+  if (isAwaited) return [true]
+  return isTentative ? [false, true] : []
 }

@@ -44,7 +44,13 @@ export class Borrowing {
   }
 
   /** Asks the richest reachable holders for `need`, minus what outstanding requests may still deliver. */
-  ask(need: Quantity, reachable: Reachable, nowMs: number, effects: EffectQueue, isAwaited = false): void {
+  ask(
+    need: Quantity,
+    reachable: Reachable,
+    nowMs: number,
+    effects: EffectQueue,
+    claimant: Pick<BorrowAsk, 'isAwaited' | 'isTentative'> = {},
+  ): void {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
     for (const [donor, held] of this.donors(reachable, nowMs)) {
@@ -58,7 +64,7 @@ export class Borrowing {
         target,
         purpose: this.purpose,
         known,
-        ...(isAwaited && { isAwaited }),
+        ...claimant,
       })
       missing = subtractQuantities(missing, amount)
       // A reserve is only an optimisation, so one donor at a time is enough.

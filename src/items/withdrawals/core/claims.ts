@@ -94,17 +94,18 @@ export class Claims {
     return this.polls.get(entry)
   }
 
-  /** Places or renews the pollers' claim, unless they already claim more. */
+  /** Places or renews the pollers' claim, unless it stands for a poll that comes first. */
   poll(entry: EntryRow, poll: Poll, nowMs: number): void {
     const before = this.polls.get(entry)
-    if (before ? poll.amount >= before.amount : this.polls.size < MAX_POLL_CLAIMS)
+    if (before ? replaces(poll, before) : this.polls.size < MAX_POLL_CLAIMS)
       this.polls.set(entry, { ...poll, untilMs: nowMs + POLL_CLAIM_MS, wasMet: false })
   }
 
-  /** Ends the pollers' claim if a withdrawal of `amount` has used it. */
-  spent(entry: EntryRow, amount: Quantity): void {
+  /** Ends the pollers' claim if a withdrawal of `amount` has used it, and returns whether it has. */
+  spent(entry: EntryRow, amount: Quantity): boolean {
     const polled = this.polls.get(entry)
-    if (polled && (amount >= polled.amount || (polled.wasMet && polled.isTentative))) this.polls.delete(entry)
+    const isUsed = polled && (amount >= polled.amount || (polled.wasMet && polled.isTentative))
+    return isUsed ? this.polls.delete(entry) : false
   }
 
   /** Drops the pollers' claims that have lapsed, and returns the items whose tentative pollers left the rights unused. */
@@ -128,6 +129,17 @@ export class Claims {
     const calls = waiting.reduce(raise, 0)
     return { calls, all: entries.map((entry) => this.polls.get(entry)).reduce(raise, calls) }
   }
+}
+
+/**
+ * The larger poll stands for all, except that a tentative one never hides a caller that will spend. The rights for
+ * that caller would otherwise leave again, as an incomplete part of the larger claim.
+ */
+function replaces(poll: Poll, before: Poll): boolean {
+  const willSpend = ({ isTentative, keepsWhenMet }: Poll) => keepsWhenMet && !isTentative
+  if (before.isTentative && willSpend(poll)) return true
+  if (poll.isTentative && willSpend(before)) return false
+  return poll.amount >= before.amount
 }
 
 /**

@@ -18,6 +18,8 @@ export interface BorrowAsk extends ItemPlace {
   readonly purpose: 'debt' | 'claim' | 'reserve'
   /** The claim is that of a waiting call, which outranks the donor's pollers. */
   readonly isAwaited?: boolean
+  /** The claim is that of pollers that may leave the rights unused, so it queues behind those that will not. */
+  readonly isTentative?: boolean
   /**
    * The sequence number up to which the target includes the donor's writes. Versions that never zero cells omit it,
    * which means all writes.

@@ -3,6 +3,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { Borrowing } from './borrowing.js'
 import { Demand } from './demand.js'
 import type { BorrowAsk, ItemPlace } from './effects.js'
+import type { PollerQueue } from './poller-queue.js'
 
 /** The volatile settlement state of one item. None of it needs to survive a crash. */
 export class ItemState {
@@ -11,6 +12,8 @@ export class ItemState {
   overdrawnSinceMs: number | undefined
   /** Since when a covered withdrawal has been waiting for rivals that this server may not have heard of. */
   coveredSinceMs: number | undefined
+  /** Who is next if the pollers here leave their rights unused. A withdrawal that ends their claim drops it. */
+  queue: PollerQueue | undefined
   /**
    * Each purpose borrows separately, so that a refused reserve does not delay a debt. All three are created lazily,
    * because most items never borrow.

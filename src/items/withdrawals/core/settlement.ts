@@ -15,7 +15,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
-import { subtractQuantities } from '../../../state/model/quantity.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import { despiteDamage } from '../../../state/packed/damage.js'
@@ -40,6 +40,7 @@ import { grantedInAll } from './granted-in-all.js'
 import { ItemEntries } from './item-entries.js'
 import type { ItemState } from './item-state.js'
 import { chooseLosers } from './overdraw.js'
+import { PollerQueue, pollerOf, type RemotePoller } from './poller-queue.js'
 import { ProvisionalIndex } from './provisional-index.js'
 import { cushionOf, fillReserve, spareRights, wantedAtHand } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
@@ -231,13 +232,20 @@ export class Settlement {
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const held = { rights: this.spendable(entry), claimed: this.claimedAgainst(from, ask, entry), reserve }
-    const amount = lesser(wanted, spareRights(ask.purpose, held))
+    const rights = this.spendable(entry)
+    const claimed = addQuantities(
+      this.claimedAgainst(from, ask, entry),
+      this.queuedAhead(from, ask, entry, nowMs),
+    )
+    const amount = lesser(wanted, spareRights(ask.purpose, { rights, claimed, reserve }))
     // For a request from before the stable point, the record of what was passed since then may be gone.
     const isCurrent = known >= ownReplica.stableUpTo
     const mayGrant =
       amount > 0 && isCurrent && own.canGrant(from) && this.conditions.exchangesDeltasWith(from)
     if (mayGrant) own.grant(entry, from, amount)
+    const poller = pollerOf(from, ask)
+    if (poller && mayGrant) this.items.get(entry)?.queue?.remove(from)
+    if (poller && amount < wanted) this.enqueue(poller, entry, subtractQuantities(wanted, amount), nowMs)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask
     this.effects.answer(from, { storage, item, purpose, target, total: total() })
@@ -258,6 +266,20 @@ export class Settlement {
     if (isAwaited) return collectsFirst ? calls : 0
     if (purpose === 'reserve' || collectsFirst) return all
     return this.claims.polled(entry)?.keepsWhenMet && this.spendable(entry) >= all ? all : calls
+  }
+
+  /** The rights that other servers' pollers, whose turn comes first, keep from a request. */
+  private queuedAhead(asker: ReplicaId, ask: BorrowAsk, entry: EntryRow, nowMs: number): Quantity {
+    if (ask.purpose === 'debt' || ask.isAwaited) return 0
+    return this.items.get(entry)?.queue?.keptFrom(pollerOf(asker, ask), nowMs) ?? 0
+  }
+
+  /** Remembers a refused server if the rights that it wants are waiting here to be spent. */
+  private enqueue(poller: RemotePoller, entry: EntryRow, wanted: Quantity, nowMs: number): void {
+    if (!this.claims.polled(entry)?.wasMet) return
+    const state = this.items.of(entry, nowMs)
+    state.queue ??= new PollerQueue(this.partition.ownReplica.replica)
+    state.queue.add(poller, wanted, nowMs)
   }
 
   borrowAnswered(from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
@@ -307,7 +329,9 @@ export class Settlement {
   /** Counts a backed withdrawal that was written outside this class, such as a transfer's move, as demand. */
   took(entry: EntryRow, amount: Quantity): void {
     this.items.took(entry, amount)
-    if (!this.claims.isEmpty) this.claims.spent(entry, amount)
+    if (this.claims.isEmpty || !this.claims.spent(entry, amount)) return
+    const state = this.items.get(entry)
+    if (state) state.queue = undefined
   }
 
   /** How many items this server could take after borrowing from every server that it can reach. */
@@ -527,8 +551,9 @@ export class Settlement {
     // The waiting calls borrow first and alone, so that the pollers' share does not travel at their rank.
     const isAwaited = held < calls
     const lacking = subtractQuantities(isAwaited ? calls : all, held)
-    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, isAwaited)
     const polled = this.claims.polled(entry)
+    const claimant = isAwaited ? { isAwaited } : { ...(polled?.isTentative && { isTentative: true }) }
+    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, claimant)
     if (polled && held >= all && all > calls) polled.wasMet = true
     this.refill(entry, state, nowMs)
     for (const owner of this.claims.owners(entries)) this.effects.add({ type: 'claimed', owner })
