@@ -180,7 +180,13 @@ export class Committer {
   /** Resumes numbering, beginning with the writes that were held. */
   openNumbering(): void {
     this.holding = false
+    this.forgetFreshDeposits()
     this.schedule()
+  }
+
+  /** From now on, others may learn of the deposits made so far, so a later hold must not let them be spent. */
+  forgetFreshDeposits(): void {
+    for (const { own } of this.ports.partitions.values()) own.fresh.clear()
   }
 
   /** Returns a partition's unnumbered writes, except those still in the partition's own queue. */

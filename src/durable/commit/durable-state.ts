@@ -256,6 +256,9 @@ export class DurableState {
     const others = isAlone ? [] : writtenElsewhere.filter((other) => !this.earlier?.replicas.has(other))
     this.isAlone = false
     const elsewhere = new Set([...(this.current?.elsewhere ?? []), ...others])
+    // Writes that were journalled under a replica which is left to another process do not pass to the new one.
+    if (elsewhere.has(this.committer.journalsAs ?? this.incarnation.replica))
+      this.committer.forgetFreshDeposits()
     const fresh = this.freshIncarnation(after)
     const replica = this.committer.journalsAs ?? fresh.replica
     this.current = { ...fresh, replica, elsewhere: [...elsewhere].slice(-MAX_ELSEWHERE) }

@@ -116,7 +116,10 @@ export class Batches implements TransactionPorts {
     }
     const prepared = prepareBatch(this.place, writes, this.spendable)
     const noted = this.scoped.noted(prepared, options)
-    partition.own.batch(call ? [...noted, this.idempotent.record(call)] : noted)
+    const batch = call ? [...noted, this.idempotent.record(call)] : noted
+    // The deposits are noted first, because the batch's own withdrawals may spend them.
+    for (const { deposited, entry } of prepared) if (deposited) withdrawals.deposited(entry, deposited)
+    partition.own.batch(batch)
     for (const { entry, withdrawn } of prepared) {
       if (withdrawn) withdrawals.took(entry, withdrawn)
       host.changedHere(partition, entry)

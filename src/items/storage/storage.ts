@@ -656,6 +656,7 @@ export class Storage {
   }
 
   #deposited(entry: EntryRow, quantity: number | bigint, who: Attribution | undefined): Receipt {
+    this.#withdrawals.deposited(entry, quantity)
     if (this.#madeView?.isWatched) this.changed(entry)
     const group = this.#host.groupOf(this.#partition)
     this.#shared.recorder?.made(this.#operationOn('deposit', entry, quantity), who, group)

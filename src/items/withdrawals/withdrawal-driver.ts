@@ -132,6 +132,11 @@ export class WithdrawalDriver {
     return this.settlement.tryWithdraw(entry, amount, alsoWrite)
   }
 
+  /** Notes a caller's deposit, which may be withdrawn again even while numbering is held. */
+  deposited(entry: EntryRow, amount: Quantity): void {
+    this.settlement.deposited(entry, amount)
+  }
+
   /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
   polled(entry: EntryRow, wanted: Poll): void {
     if (this.settlement.poll(entry, wanted, POLLS_AHEAD, this.nowMs())) this.runSoon()

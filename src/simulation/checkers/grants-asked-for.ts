@@ -10,7 +10,7 @@ import type { Checker } from './checker.js'
 /**
  * A donor never grants a server more than the largest total that the server requested (W15). This holds however often
  * and in whatever order the requests arrive, before and after crashes. The checker reads the requests at the asking
- * server, and the grants in the cells that become durable.
+ * server, and the grants in the cells that become durable. A donor whose numbering is held grants nothing (W7).
  */
 export function grantsAskedFor(run: Run): Checker {
   const most = new Map<string, Map<string, bigint>>()
@@ -26,6 +26,13 @@ export function grantsAskedFor(run: Run): Checker {
   run.probes.on('rightsRequested', (event) => note(event, event.target))
   // A server that leaves the mesh hands over its rights without a request.
   run.probes.on('rightsHandedOver', (event) => note(event, event.total))
+  run.probes.on('rightsAnswered', ({ donor, granted, item }, server) => {
+    const { node } = run.cluster.servers[server]!
+    if (node === undefined || granted <= 0) return
+    run.checked('W7')
+    if (node.status().numberingHeld)
+      run.fail('W7', `${donor} grants ${granted} ${item} before it has heard from its peers`, server)
+  })
   run.probes.on('writesCommitted', ({ delta, replica }, server) => {
     const donor = serverOfReplica(replica)
     for (const cell of deltaOf(delta).cells) {
@@ -47,5 +54,5 @@ export function grantsAskedFor(run: Run): Checker {
       }
     }
   })
-  return { invariants: ['W15'] }
+  return { invariants: ['W7', 'W15'] }
 }

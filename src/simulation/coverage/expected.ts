@@ -287,6 +287,7 @@ export const EXPECTED = {
     W19: 'must occur',
     W20: 'must occur',
     W21: 'must occur',
+    W22: 'must occur',
     'RAFT-10': 'must occur',
     'RAFT-11': 'must occur',
     'RAFT-12': 'must occur',

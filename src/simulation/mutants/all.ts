@@ -12,6 +12,7 @@ import { founderMutants } from './founders.js'
 import { freeingMutants } from './freeing.js'
 import { leaseMutants } from './leases.js'
 import { ledgerMutants } from './ledger.js'
+import { loneServerMutants } from './lone-servers.js'
 import { longLivesMutants } from './long-lives.js'
 import type { Mutant } from './mutant.js'
 import { olderCopyMutants } from './older-copies.js'
@@ -41,6 +42,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...olderCopyMutants,
   ...leaseMutants,
   ...withdrawalMutants,
+  ...loneServerMutants,
   ...foldMutants,
   ...retirementMutants,
   ...freeingMutants,

@@ -4,6 +4,7 @@ import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { counters } from './counters.js'
 import { cutBetween } from './cut-between.js'
+import { LonePlayer } from './lone-player.js'
 import type { Workload } from './workload.js'
 
 /** Share of runs in which a backup from that time is put back after the server has met the others. */
@@ -35,10 +36,13 @@ function play(
   const heal = cutBetween(run, [server], others)
   const aloneMs = draw.integer(3_000, Math.floor(options.safetyMs / 2))
   crash(server)
+  const player = new LonePlayer(run, server, cluster.kernel.random.fork('lone-player'))
+  player.play()
   for (let crashes = draw.integer(0, 2); crashes > 0; crashes--)
     cluster.after(draw.integer(500, aloneMs), () => crash(server))
   if (draw.chance(RESTORE_SHARE)) restoreLater(run, server, draw, aloneMs)
   cluster.after(aloneMs, () => {
+    player.stop()
     heal()
     if (draw.chance(0.7))
       whenNumbering(run, server, () => cluster.after(draw.integer(0, 200), () => crash(server)))

@@ -8,6 +8,7 @@ import type { Quantity } from '../model/rights.js'
 import type { EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { additionBytes, type ChangeSpan, changeBytes, longLists } from './change-spans.js'
+import { FreshDeposits } from './fresh-deposits.js'
 import { type JournalNote, JournalNotes } from './journal-notes.js'
 import { WithheldRights } from './withheld-rights.js'
 
@@ -70,6 +71,7 @@ export class OwnWrites {
   private readonly pendingGrants = new Map<EntryRow, Map<ReplicaId, Quantity>>()
   readonly notes = new JournalNotes()
   readonly withheld = new WithheldRights()
+  readonly fresh = new FreshDeposits()
 
   constructor(private readonly table: CellTable) {}
 
@@ -107,6 +109,7 @@ export class OwnWrites {
   /** Takes items out whether backed or not; the caller has compared `rights` and the quantity. */
   withdraw(entry: EntryRow, amount: Quantity): void {
     this.table.addToTotal(entry, -amount)
+    this.fresh.spend(entry, amount)
     const change = this.changeOf(entry)
     change.withdrawn = addQuantities(change.withdrawn, amount)
   }

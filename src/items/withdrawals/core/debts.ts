@@ -23,10 +23,11 @@ export class Debts {
     private readonly conditions: SettlementConditions,
   ) {}
 
-  /** Returns the rights that may be spent or granted: none while local writes may be missing (invariant W7). */
+  /** Returns the rights that may be spent: only fresh deposits while local writes may be missing (invariant W7). */
   spendable(entry: EntryRow): Quantity {
-    const rights = this.partition.own.rights(entry)
-    return this.conditions.isCertain() ? rights : lesser(rights, 0)
+    const { own } = this.partition
+    const rights = own.rights(entry)
+    return this.conditions.isCertain() ? rights : lesser(rights, own.fresh.of(entry))
   }
 
   /** Returns the sums of the undecided withdrawals that this server may settle now, by replica. */

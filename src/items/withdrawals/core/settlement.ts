@@ -69,8 +69,8 @@ const NO_LOSERS: ReadonlySet<string> = new Set()
  *
  * Everything that must survive a crash is in cells. A compensation is one batch: the counter's `compensated` total and
  * the closed provisional cell. So it happens exactly once, and only its own server makes it (invariants W3, W5). The
- * constructor rebuilds the state here from the cells. While the server cannot be certain of its own writes, it backs,
- * grants and settles nothing (invariant W7).
+ * constructor rebuilds the state here from the cells. While the server cannot be certain of its own writes, it spends
+ * only its fresh deposits, and grants and settles nothing (invariant W7).
  *
  * Its driver (`WithdrawalDriver`, one per partition)
  * - constructs it after `writeAs`, again after each change of incarnation, and before `removeExpired`;
@@ -125,7 +125,7 @@ export class Settlement {
 
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
   tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
-    if (!this.conditions.isCertain() || !this.hasRights(entry, amount)) return false
+    if (!this.hasRights(entry, amount)) return false
     if (alsoWrite) this.partition.own.batch([{ entry, withdrawn: amount }, alsoWrite()])
     else this.partition.own.withdraw(entry, amount)
     this.took(entry, amount)
@@ -133,10 +133,16 @@ export class Settlement {
   }
 
   private hasRights(entry: EntryRow, amount: Quantity): boolean {
-    const { own } = this.partition
-    if (own.rights(entry) >= amount) return true
-    this.debts.gather(entry)
-    return own.rights(entry) >= amount
+    // Rights are gathered from the item's former names only if those at hand are too few.
+    return this.debts.spendable(entry) >= amount || this.spendable(entry) >= amount
+  }
+
+  /**
+   * Notes a caller's deposit. Undos, compensations and renames must not be noted, because a lost write may have made
+   * them already, and spent what they returned.
+   */
+  deposited(entry: EntryRow, amount: Quantity): void {
+    if (!this.conditions.isCertain()) this.partition.own.fresh.add(entry, amount)
   }
 
   /** Takes the items at once: backed if the rights are here, and provisionally otherwise. */
@@ -169,6 +175,12 @@ export class Settlement {
   spendable(entry: EntryRow): Quantity {
     if (this.conditions.isCertain()) this.debts.gather(entry)
     return this.debts.spendable(entry)
+  }
+
+  /** The spendable rights that may also go to another server, which fresh deposits may not. */
+  grantable(entry: EntryRow): Quantity {
+    const rights = this.spendable(entry)
+    return this.conditions.isCertain() ? rights : lesser(rights, 0)
   }
 
   /** Returns the quantity minus the rights stranded on superseded replicas. */
@@ -232,7 +244,7 @@ export class Settlement {
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const rights = this.spendable(entry)
+    const rights = this.grantable(entry)
     const claimed = addQuantities(
       this.claimedAgainst(from, ask, entry),
       this.queuedAhead(from, ask, entry, nowMs),
@@ -303,9 +315,9 @@ export class Settlement {
     return this.index.lookup(storage, id)
   }
 
-  /** Rights that no waiting call has claimed. */
+  /** Grantable rights that no waiting call has claimed. */
   available(entry: EntryRow): Quantity {
-    const rights = this.spendable(entry)
+    const rights = this.grantable(entry)
     if (!this.claims.has(entry)) return rights
     return subtractQuantities(
       rights,
@@ -442,7 +454,10 @@ export class Settlement {
    * Decides what follows from an item's current state. Event handlers only update state and leave decisions to this.
    */
   private evaluate(changed: EntryRow, nowMs: number): void {
-    if (!this.conditions.isCertain()) return
+    if (!this.conditions.isCertain()) {
+      if (this.debts.spendable(changed) > 0) this.wakeCalls([changed])
+      return
+    }
     const entry = this.entries.current(changed)
     this.debts.gather(entry)
     // A known conflict goes to the resolver first. Otherwise the faster borrower would win it.
@@ -556,6 +571,10 @@ export class Settlement {
     if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, claimant)
     if (polled && held >= all && all > calls) polled.wasMet = true
     this.refill(entry, state, nowMs)
+    this.wakeCalls(entries)
+  }
+
+  private wakeCalls(entries: readonly EntryRow[]): void {
     for (const owner of this.claims.owners(entries)) this.effects.add({ type: 'claimed', owner })
   }
 
