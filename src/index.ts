@@ -196,6 +196,7 @@ export {
   UnknownBackendError,
   WorldNotHostedError,
 } from './base/model/errors.js'
+export type { ItemHolder, LockedItems, Shortfall } from './base/model/shortfall.js'
 
 // Events and shared values
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { SiloMeshError, TradeRefusedError } from '../base/model/errors.js'
+import { lockedOutput, writeLocked } from './shortfall-json.js'
 
 /** The codes that only the game API has, with their HTTP status. */
 const REFUSALS = {
@@ -42,6 +43,7 @@ export const problemSchema = v.object({
   retryable: v.boolean(),
   indeterminate: v.boolean(),
   reason: v.optional(v.pipe(v.string(), v.description('What a refused trade lacks.'))),
+  locked: v.optional(lockedOutput),
   index: v.optional(v.pipe(v.number(), v.description('The position of the failed operation, from 0.'))),
 })
 
@@ -60,7 +62,10 @@ export function problemOf(error: unknown): Problem {
     message,
     retryable,
     indeterminate,
-    ...(error instanceof TradeRefusedError && { reason: error.reason }),
+    ...(error instanceof TradeRefusedError && {
+      reason: error.reason,
+      locked: error.locked && writeLocked(error.locked),
+    }),
   }
 }
 

@@ -135,7 +135,7 @@ t.test('during a split the takes of one request share their timeout', async (t) 
   mesh.cut('a', 'b')
   const takes = Array.from({ length: 20 }, () => move('take', 'coal', 1, { timeoutMs: 200 }))
   const answer = await mesh.passUntil(gameOf(mesh, b).begin(request(1, ...takes)), { timeoutMs: 600 })
-  t.same(answer, Array(20).fill({ amount: '0' }))
+  t.has(answer, Array(20).fill({ amount: '0', shortfall: { reason: 'rights-unreachable' } }))
 })
 
 t.test('a node that loses power at any moment of a request applies each operation once', async (t) => {

@@ -87,7 +87,10 @@ t.test('moves wait for the first save, and need the session', async (t) => {
   t.match(await player.call(move('withdraw', 'gem', 1, { session: opened.mark })), {
     error: { code: 'INVALID_ARGUMENT' },
   })
-  t.strictSame(await player.call(move('take', 'air', 1, { session: opened.mark })), { amount: '0' })
+  t.strictSame(await player.call(move('take', 'air', 1, { session: opened.mark })), {
+    amount: '0',
+    shortfall: { reason: 'storage-lacks', message: 'the storage has no more' },
+  })
   t.match(await player.load({ mark: opened.mark }), { error: { code: 'SAVE_DAMAGED' } })
   t.match(await player.load({ mark: opened.mark, position: 10 ** 6 }), {
     error: { code: 'SAVE_UNVERIFIABLE' },

@@ -1,4 +1,5 @@
 import { toJsonValue } from '../util/json-safe.js'
+import type { LockedItems } from './shortfall.js'
 
 /** Every error that silo-mesh throws on purpose. There is one class per meaning, with a stable `code`. */
 export abstract class SiloMeshError extends Error {
@@ -749,11 +750,14 @@ export class TradeRefusedError extends SiloMeshError {
     | 'rights-unreachable'
   /** The canonical key of the first item that could not move. */
   readonly item: string
+  /** With 'rights-unreachable', how many of that item cannot be taken here, and which servers have them. */
+  readonly locked: LockedItems | undefined
 
-  constructor(reason: TradeRefusedError['reason'], item: string, detail: string) {
+  constructor(reason: TradeRefusedError['reason'], item: string, detail: string, locked?: LockedItems) {
     super(`nothing was traded: ${detail}`)
     this.reason = reason
     this.item = item
+    this.locked = locked
   }
 }
 

@@ -26,6 +26,7 @@ import {
 } from '../fields.js'
 import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
 import { repeatable, type Services, write } from '../operation.js'
+import { lockedOutput, shortfallOutput, writeLocked, writeShortfall } from '../shortfall-json.js'
 
 const place = { storage: storageId, world: v.exactOptional(worldId) }
 const move = { ...place, item: itemInput, amount, ...caller }
@@ -104,7 +105,7 @@ export const storageOperations = {
     summary:
       'Takes what there is, up to the amount, and borrows the rights for at most timeoutMs. It is final.',
     input: { ...move, timeoutMs },
-    output: moved,
+    output: { ...moved, shortfall: v.optional(shortfallOutput) },
     world,
     borrow(input, { node, storage }, waitedMs, take) {
       const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
@@ -117,7 +118,7 @@ export const storageOperations = {
         wholeOf(input.amount),
         callerOf(input),
       )
-      return { amount: String(taken.amount) }
+      return { amount: String(taken.amount), shortfall: taken.shortfall && writeShortfall(taken.shortfall) }
     },
   }),
 
@@ -270,7 +271,9 @@ export const storageOperations = {
       before: v.exactOptional(described(v.string(), 'A cursor like after, which it excludes.')),
     },
     output: {
-      entries: v.array(v.object({ item: itemOutput, quantity, available: quantity })),
+      entries: v.array(
+        v.object({ item: itemOutput, quantity, available: quantity, locked: v.optional(lockedOutput) }),
+      ),
       total: v.number(),
       offset: v.number(),
       next: v.optional(v.string()),
@@ -283,6 +286,7 @@ export const storageOperations = {
         item: writeItem(entry.item, node, entry.text),
         quantity: String(entry.quantity),
         available: String(entry.available),
+        locked: entry.locked && writeLocked(entry.locked),
       }))
       return { ...page, entries }
     },

@@ -1,6 +1,7 @@
 import { AbortedError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import { INVENTORY_FULL, SESSION_ENDED } from '../../base/model/shortfall.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import type { GuardedContainer } from '../containers/container.js'
 import { type Amount, countOf } from '../storage/amounts.js'
@@ -107,7 +108,8 @@ export class SessionStorage {
   /**
    * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
    * from other servers if necessary, so the move is final. The receipt's `amount` says how many moved. It is 0 if the
-   * session ends meanwhile, and items whose rights do not arrive in time stay in the storage.
+   * session ends meanwhile, and items whose rights do not arrive in time stay in the storage. Its `shortfall` says why
+   * fewer than `most` moved.
    * @throws AbortedError, and as `insert`
    * @throws OutcomeUnknownError with durability 'sync': the items have moved, and the disk has yet to accept that.
    */
@@ -120,17 +122,26 @@ export class SessionStorage {
       'take',
       { writes, acceptsFewer: true },
       options,
-      (container, storage) => {
-        const backed = Math.min(container.space(wanted, limit), Number(storage.takeable(wanted)))
-        const held = container.kinds().kinds.get(wanted.key)?.amount ?? 0
-        return this.#exchange(container, 'insert', wanted, backed, held, (amount) => {
-          const withdrawal = storage.tryWithdraw(wanted, amount, this.#operation)
-          if (withdrawal) return withdrawal
-          throw new TypeError(`insert() added ${amount} ${wanted.key}, which ${this.id} does not have`)
-        })
-      },
+      (container, storage) => this.#takeHeld(container, storage, wanted, limit),
     )
-    return receipt ?? Receipt.ofNothing(this.#parts.host)
+    return receipt ?? Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+  }
+
+  #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
+    const space = container.space(item, limit)
+    const backed = Math.min(space, Number(storage.takeable(item)))
+    const held = container.kinds().kinds.get(item.key)?.amount ?? 0
+    const receipt = this.#exchange(container, 'insert', item, backed, held, (amount) => {
+      const withdrawal = storage.tryWithdraw(item, amount, this.#operation)
+      if (withdrawal) return withdrawal
+      throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
+    })
+    if (receipt.amount >= limit) return receipt
+    // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
+    const isFull = receipt.amount >= space || receipt.amount < backed
+    return receipt.withShortfall(
+      isFull && storage.quantity(item) > 0n ? INVENTORY_FULL : storage.shortfall(item),
+    )
   }
 
   /**

@@ -128,12 +128,13 @@ export class Trade {
     for (const { amount, item, storage } of this.takes) {
       const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
       if (missing === 0n) continue
-      const other = this.parts.storage(storage, this.home.world)
-      throw other.quantity(item) - other.takeable(item) >= missing
+      const { locked } = this.parts.storage(storage, this.home.world).shortfall(item)
+      throw locked && locked.amount >= missing
         ? new TradeRefusedError(
             'rights-unreachable',
             item.key,
-            `the rights to ${missing} ${item.key} in ${storage} are on a server that has not lent them; try again`,
+            `the rights to ${missing} ${item.key} in ${storage} are missing (${locked.message}); try again`,
+            locked,
           )
         : new TradeRefusedError('storage-lacks', item.key, `${storage} has fewer than ${amount} ${item.key}`)
     }

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
+import type { LockedItems } from '../../base/model/shortfall.js'
 import { Heap } from '../../base/util/heap.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
@@ -22,6 +23,8 @@ export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions>
 export interface ListedItem extends ItemQuantity {
   /** How many this server can take right now, without borrowing rights. */
   readonly available: bigint
+  /** The part of the quantity that even borrowing would not bring now, as when a server is away. Absent if there is none. */
+  readonly locked?: LockedItems
   /** The item's full canonical text. It equals `item`, except that the key of a large item is only a hash. */
   readonly text: string
 }

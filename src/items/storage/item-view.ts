@@ -95,7 +95,9 @@ export class ItemView {
       const entry = this.#namespace?.entries.get(key)
       if (entry === undefined || this.visible(entry) === 0n) continue
       const available = BigInt(this.#parts.withdrawals.takeable(entry))
-      entries.push(jsonSafe({ ...this.#describe(key, entry), available, text: this.textOf(key) }))
+      const locked = available < this.visible(entry) && this.#parts.withdrawals.locked(entry)
+      const text = this.textOf(key)
+      entries.push(jsonSafe({ ...this.#describe(key, entry), available, text, ...(locked && { locked }) }))
     }
     // A page whose items have all gone has no first item, so the way back starts at its cursor.
     const first = places[0] ?? asked.after
@@ -117,6 +119,7 @@ export class ItemView {
       intervalMs,
       signal,
       test: this.#testOf(query),
+      reach: this.#parts.withdrawals.reachWatch,
       read: () => this.list(query),
       onEnd: (ended) => this.#unwatch(ended),
     })

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
+import type { ReachWatch } from '../withdrawals/reach-watch.js'
 import type { ItemTest } from './item-filter.js'
 import type { ItemPage, ItemQuery } from './item-listing.js'
 
@@ -18,6 +19,7 @@ interface PageWatchParts {
   readonly intervalMs: number | undefined
   readonly signal: AbortSignal | undefined
   readonly test: ItemTest | undefined
+  readonly reach: ReachWatch
   readonly read: () => Promise<ItemPage>
   readonly onEnd: (watch: PageWatch) => void
 }
@@ -30,6 +32,7 @@ export class PageWatch implements AsyncIterableIterator<ItemPage> {
   private readonly pages = this.changedPages()
   private readonly intervalMs: number
   private unlisten: () => void = () => undefined
+  private readonly unsubscribe: () => void
   private wake: () => void = () => undefined
   private isStale = true
 
@@ -38,11 +41,15 @@ export class PageWatch implements AsyncIterableIterator<ItemPage> {
     this.intervalMs = parts.intervalMs ?? DEFAULT_INTERVAL_MS
     if (!(Number.isFinite(this.intervalMs) && this.intervalMs >= 0))
       throw new InvalidArgumentError('watch: intervalMs must be a number of 0 or more')
+    this.unsubscribe = parts.reach.subscribe(() => this.invalidate())
     this.unlisten = onAbort(parts.signal, () => this.end())
   }
 
   push(item: string): void {
-    if (this.isStale || this.parts.test?.matches(item) === false) return
+    if (!this.isStale && this.parts.test?.matches(item) !== false) this.invalidate()
+  }
+
+  private invalidate(): void {
     this.isStale = true
     this.wake()
   }
@@ -50,6 +57,7 @@ export class PageWatch implements AsyncIterableIterator<ItemPage> {
   end(): void {
     this.ended.abort()
     this.unlisten()
+    this.unsubscribe()
     this.wake()
     this.parts.onEnd(this)
   }
@@ -73,6 +81,8 @@ export class PageWatch implements AsyncIterableIterator<ItemPage> {
     let shown: ItemPage | undefined
     while (!signal.aborted) {
       const readAtMs = clock.monotonicMs()
+      // This page may show an absence that is over before the next regular check.
+      this.parts.reach.check()
       this.isStale = false
       const page = await this.parts.read()
       if (!signal.aborted && !(shown && samePage(shown, page))) yield page
@@ -88,10 +98,11 @@ function samePage(left: ItemPage, right: ItemPage): boolean {
   if (left.total !== right.total || left.offset !== right.offset) return false
   return (
     left.entries.length === right.entries.length &&
-    left.entries.every(({ item, quantity, attainable, available }, index) => {
+    left.entries.every(({ item, quantity, attainable, available, locked }, index) => {
       const other = right.entries[index]!
       const isSameStock = quantity === other.quantity && attainable === other.attainable
-      return item === other.item && isSameStock && available === other.available
+      const isSameReach = available === other.available && locked?.message === other.locked?.message
+      return item === other.item && isSameStock && isSameReach
     })
   )
 }

@@ -1,4 +1,5 @@
 import type { ConsistencyLevel } from '../../base/model/consistency.js'
+import type { Shortfall } from '../../base/model/shortfall.js'
 import { INSPECT, inspected } from '../../base/util/inspection.js'
 import { WriteGroup } from '../../durable/commit/write-group.js'
 import type { ReachOptions } from '../levels/levels.js'
@@ -16,6 +17,7 @@ export class Receipt {
   readonly #host: ReceiptHost
   readonly #group: WriteGroup
   readonly #quantity: number | bigint
+  #shortfall: Shortfall | undefined
 
   /** @internal `quantity`: how much was deposited or withdrawn. */
   constructor(host: ReceiptHost, group: WriteGroup, quantity: number | bigint) {
@@ -32,6 +34,20 @@ export class Receipt {
   /** How many items were deposited or withdrawn. */
   get amount(): bigint {
     return BigInt(this.#quantity)
+  }
+
+  /**
+   * Why a `take` moved fewer items than its limit. It is undefined if the take moved them all or repeats an operation
+   * id, and for every other call.
+   */
+  get shortfall(): Shortfall | undefined {
+    return this.#shortfall
+  }
+
+  /** @internal */
+  withShortfall(shortfall: Shortfall): this {
+    this.#shortfall = shortfall
+    return this
   }
 
   /** 'durable' when the journal holds the write. */
@@ -61,7 +77,8 @@ export class Receipt {
 
   /** For logs. The amount is a decimal string. */
   toJSON(): Record<string, unknown> {
-    return { amount: String(this.amount), state: this.state }
+    const { amount, shortfall, state } = this
+    return { amount: String(amount), state, ...(shortfall && { shortfall }) }
   }
 
   /** @internal */

@@ -1,6 +1,7 @@
 import { checkAmount } from '../../base/model/checks.js'
 import { AbortedError, ConflictError, InsufficientQuantityError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
+import type { Shortfall } from '../../base/model/shortfall.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
@@ -188,7 +189,7 @@ export class Storage {
   /**
    * Takes what there is of an item, up to `most`, and borrows the rights from other servers if necessary. The
    * withdrawal is always backed, and so final. Its `amount` may be 0. Items whose rights are on servers that are
-   * unreachable, or that do not answer within `timeoutMs`, stay in the storage.
+   * unreachable, or that do not answer within `timeoutMs`, stay in the storage. `shortfall` says why a take is short.
    *
    * With an `operationId`, a repeated call takes nothing and reports the first call's amount. A call that took nothing
    * does not use up its id.
@@ -218,9 +219,11 @@ export class Storage {
     this.#requireWritable('withdraw', key, most, options)
     const entry = this.#lookup.find(key)
     const quantity = entry === undefined ? 0 : narrowQuantity(lesser(most, this.#withdrawals.takeable(entry)))
-    if (entry === undefined || quantity === 0) return Withdrawal.ofNothing(this.#host)
     const record = call && (() => this.#idempotent.record(call, '', quantity))
-    return this.#withdrawHeld(entry, quantity, options, record) ?? Withdrawal.ofNothing(this.#host)
+    const taken =
+      entry !== undefined && quantity > 0 ? this.#withdrawHeld(entry, quantity, options, record) : undefined
+    const withdrawal = taken ?? Withdrawal.ofNothing(this.#host)
+    return quantity < most ? withdrawal.withShortfall(this.#withdrawals.shortfall(entry)) : withdrawal
   }
 
   /** The write of every backed withdrawal. It takes nothing unless the rights to all of `quantity` are here. */
@@ -637,6 +640,11 @@ export class Storage {
   takeable(item: string | ItemKey): bigint {
     const entry = this.#lookup.find(item)
     return entry === undefined ? 0n : BigInt(this.#withdrawals.takeable(entry))
+  }
+
+  /** @internal Why no more of an item than `takeable` can be taken now. */
+  shortfall(item: string | ItemKey): Shortfall {
+    return this.#withdrawals.shortfall(this.#lookup.find(item))
   }
 
   /** @internal The write of `take`, for use within `withRights`. */

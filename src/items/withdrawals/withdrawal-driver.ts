@@ -2,7 +2,9 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { ConflictError, type InsufficientRightsError, NotRunningError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { type LockedItems, type Shortfall, STORAGE_LACKS } from '../../base/model/shortfall.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
 import { lesser, notNegative, type Quantity } from '../../state/model/rights.js'
@@ -32,6 +34,8 @@ import { Settlement } from './core/settlement.js'
 import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
+import { lockedItems, type Reach } from './locked-items.js'
+import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
 
 /** How a provisional withdrawal ended. */
@@ -58,6 +62,7 @@ export class WithdrawalDriver {
   /** One for each provisional withdrawal of this server, until it is settled. */
   private readonly milestones = new Map<string, Milestone<Settled>>()
   readonly acquisitions: Acquisitions
+  readonly reachWatch: ReachWatch
   private timer: Timer | undefined
   private running = false
   private stopped = false
@@ -67,6 +72,7 @@ export class WithdrawalDriver {
 
   constructor(private readonly options: WithdrawalDriverOptions) {
     this.settlement = this.settle()
+    this.reachWatch = new ReachWatch(options.partition, () => this.reach)
     this.acquisitions = new Acquisitions({
       scheduler: options.environment.scheduler,
       settlement: () => this.settlement,
@@ -155,6 +161,29 @@ export class WithdrawalDriver {
   /** How many items a backed withdrawal can take now without undercutting a provisional one that is already visible. */
   takeable(entry: EntryRow): Quantity {
     return notNegative(lesser(this.spendable(entry), this.entries.total(entry)))
+  }
+
+  /** The items that borrowing would not bring, if there are any. */
+  locked(entry: EntryRow): LockedItems | undefined {
+    const mayBorrow = this.options.conditions.isCertain()
+    return this.lockedBeyond(entry, mayBorrow ? this.withinReach(entry) : this.takeable(entry))
+  }
+
+  /** Explains why a call that has finished borrowing gets no more than is takeable. */
+  shortfall(entry: EntryRow | undefined): Shortfall {
+    const locked = entry === undefined ? undefined : this.lockedBeyond(entry, this.takeable(entry))
+    return locked
+      ? jsonSafe({ reason: 'rights-unreachable', message: locked.message, locked })
+      : STORAGE_LACKS
+  }
+
+  private lockedBeyond(entry: EntryRow, obtainable: Quantity): LockedItems | undefined {
+    const amount = BigInt(this.entries.total(entry)) - BigInt(obtainable)
+    return amount > 0n ? lockedItems(amount, this.entries.rightsOf(entry), this.reach) : undefined
+  }
+
+  private get reach(): Reach {
+    return { self: this.self, reachable: this.settlement.reachable, conditions: this.options.conditions }
   }
 
   /** Returns the local rights that no waiting call has claimed. */
@@ -377,6 +406,7 @@ export class WithdrawalDriver {
       if (this.stopped) return
       this.scheduleTick()
       this.settlement.tick(this.nowMs())
+      this.reachWatch.check()
       this.carryOut()
       this.runSoon()
     })

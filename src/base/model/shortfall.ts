@@ -1,0 +1,54 @@
+/** A server that has the rights to some items which cannot be taken here. */
+export interface ItemHolder {
+  /** The name of the server, which may be this one. */
+  readonly serverId: string
+  /** How many of the items it has. */
+  readonly amount: bigint
+  /**
+   * - 'away': it is stopped, has crashed or is cut off.
+   * - 'slow': it seems to be reachable, but has not lent the rights in time.
+   * - 'starting': it is this server, which has yet to catch up with its peers.
+   * - 'stranded': the rights date from before a restore, a lost disk or a copy of its directory.
+   */
+  readonly state: 'away' | 'slow' | 'starting' | 'stranded'
+}
+
+/** Items that are in a storage, but that this server cannot take for now. They are not lost. */
+export interface LockedItems {
+  /** How many there are in all. */
+  readonly amount: bigint
+  /** The five servers that have the most of them, largest first. */
+  readonly holders: readonly ItemHolder[]
+  /** The same in English, such as "40 are with server mine, which is away". */
+  readonly message: string
+}
+
+/** Why a take moved fewer items than it was asked for. */
+export interface Shortfall {
+  /**
+   * - 'storage-lacks': the storage has no more, as far as this server has seen.
+   * - 'inventory-full': the inventory has no space for more.
+   * - 'rights-unreachable': the storage has more, and `locked` says where their rights are.
+   * - 'session-ended': the session ended while the call waited.
+   */
+  readonly reason: 'storage-lacks' | 'inventory-full' | 'rights-unreachable' | 'session-ended'
+  /** The reason in English, for a player. Programs should use the other fields. */
+  readonly message: string
+  /** With 'rights-unreachable', the items that stay in the storage. */
+  readonly locked?: LockedItems
+}
+
+export const STORAGE_LACKS: Shortfall = Object.freeze({
+  reason: 'storage-lacks',
+  message: 'the storage has no more',
+})
+
+export const INVENTORY_FULL: Shortfall = Object.freeze({
+  reason: 'inventory-full',
+  message: 'the inventory has no space for more',
+})
+
+export const SESSION_ENDED: Shortfall = Object.freeze({
+  reason: 'session-ended',
+  message: 'the session has ended',
+})

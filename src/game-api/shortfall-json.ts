@@ -1,0 +1,43 @@
+import * as v from 'valibot'
+import type { LockedItems, Shortfall } from '../base/model/shortfall.js'
+import { described, quantity } from './fields.js'
+
+export const lockedOutput = described(
+  v.object({
+    amount: quantity,
+    holders: v.array(
+      v.object({
+        serverId: v.string(),
+        amount: quantity,
+        state: v.picklist(['away', 'slow', 'starting', 'stranded']),
+      }),
+    ),
+    message: v.string(),
+  }),
+  'Items that this server cannot take for now, and the five servers that have the most of them.',
+)
+
+export const shortfallOutput = described(
+  v.object({
+    reason: described(v.string(), 'Either storage-lacks or rights-unreachable.'),
+    message: v.string(),
+    locked: v.optional(lockedOutput),
+  }),
+  'Why fewer items were taken than the amount.',
+)
+
+export function writeLocked({ amount, holders, message }: LockedItems): v.InferOutput<typeof lockedOutput> {
+  return {
+    amount: String(amount),
+    holders: holders.map((holder) => ({ ...holder, amount: String(holder.amount) })),
+    message,
+  }
+}
+
+export function writeShortfall({
+  locked,
+  message,
+  reason,
+}: Shortfall): v.InferOutput<typeof shortfallOutput> {
+  return { reason, message, locked: locked && writeLocked(locked) }
+}

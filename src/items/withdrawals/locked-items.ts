@@ -1,0 +1,79 @@
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import type { ItemHolder, LockedItems } from '../../base/model/shortfall.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { lesser, type Quantity } from '../../state/model/rights.js'
+import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
+
+/** The game API journals its results, so their size must not grow with the mesh. */
+const MAX_HOLDERS = 5
+
+const CLAUSES: Readonly<Record<ItemHolder['state'], string>> = {
+  away: 'which is away',
+  slow: 'which has not lent the rights in time',
+  starting: 'which has yet to catch up with its peers',
+  stranded: 'which has yet to reclaim its former rights',
+}
+
+/** What decides whose rights this server can use. */
+export interface Reach {
+  readonly self: ReplicaId
+  readonly reachable: Reachable
+  readonly conditions: Pick<SettlementConditions, 'isCertain' | 'isSuperseded'>
+}
+
+/** Says what keeps a replica's rights from this server, or returns undefined if asking for them is enough. */
+export function obstacleTo(
+  replica: ReplicaId,
+  { conditions, reachable, self }: Reach,
+): ItemHolder['state'] | undefined {
+  if (replica !== self) {
+    if (serverOfReplica(replica) === serverOfReplica(self) || conditions.isSuperseded(replica))
+      return 'stranded'
+    if (!reachable.has(replica)) return 'away'
+  }
+  return conditions.isCertain() ? undefined : 'starting'
+}
+
+/**
+ * Attributes `amount` locked items to the holders of `rights`. Provisional withdrawals can make the rights exceed the
+ * quantity, so the holders that are out of reach are counted first, and the others only for what is left.
+ */
+export function lockedItems(
+  amount: bigint,
+  rights: ReadonlyMap<ReplicaId, Quantity>,
+  reach: Reach,
+): LockedItems {
+  const shares = [...rights].map(([replica, held]) => ({
+    replica,
+    held,
+    state: obstacleTo(replica, reach) ?? 'slow',
+  }))
+  const byServerAndState = new Map<string, ItemHolder>()
+  let left = amount
+  for (const state of ['away', 'stranded', 'starting', 'slow'] as const) {
+    for (const { held, replica } of shares.filter((share) => share.state === state)) {
+      const part = BigInt(lesser(held, left))
+      if (part <= 0n || (state === 'slow' && replica === reach.self)) continue
+      left -= part
+      // A server that is starting borrows nothing, so its reachable peers are not to blame.
+      const serverId = serverOfReplica(state === 'starting' ? reach.self : replica)
+      const key = `${serverId} ${state}`
+      const before = byServerAndState.get(key)?.amount ?? 0n
+      byServerAndState.set(key, jsonSafe({ serverId, amount: before + part, state }))
+    }
+  }
+  const holders = [...byServerAndState.values()]
+    .sort((one, other) => Number(other.amount - one.amount))
+    .slice(0, MAX_HOLDERS)
+  return jsonSafe({ amount, holders, message: describe(amount, holders) })
+}
+
+function describe(total: bigint, holders: readonly ItemHolder[]): string {
+  const are = (amount: bigint) => `${amount} ${amount === 1n ? 'is' : 'are'}`
+  const parts = holders.map(
+    ({ amount, serverId, state }) => `${are(amount)} with server ${serverId}, ${CLAUSES[state]}`,
+  )
+  const rest = holders.reduce((left, { amount }) => left - amount, total)
+  if (rest > 0n) parts.push(`${are(rest)} with other servers`)
+  return parts.join('; ')
+}
