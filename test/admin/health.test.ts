@@ -1,6 +1,7 @@
 import t from 'tap'
 import { SILENCE } from '../../src/mesh/link/open-link.js'
 import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
+import { advise } from '../../src/node/health/advice.js'
 import { CHECKS } from '../../src/node/health/checks.js'
 import type { HealthFacts } from '../../src/node/health/health-facts.js'
 import { judge } from '../../src/node/health/verdict.js'
@@ -111,6 +112,29 @@ t.test('each condition gives its finding, and the worst is the verdict', async (
     for (const { check } of findings) seen.add(check)
   }
   t.same([...seen].sort(), Object.keys(CHECKS).sort(), 'every check has a case')
+})
+
+t.test('an absent keeper is named as such', async (t) => {
+  t.match(judge(facts({ b: { ...dead, keeper: true } })).findings, [
+    { message: /^the keeper b has been away/ },
+  ])
+})
+
+t.test('advice follows from what a stop has cost', async (t) => {
+  const advised = (given: Record<string, unknown>) =>
+    advise(facts(given)).map(({ remedy }) => remedy.match(/`(.*?)`/)![1])
+  const stopped = { status: 'left' }
+  const holder = { ...stopped, outOfReach: 40n }
+  const raft = { leader: 'a', peers: voters('a') }
+  t.same(advised({}), [])
+  t.same(advised({ b: { ...holder, ...dead } }), [], 'a crash is no stop')
+  t.same(advised({ raft, b: stopped }), [])
+  t.same(advised({ raft, b: holder }), ['keeper: true'])
+  t.same(advised({ raft, b: { ...holder, keeper: true } }), ['keeper: true'])
+  t.same(advised({ raft, b: holder, c: { keeper: true } }), ['silo-mesh hand-over'])
+  t.same(advised({ b: stopped }), ["role: 'member'"])
+  t.same(advised({ b: stopped, raft: { peers: voters(...'abcde') } }), [])
+  t.match(advise(facts({ b: stopped, c: dead })), [{ message: /with b stopped.* no majority/ }])
 })
 
 t.test('a destructive step is advised only when nothing else explains an absence', async (t) => {

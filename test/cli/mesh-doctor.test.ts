@@ -31,6 +31,7 @@ t.test(
   'doctor reports a server that cannot write, also an unserved one, and /readyz stays local',
   async (t) => {
     const { a, b, c } = await servedThree(t)
+    await c.node.storage('vault').deposit('coal', 40).reached('STRONG')
     await c.admin.close()
     await healthy(a)
     Object.defineProperty(coreOf(c.node).durableState, 'journalStatus', { value: 'full', configurable: true })
@@ -47,6 +48,11 @@ t.test(
     t.match(await finding(a, 'members', /^c has been away/), { found_on: { 0: 'a' } })
     const { findings } = await a.json(['doctor'])
     t.equal(findings.filter(({ check }: Finding) => check === 'members').length, 1, 'it is said once')
+    await finding(a, 'rights')
+    t.match(await a.run(['doctor']), {
+      exitCode: 1,
+      stdout: /advice \(keepers\): the stop of c has locked 40 items/,
+    })
   },
 )
 

@@ -3,6 +3,7 @@ import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { isAway } from '../../node/health/absences.js'
+import { advise } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
 import { judgeMesh, type MeshFinding } from '../../node/health/mesh-health.js'
 import { type Finding, type Health, judge } from '../../node/health/verdict.js'
@@ -95,6 +96,7 @@ function describeHealth(
       remedy,
       foundOn,
     })),
+    advice: advise(facts),
     serverId: status.serverId,
     clusterId: status.clusterId,
     leader: raft?.leader,

@@ -7,7 +7,7 @@ import type { CommandContext } from '../../terminal/context.js'
 import { type Paint, painter, printJson, printTable } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
 
-type Health = Pick<Given<'health'>, 'verdict' | 'findings'> & { readonly server_id?: string }
+type Health = Pick<Given<'health'>, 'verdict' | 'findings' | 'advice'> & { readonly server_id?: string }
 
 const TONES = { healthy: 'good', warning: 'doubtful', failure: 'bad' } as const
 /** The time for a fresh count of a large state. */
@@ -23,7 +23,7 @@ export function addDoctor(
     .addHelpText(
       'after',
       `\nGives one verdict, and a remedy for each finding. Exit code 0: healthy. 1: a warning. 2: a failure, which
-includes a server that does not run or does not answer.`,
+includes a server that does not run or does not answer. Advice leaves the exit code alone.`,
     )
     .action(async (options: CommonOptions) => setExitCode(VERDICTS.indexOf(await doctor(context, options))))
 }
@@ -46,6 +46,8 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
       `\n${paint(severity, TONES[severity])} (${check})${placeOf(finding, health)}: ${message}\n  ${remedy}\n`,
     )
   }
+  for (const { message, remedy, topic } of health.advice ?? [])
+    stdout.write(`\nadvice (${topic}): ${message}\n  ${remedy}\n`)
   const inTransit = ('servers' in health && health.in_transit) || '0'
   if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []

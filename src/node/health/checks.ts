@@ -173,8 +173,8 @@ export const CHECKS = {
 
   *members(facts) {
     for (const server of facts.servers.filter(isAway)) {
-      const { forMs, reason, serverId, silentMs = forMs } = server
-      const message = `${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`
+      const { forMs, keeper, reason, serverId, silentMs = forMs } = server
+      const message = `${keeper ? 'the keeper ' : ''}${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`
       yield about(serverId, warning(message, bringBack(facts, server)))
     }
   },

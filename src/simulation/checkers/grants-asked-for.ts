@@ -5,6 +5,7 @@ import { itemKeyOf } from '../../state/table/grant-pages.js'
 import { deltaOf } from '../run/delta-of.js'
 import { Families } from '../run/families.js'
 import type { Run } from '../run/run.js'
+import { statusOf } from '../run/server-status.js'
 import type { Checker } from './checker.js'
 
 /**
@@ -27,10 +28,10 @@ export function grantsAskedFor(run: Run): Checker {
   // A server that leaves the mesh hands over its rights without a request.
   run.probes.on('rightsHandedOver', (event) => note(event, event.total))
   run.probes.on('rightsAnswered', ({ donor, granted, item }, server) => {
-    const { node } = run.cluster.servers[server]!
-    if (node === undefined || granted <= 0) return
+    const granting = run.cluster.servers[server]!
+    if (granting.node === undefined || granted <= 0) return
     run.checked('W7')
-    if (node.status().numberingHeld)
+    if (statusOf(granting, granting.node).status.numberingHeld)
       run.fail('W7', `${donor} grants ${granted} ${item} before it has heard from its peers`, server)
   })
   run.probes.on('writesCommitted', ({ delta, replica }, server) => {

@@ -1,0 +1,51 @@
+import { isAway } from './absences.js'
+import type { HealthFacts, PeerFacts } from './health-facts.js'
+
+/** A change of configuration that would make the next absence cheaper. It has no part in the verdict. */
+export interface Advice {
+  readonly topic: 'keepers' | 'members'
+  readonly message: string
+  readonly remedy: string
+}
+
+export function advise(facts: HealthFacts): Advice[] {
+  return [adviseKeepers(facts), adviseMembers(facts)].filter((advice) => advice !== undefined)
+}
+
+/** A server that has not been heard since this one started was most likely stopped too. */
+const isStopped = (server: PeerFacts) =>
+  isAway(server) && (server.status === 'left' || server.status === 'unknown')
+
+const names = (servers: readonly PeerFacts[]) => servers.map(({ serverId }) => serverId).join(', ')
+
+function adviseKeepers({ servers }: HealthFacts): Advice | undefined {
+  const holders = servers.filter((server) => isStopped(server) && server.outOfReach > 0n)
+  if (holders.length === 0) return undefined
+  const items = holders.reduce((sum, { outOfReach }) => sum + outOfReach, 0n)
+  const remedy = servers.some((server) => server.keeper && !isAway(server))
+    ? 'Run `silo-mesh hand-over` before a long downtime, since a stop gives the keepers only what it can in five seconds.'
+    : 'Set `keeper: true` on two or more servers that stay up, so that a server which stops leaves its rights with them.'
+  return {
+    topic: 'keepers',
+    message: `the stop of ${names(holders)} has locked ${items} items`,
+    remedy,
+  }
+}
+
+function adviseMembers({ raft, servers }: HealthFacts): Advice | undefined {
+  const voters = raft?.peers.filter(({ voter }) => voter) ?? []
+  const absent = servers.filter(
+    (server) => isAway(server) && voters.some(({ serverId }) => serverId === server.serverId),
+  )
+  const stopped = absent.filter(isStopped)
+  const majority = Math.floor(voters.length / 2) + 1
+  const spare = voters.length - absent.length - majority
+  if (stopped.length === 0 || spare > 0) return undefined
+  const danger = spare === 0 ? 'cannot lose another voter' : 'has no majority'
+  return {
+    topic: 'members',
+    message: `with ${names(stopped)} stopped, the strong group ${danger}`,
+    remedy:
+      "Set `role: 'member'` on servers that are often off or are thrown away, so that they have no vote.",
+  }
+}
