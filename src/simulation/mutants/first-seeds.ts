@@ -19,7 +19,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'any-copy-is-believed': 6,
   'confirmed-without-cover': 4,
   'entries-of-an-old-term-are-counted-for-commit': 13,
-  'former-withdrawals-are-settled-before-all-is-known': 215,
   'grants-to-folded-replicas-are-lost': 8,
   'of-two-groups-both-end': 3,
   'raft-acknowledges-before-persist': 4,

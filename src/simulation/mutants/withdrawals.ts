@@ -21,7 +21,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import { CellTable } from '../../state/table/cell-table.js'
 import type { Run } from '../run/run.js'
-import { manyDeposits, sameResolver } from './conditions.js'
+import { sameResolver } from './conditions.js'
 import { neverFolds } from './folds.js'
 import type { Mutant } from './mutant.js'
 
@@ -298,20 +298,10 @@ const settlementMutants: readonly Mutant[] = [
     ['W13', 'W8', 'C1'],
   ),
   {
-    ...afterOverdraws(
-      mutant('former-withdrawals-are-settled-before-all-is-known', 'W6', 40, (run) => {
-        misjudges(run, { knowsFormer: () => true })
-      }),
-      // Servers that come back with nothing while others cannot be asked.
-      { wipe: 10, partition: 12 },
-    ),
-    withinSeeds: 300,
-    replaceOptions: (drawn) => ({
-      ...manyDeposits(drawn),
-      ...sameResolver(drawn),
-      items: 3,
-      depositShare: 0.5,
+    ...mutant('former-withdrawals-are-settled-before-all-is-known', 'W6', 20, (run) => {
+      misjudges(run, { knowsFormer: () => true })
     }),
+    workload: 'former-hunt',
   },
   afterOverdraws(
     mutant('unnumbered-withdrawals-stay-with-the-former-replica', 'W6', 40, (run) => {

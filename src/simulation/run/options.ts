@@ -185,7 +185,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'partial-view-hunt' || workload === 'overdraw-hunt')
     return forPartialViewHunt(options, random.fork('withdrawals'))
   if (workload === 'grant-hunt') return forGrantHunt(options, random.fork('withdrawals'))
-  if (workload === 'alone') return forAlone(options, random.fork('alone'))
+  if (workload === 'alone' || workload === 'former-hunt') return forAlone(options, random.fork('alone'))
   if (workload === 'membership' || workload === 'retired-ids')
     return forMembership(forStrong(options, random.fork('strong')), random.fork('membership'))
   if (workload === 'freeing') return forFreeing(options)

@@ -9,6 +9,7 @@ import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
+import { formerHunt } from './former-hunt.js'
 import { founders } from './founders.js'
 import { freeing } from './freeing.js'
 import { grantHunt } from './grant-hunt.js'
@@ -71,6 +72,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     grantHunt,
     partialViewHunt,
     overdrawHunt,
+    formerHunt,
     lastHolderHunt,
     strong,
     leaderHunt,
