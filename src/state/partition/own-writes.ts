@@ -154,6 +154,19 @@ export class OwnWrites {
     return sum
   }
 
+  /**
+   * Deducts the claims that are not in the table yet from the former replicas in `rights`. This replica has those
+   * rights already, so they would otherwise count twice.
+   */
+  afterClaims(entry: EntryRow, rights: ReadonlyMap<ReplicaId, Quantity>): ReadonlyMap<ReplicaId, Quantity> {
+    const pending = this.pendingGrants.get(entry)
+    if (!pending) return rights
+    const after = new Map(rights)
+    for (const [former, amount] of pending)
+      if (amount < 0) after.set(former, addQuantities(after.get(former) ?? 0, amount))
+    return after
+  }
+
   private addPendingGrant(entry: EntryRow, receiver: ReplicaId, amount: Quantity): void {
     const grants = this.pendingGrants.get(entry) ?? new Map<ReplicaId, Quantity>()
     const sum = addQuantities(grants.get(receiver) ?? 0, amount)

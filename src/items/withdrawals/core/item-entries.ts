@@ -97,15 +97,19 @@ export class ItemEntries {
 
   /** The rights of all replicas, under all names. */
   rightsOf(entry: EntryRow): ReadonlyMap<ReplicaId, Quantity> {
-    const rights = this.partition.rightsOf(entry)
+    const rights = this.rightsIn(entry)
     const former = this.former(entry)
     if (former.length === 0) return rights
     const sums = new Map(rights)
     for (const each of former) {
-      for (const [replica, held] of this.partition.rightsOf(each))
+      for (const [replica, held] of this.rightsIn(each))
         sums.set(replica, addQuantities(sums.get(replica) ?? 0, held))
     }
     return sums
+  }
+
+  private rightsIn(entry: EntryRow): ReadonlyMap<ReplicaId, Quantity> {
+    return this.partition.own.afterClaims(entry, this.partition.rightsOf(entry))
   }
 
   /**

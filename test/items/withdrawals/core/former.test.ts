@@ -243,3 +243,16 @@ t.test('rights that a former incarnation left unspent cannot be had', async (t) 
     attainable: 0,
   })
 })
+
+t.test('rights are no longer stranded once they are claimed, even before the claim is durable', async (t) => {
+  const present = new Incarnation('a@2').hear(
+    new Incarnation('a@1').deposit(10),
+    new Incarnation('b@1').deposit(5),
+  )
+  present.conditions.superseded.add('a@1')
+  t.equal(present.settlement.attainable(present.entry), 5)
+  present.partition.own.claim(present.entry, 'a@1', 10)
+  t.equal(present.take(12, 'first'), 'provisional')
+  t.same(present.settled(), [], 'nothing is overdrawn')
+  t.equal(present.flush().settlement.attainable(present.entry), 3)
+})
