@@ -1,5 +1,6 @@
 import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
+import { core } from './core.js'
 import { crowd } from './crowd.js'
 import { gameApi } from './game-api.js'
 import { local } from './local.js'
@@ -17,6 +18,7 @@ import { withdraw } from './withdraw.js'
 /** By the name given on the command line. A new benchmark is a file of its own and a line here. */
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['backends', backends],
+  ['core', core],
   ['crowd', crowd],
   ['game-api', gameApi],
   ['local', local],

@@ -1,7 +1,8 @@
 import { DefinitionMissingError, InvalidArgumentError, NotFoundError } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
-import { type Container, GuardedContainer } from '../items/containers/container.js'
+import type { Container } from '../items/containers/container.js'
 import { ContainerRun, type RunState } from '../items/containers/container-run.js'
+import { GuardedContainer } from '../items/containers/guarded-container.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { OperationOptions } from '../items/withdrawals/withdraw-options.js'
 import type { MeshNode } from '../node/mesh-node.js'
@@ -104,6 +105,8 @@ export class RemoteContainers {
   /** A run lasts, whereas its container and attribution come with each visit. */
   private partsOf(transfer: ContainerTransfer, storage: Storage): ContainerRun['parts'] {
     const prepare = (item: string | ItemKey): PreparedItem => this.node.item(item)
+    // The game API has already turned decimals into whole numbers.
+    const reader = { prepare, itemScales: new Map<string, number>() }
     const visit = () => this.current
     return {
       transfer,
@@ -112,7 +115,7 @@ export class RemoteContainers {
       names: this.core.registry.names,
       isRemote: true,
       get container() {
-        return new GuardedContainer(visit().container, prepare)
+        return new GuardedContainer(visit().container, reader)
       },
       get transaction() {
         return visit().transaction

@@ -127,12 +127,14 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.anchors = core.registry.anchors
     this.transfers = new TransferGroup(core)
     this.containerTransfers = core.registry.containerTransfers
+    this.#settings = itemSettings(config.itemNamespace, config.itemScales)
     this.containers = new Containers({
       environment: core.environment,
       logger: config.logger,
       registry: core.registry,
       storageOf: (anchor) => this.storageOf(anchor),
       prepare: (item) => this.item(item),
+      itemScales: this.#settings.itemScales,
     })
     core.on('stopped', () => this.containers.stopped())
     this.storages = core.registry.storages
@@ -151,7 +153,6 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#storages.dropped(partition)))
     this.ledger = callable(new LedgerView(core, config.itemNamespace), super.ledger.bind(this))
     this.provider = MeshSyncProvider.of(this)
-    this.#settings = itemSettings(config.itemNamespace, config.itemScales)
     this.#storages = new StorageHandles(core, this.#settings, config.durability === 'sync')
     const { checkpoints, saves } = createCheckpoints(core, this.#settings, (id, world) =>
       this.storage(id, world === undefined ? undefined : { world }),

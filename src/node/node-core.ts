@@ -19,6 +19,7 @@ import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
 import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
+import type { SaveBacklog } from '../items/saves/save-schedule.js'
 import { SharedState } from '../items/shared/shared-state.js'
 import { IdempotencyStore } from '../items/storage/idempotency-store.js'
 import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
@@ -74,6 +75,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
   onSaveMessage: GossipDriverOptions['onSaveMessage'] = () => undefined
   awaitedWithScope: PartitionParts['awaitedWithScope'] = () => undefined
+  saveBacklog: () => SaveBacklog | undefined = () => undefined
   readonly state: SharedState
   readonly events: EventParts
   readonly home: StoreMigrator

@@ -90,6 +90,12 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ status: { writtenElsewhere: ['a@1'] } }, 'warning rights'],
   [{ withdrawals: { open: 1, oldestMs: 90_000, conflicts: 0, compensations: 0 } }, 'warning withdrawals'],
   [{ warnings: ['the URL parameter pool_size has no effect'] }, 'warning settings'],
+  [{ saves: { worst: { scope: 'player:ann', unsavedMs: 60_000 } } }, ''],
+  [{ saves: { worst: { scope: 'player:ann', unsavedMs: 3_600_000 } } }, 'warning saves'],
+  [
+    { saves: { worst: { scope: 'player:ann', unsavedMs: 3_000, problem: 'the store is down' } } },
+    'warning saves',
+  ],
   [{ duplicates: 1 }, 'warning duplicates'],
   [{ b: { clockOffsetMs: -5_000 } }, 'warning clocks'],
   [{ b: { version: '0.1.0' } }, 'warning versions'],

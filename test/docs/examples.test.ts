@@ -130,6 +130,12 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^transfers left: 0$/m,
   ],
   'testing.ts': [/^# pass 2$/m, /^# fail 0$/m],
+  'trading.ts': [
+    /^in the bank: 67.50$/m,
+    /^ann has 7000n and bob 5000n$/m,
+    /^bob is playing on city$/m,
+    /^took 1$/m,
+  ],
   'two-worlds.ts': [
     /^left in the mine: 0n$/m,
     /^chest: 54 mine: 10n$/m,

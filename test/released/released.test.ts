@@ -12,21 +12,23 @@ import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkJava } from './java.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
-import { buildRelease, FIRST, SECOND, THIRD, today } from './releases.js'
+import { buildRelease, FIRST, FOURTH, SECOND, THIRD, today } from './releases.js'
 import { surfaceOf } from './surface.js'
+import { checkTakeOver } from './take-over.js'
 
 const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
-const [first, second, third, current] = await Promise.all([
+const [first, second, third, fourth, current] = await Promise.all([
   buildRelease(FIRST, scratch),
   buildRelease(SECOND, scratch),
   buildRelease(THIRD, scratch),
+  buildRelease(FOURTH, scratch),
   today(),
 ])
 
 t.test("today's surface contains that of each release", async (t) => {
   const names = await surfaceOf(current)
-  for (const release of [first, second, third]) {
+  for (const release of [first, second, third, fourth]) {
     const released = await surfaceOf(release)
     for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
       t.ok(
@@ -44,7 +46,7 @@ t.test("today's surface contains that of each release", async (t) => {
 // The remaining checks mostly wait for their servers.
 t.test('programs and data', async (t) => {
   t.jobs = 3
-  for (const release of [third, second, first]) {
+  for (const release of [fourth, third, second, first]) {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   }
@@ -64,6 +66,9 @@ t.test('programs and data', async (t) => {
   )
   t.test(`a server of ${THIRD} hands a save over, and is sent no mark that it cannot read`, (t) =>
     checkSaves(t, third, current),
+  )
+  t.test(`a server of ${FOURTH} doubles nothing beside take-overs and a keeper`, (t) =>
+    checkTakeOver(t, fourth, current),
   )
   t.test(`a Java program of ${THIRD} runs with its client and with today's`, (t) =>
     checkJava(t, third, current),

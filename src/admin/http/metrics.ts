@@ -103,6 +103,14 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
   oldest_withdrawal_seconds: single('Age of the oldest open withdrawal.', ({ withdrawals }) =>
     seconds(withdrawals.oldestMs),
   ),
+  failing_save_sessions: single(
+    'Sessions in this process whose saves do not get stored.',
+    ({ saves }) => saves?.failing,
+  ),
+  oldest_unsaved_move_seconds: single(
+    'Age of the oldest move that a session in this process has not saved.',
+    ({ saves }) => seconds(saves?.oldestUnsavedMs),
+  ),
   duplicates: single(
     'Unresolved operations that took effect more than once.',
     ({ duplicates }) => duplicates,

@@ -731,6 +731,19 @@ export class SaveWriteStalledError extends SiloMeshError {
   override readonly indeterminate = true
 }
 
+/** The save was to be opened only `ifOffline`, and a server has a session of it. Nothing has changed. */
+export class SaveInUseError extends SiloMeshError {
+  readonly code = 'SAVE_IN_USE'
+  readonly retryable = true
+  /** The server that has the session. */
+  readonly serverId: string
+
+  constructor(scope: string, serverId: string) {
+    super(`${scope} is online on server ${serverId}; make the change there, or try again after the logout`)
+    this.serverId = serverId
+  }
+}
+
 /** An earlier move of the session has been unsaved for too long, so nothing has moved. Moves resume with the next stored save. */
 export class SaveOverdueError extends SiloMeshError {
   readonly code = 'SAVE_OVERDUE'
@@ -753,11 +766,22 @@ export class TradeRefusedError extends SiloMeshError {
   /** With 'rights-unreachable', how many of that item cannot be taken here, and which servers have them. */
   readonly locked: LockedItems | undefined
 
-  constructor(reason: TradeRefusedError['reason'], item: string, detail: string, locked?: LockedItems) {
+  /** The id of the storage that lacks the item, its rights or space. It is undefined if the inventory is the reason. */
+  readonly storage: string | undefined
+  /** The session's new debts, if the inventory could not be put back as it was. A positive amount is due to the player. */
+  readonly owed: readonly { readonly text: string; readonly amount: bigint }[] = []
+
+  constructor(
+    reason: TradeRefusedError['reason'],
+    item: string,
+    detail: string,
+    { locked, storage }: { readonly locked?: LockedItems; readonly storage?: string } = {},
+  ) {
     super(`nothing was traded: ${detail}`)
     this.reason = reason
     this.item = item
     this.locked = locked
+    this.storage = storage
   }
 }
 

@@ -24,3 +24,8 @@ const JSON_SAFE: object = Object.create(Object.prototype, {
 export function jsonSafe<T extends object>(value: T): T {
   return Object.setPrototypeOf(value, JSON_SAFE)
 }
+
+/** A shallow copy that is safe for JSON. It is several times faster than changing the prototype of a copy. */
+export function copyJsonSafe<T extends object>(value: T): T {
+  return Object.assign(Object.create(JSON_SAFE), value)
+}

@@ -3,7 +3,7 @@ import { Heap } from './heap.js'
 import { nextTurn } from './next-turn.js'
 
 const SLICE_MS = 1
-const STEPS_BETWEEN_READINGS = 64
+const STEPS_BETWEEN_READINGS = 8
 
 export type Pacing = Pick<Environment, 'clock' | 'scheduler'>
 

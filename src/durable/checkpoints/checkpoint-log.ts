@@ -156,7 +156,7 @@ export class CheckpointLog {
     const compact = operation instanceof SingleChange ? operation : this.interner.intern(operation)
     const kept: Kept = { operation: compact, journalled: undefined }
     this.keep(kept)
-    for (const scope of compact.scopes) this.fence.guardOf(scope)?.logged()
+    for (const scope of compact.scopes) this.fence.guardOf(scope)?.logged(compact)
     return noteOf(kept)
   }
 

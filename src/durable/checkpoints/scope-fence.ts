@@ -1,4 +1,5 @@
 import type { CheckpointScope } from './scope.js'
+import type { ScopedOperation } from './scoped-operation.js'
 
 /** What a session may object to in an operation. */
 export interface OperationTraits {
@@ -11,7 +12,7 @@ export interface ScopeGuard {
   /** Refuses an operation by throwing, before anything has changed. */
   admit(traits: OperationTraits): void
   /** An operation has entered the undo log, and is about to be written. */
-  logged(): void
+  logged(operation: ScopedOperation): void
 }
 
 /**

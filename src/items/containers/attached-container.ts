@@ -1,5 +1,4 @@
 import { WorldNotHostedError } from '../../base/model/errors.js'
-import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
@@ -10,9 +9,10 @@ import type { ContainerPlace } from '../../structure/registry/container-transfer
 import type { Registry } from '../../structure/registry/registry.js'
 import type { Storage } from '../storage/storage.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
-import type { GuardedContainer } from './container.js'
 import type { ContainerRounds, Visit } from './container-rounds.js'
 import { ContainerRun } from './container-run.js'
+import type { GuardedContainer } from './guarded-container.js'
+import type { ItemReader } from './tally.js'
 
 /** What one transfer of an attached container is doing. */
 export interface ContainerProgress {
@@ -44,17 +44,18 @@ export interface ContainerProgress {
 }
 
 /** What an attached container needs of its node. */
-export interface AttachmentHost {
+export interface AttachmentHost extends ItemReader {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
-  readonly registry: Pick<Registry, 'anchors' | 'containerTransfers' | 'names'>
+  readonly registry: Pick<Registry, 'anchors' | 'containerTransfers' | 'names' | 'parts'>
   /** @throws WorldNotHostedError */
   readonly storageOf: (anchor: Anchor) => Storage
-  readonly prepare: (item: string | ItemKey) => PreparedItem
 }
 
-interface Running {
-  run?: ContainerRun
+interface Running extends Visit {
+  transfer: ContainerTransfer
+  anchor: Anchor | undefined
+  work?: ContainerRun
   state: ContainerProgress['state']
   error?: unknown
   retryAtUs?: number
@@ -76,6 +77,7 @@ export class AttachedContainer implements Disposable {
   /** The transfers at this container's position, each removed when it is deleted. */
   readonly #running = new Map<string, Running>()
   readonly #onDetached: (() => void)[]
+  #definitionsVersion: number | undefined
 
   /** @internal */
   constructor(
@@ -95,20 +97,20 @@ export class AttachedContainer implements Disposable {
 
   /** @internal */
   start(rounds: ContainerRounds, signal: AbortSignal | undefined): void {
-    this.#onDetached.push(rounds.join(() => this.#visits()))
+    this.#onDetached.push(rounds.join(() => this.#visits(rounds.definitionsVersion)))
     this.#onDetached.push(onAbort(signal, () => this.detach()))
   }
 
   /** What each transfer at this position did at its last visit, a quarter of a second ago at most. */
   progress(): ContainerProgress[] {
-    return [...this.#running].map(([transferId, { error, run, state }]) =>
-      jsonSafe({ transferId, state, moved: run?.moved ?? 0n, error }),
+    return [...this.#running].map(([transferId, { error, state, work }]) =>
+      jsonSafe({ transferId, state, moved: work?.moved ?? 0n, error }),
     )
   }
 
   /** Pauses the container's transfers. No further move begins after this call. Idempotent. */
   detach(): void {
-    for (const { run } of this.#running.values()) run?.stop()
+    for (const { work } of this.#running.values()) work?.stop()
     this.#running.clear()
     for (const release of this.#onDetached.splice(0)) release()
   }
@@ -118,30 +120,45 @@ export class AttachedContainer implements Disposable {
     this.detach()
   }
 
-  /** Reading the definitions on each visit costs one indexed lookup, and spares a watch that must survive resets. */
-  #visits(): Visit[] {
-    const transfers = this.#host.registry.containerTransfers.at(this.#place)
-    for (const [id, { run }] of this.#running) {
-      if (transfers.some((transfer) => transfer.id === id)) continue
-      run?.stop()
-      this.#running.delete(id)
-    }
-    return transfers.map((transfer) => {
-      const running = this.#running.get(transfer.id) ?? { state: 'idle', recentlyTaken: 0 }
-      this.#running.set(transfer.id, running)
-      running.recentlyTaken *= DECAY
-      return { recentlyTaken: running.recentlyTaken, run: () => this.#visit(transfer, running) }
-    })
+  #visits(definitionsVersion: number): Visit[] {
+    if (this.#definitionsVersion !== definitionsVersion) this.#readDefinitions()
+    this.#definitionsVersion = definitionsVersion
+    const visits = [...this.#running.values()]
+    for (const running of visits) running.recentlyTaken *= DECAY
+    return visits
   }
 
-  #visit(transfer: ContainerTransfer, running: Running): void {
+  #readDefinitions(): void {
+    const { anchors, containerTransfers } = this.#host.registry
+    const transfers = containerTransfers.at(this.#place)
+    for (const [id, { work }] of this.#running) {
+      if (transfers.some((transfer) => transfer.id === id)) continue
+      work?.stop()
+      this.#running.delete(id)
+    }
+    for (const transfer of transfers) {
+      const definition = { transfer, anchor: anchors.peek(transfer.anchor) }
+      const running: Running = Object.assign(
+        this.#running.get(transfer.id) ?? {
+          state: 'idle' as const,
+          recentlyTaken: 0,
+          run: () => this.#visit(running),
+        },
+        definition,
+      )
+      this.#running.set(transfer.id, running)
+    }
+  }
+
+  #visit(running: Running): void {
+    const { transfer } = running
     // The container may have been detached since the round began, even by one of its own callbacks.
     if (this.#running.get(transfer.id) !== running) return
     const { environment, logger } = this.#host
     const nowUs = Math.floor(environment.clock.monotonicMs() * 1_000)
     if (nowUs < (running.retryAtUs ?? 0)) return
     try {
-      running.state = this.#runOnce(transfer, running, nowUs)
+      running.state = this.#runOnce(running, nowUs)
       running.error = undefined
     } catch (error) {
       const isUnhosted = error instanceof WorldNotHostedError
@@ -156,19 +173,19 @@ export class AttachedContainer implements Disposable {
     }
   }
 
-  #runOnce(transfer: ContainerTransfer, running: Running, nowUs: number): ContainerProgress['state'] {
+  #runOnce(running: Running, nowUs: number): ContainerProgress['state'] {
     const { prepare, registry, storageOf } = this.#host
+    const { anchor, transfer } = running
     if (!transfer.enabled) return 'disabled'
-    const anchor = registry.anchors.peek(transfer.anchor)
     if (!anchor) return 'no-anchor'
     const storage = storageOf(anchor)
-    let { run } = running
+    let run = running.work
     if (run?.parts.transfer !== transfer || run.parts.storage !== storage) {
       run?.stop()
       const options = this.#options
       const parts = { transfer, storage, container: this.#container, options, names: registry.names, prepare }
       run = new ContainerRun(parts, nowUs, run)
-      running.run = run
+      running.work = run
     }
     const before = run.moved
     const state = run.visit(nowUs)

@@ -1,5 +1,7 @@
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { inSlices } from '../../base/util/slices.js'
+import type { StrongStore } from '../../structure/group/strong-store.js'
+import { ANCHOR_PREFIX, CONTAINER_PREFIX } from '../../structure/registry/keys.js'
 import { VISIT_US } from '../transfers/core/transfer-run.js'
 
 /** The visit of one container transfer in one round. */
@@ -16,22 +18,34 @@ export interface Visit {
  * container, the one that fires first after each deposit would get everything.
  */
 export class ContainerRounds {
+  /** Grows when an anchor or a container transfer may have changed. The store's revision also grows with every lock. */
+  definitionsVersion = 0
+  private unwatch: (() => void)[] = []
   /** For each attached container, the function that lists its visits. Detaching removes it. */
   private readonly members = new Set<() => Visit[]>()
   private timer: Timer | undefined
   private isVisiting = false
 
-  constructor(private readonly environment: Pick<Environment, 'clock' | 'scheduler'>) {}
+  constructor(
+    private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
+    private readonly store: Pick<StrongStore, 'watch'>,
+  ) {}
 
   /** Returns a function that ends the membership. */
   join(visits: () => Visit[]): () => void {
     this.members.add(visits)
-    if (!this.timer) this.schedule()
+    if (!this.timer) {
+      this.schedule()
+      this.unwatch = [ANCHOR_PREFIX, CONTAINER_PREFIX].map((prefix) =>
+        this.store.watch(prefix, () => this.definitionsVersion++),
+      )
+    }
     return () => {
       this.members.delete(visits)
       if (this.members.size > 0) return
       this.timer?.cancel()
       this.timer = undefined
+      for (const unwatch of this.unwatch.splice(0)) unwatch()
     }
   }
 

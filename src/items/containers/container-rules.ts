@@ -5,6 +5,7 @@ import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
 import { matchesUnderAnyName, namedItems } from '../../structure/registry/item-patterns.js'
 import type { Storage } from '../storage/storage.js'
+import { forOneMove, type Kind } from './tally.js'
 
 export function admits({ filter, items }: ContainerTransfer, key: string, names: ItemNames): boolean {
   return matchesUnderAnyName(items, key, names) === (filter === 'whitelist')
@@ -41,9 +42,9 @@ export class ContainerStock {
   constructor(
     private readonly transfer: ContainerTransfer,
     private readonly names: ItemNames,
-    stacks: Iterable<{ readonly item: { readonly key: string }; readonly amount: number }>,
+    kinds: Iterable<Kind>,
   ) {
-    for (const { amount, item } of stacks) this.add(item.key, amount)
+    for (const { count = 0n, item } of kinds) this.add(item.key, forOneMove(count))
   }
 
   /** How many of a kind may still move in the transfer's direction. */

@@ -7,16 +7,16 @@ import type { Storage } from '../storage/storage.js'
 import { Candidates } from '../transfers/core/candidates.js'
 import { budgetRate } from '../transfers/core/transfer-run.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
-import type { GuardedContainer } from './container.js'
 import { admits, ContainerStock, outputCandidates, surplusInStorage } from './container-rules.js'
+import type { GuardedContainer, Move } from './guarded-container.js'
+import { RefusedKinds } from './refused-kinds.js'
+import type { Tally } from './tally.js'
 
 /** Kinds of items in the storage that an output examines in one visit. */
 const LOOKS_PER_VISIT = 256
 
 /** What a visit found. */
 export type RunState = 'moving' | 'idle' | 'waiting-for-rights' | 'target-full'
-
-type Kinds = ReturnType<GuardedContainer['kinds']>['kinds']
 
 export interface ContainerRunParts {
   readonly transfer: ContainerTransfer
@@ -42,9 +42,10 @@ export class ContainerRun {
   moved = 0n
   private readonly budget: TokenBucket
   private readonly candidates: Candidates<string>
+  private readonly refused: RefusedKinds
   private readonly stopped = new AbortController()
   /** What the container holds, if it has been listed in this visit and has not changed since. */
-  private listed: Kinds | undefined
+  private listed: Tally | undefined
 
   /** `before` is the run of the transfer's previous version, whose budget continues so that an update gives no burst. */
   constructor(
@@ -58,6 +59,7 @@ export class ContainerRun {
     this.budget.setRate(rate, nowUs)
     this.moved = before?.moved ?? 0n
     this.candidates = new Candidates(() => outputCandidates(parts.transfer, parts.storage, parts.names))
+    this.refused = new RefusedKinds(this.candidates)
     if (parts.transfer.direction === 'output') void this.followStorage()
   }
 
@@ -80,12 +82,12 @@ export class ContainerRun {
   }
 
   private fillStorage(nowUs: number): RunState {
-    const { container, names, options, storage, transaction, transfer } = this.parts
-    const { kinds, error } = container.kinds()
+    const { names, options, storage, transaction, transfer } = this.parts
+    const { kinds, unnamed } = this.contents()
     const stock = new ContainerStock(transfer, names, kinds.values())
     let state: RunState = 'idle'
-    for (const { item, amount } of kinds.values()) {
-      const spare = Math.min(amount, stock.movable(item.key))
+    for (const { item } of kinds.values()) {
+      const spare = Math.min(this.contents().held(item.key), stock.movable(item.key))
       if (spare === 0 || !this.matches(item.key)) continue
       const due = Math.min(spare, this.budget.available(nowUs))
       if (due === 0) return 'moving'
@@ -93,24 +95,27 @@ export class ContainerRun {
       if (fitting < due) state = 'target-full'
       if (fitting === 0) continue
       const deposit = (moved: number) => transaction ?? storage.deposit(item, moved, options)
-      stock.add(item.key, -this.move('extract', item, fitting, amount, deposit))
+      stock.add(item.key, -this.move({ method: 'extract', item, most: fitting }, deposit))
     }
-    if (error !== undefined) throw error
+    if (unnamed.error !== undefined) throw unnamed.error
+    for (const key of kinds.keys()) this.contents().requireExact(key)
     return state
   }
 
   private fillContainer(nowUs: number): RunState {
     const { storage, transfer } = this.parts
-    let state: RunState = 'idle'
+    if (!this.refused.isEmpty) this.refused.review(this.parts.container, this.contents())
+    let state: RunState = this.refused.isEmpty ? 'idle' : 'target-full'
     this.candidates.retry()
     for (let looks = 0; looks < LOOKS_PER_VISIT; looks++) {
       const credit = this.budget.available(nowUs)
       if (credit === 0) return 'moving'
       const key = this.candidates.next()
       if (key === undefined) break
-      const surplus = this.matches(key) ? surplusInStorage(transfer, storage, key) : 0
+      const surplus =
+        !this.refused.has(key) && this.matches(key) ? surplusInStorage(transfer, storage, key) : 0
       if (surplus <= 0) continue
-      // The kind stays a candidate for as long as the storage has some to spare.
+      // The kind stays a candidate for as long as the storage has some to spare, or until the container refuses it.
       this.candidates.wait(key)
       state = this.put(key, Math.min(credit, surplus)) ?? state
     }
@@ -123,43 +128,48 @@ export class ContainerRun {
     const item = prepare(key)
     const belowLevel = Math.min(most, this.missingInContainer(key))
     const wanted = belowLevel > 0 ? container.space(item, belowLevel) : 0
-    if (wanted === 0) return 'target-full'
+    if (wanted === 0) return this.refuse(key, item)
     // An uncommitted extraction says how much is backed, and makes the node fetch the rights to the rest.
     const backed = Number(storage.transaction().extract(key, wanted))
     if (backed === 0) return 'waiting-for-rights'
-    const moved = this.move('insert', item, backed, this.contents().get(key)?.amount ?? 0, (amount) => {
+    const moved = this.move({ method: 'insert', item, most: backed }, (amount) => {
       if (!storage.tryWithdraw(item, amount, options))
         throw new Error(
           'insert() has itself withdrawn the items from the storage; a container must only change its own slots',
         )
     })
-    if (moved > 0) this.listed = undefined
+    if (moved === 0) return this.refuse(key, item)
+    this.listed = undefined
     return moved < backed ? 'target-full' : undefined
+  }
+
+  private refuse(key: string, item: PreparedItem): RunState {
+    // A remote game states its space anew with each request, and need not list its contents.
+    if (!this.parts.isRemote) {
+      this.candidates.forget(key)
+      this.refused.add(key, item, this.contents())
+    }
+    return 'target-full'
   }
 
   private missingInContainer(key: string): number {
     const { names, transfer } = this.parts
-    const stacks = transfer.keepInContainer === undefined ? [] : this.contents().values()
+    const stacks = transfer.keepInContainer === undefined ? [] : this.contents().kinds.values()
     return new ContainerStock(transfer, names, stacks).movable(key)
   }
 
-  private contents(): Kinds {
-    this.listed ??= this.parts.container.kinds().kinds
+  private contents(): Tally {
+    this.listed ??= this.parts.container.count()
     return this.listed
   }
 
-  private move(
-    method: 'extract' | 'insert',
-    item: PreparedItem,
-    most: number,
-    held: number,
-    write: (amount: number) => unknown,
-  ): number {
+  private move(move: Move, write: (amount: number) => unknown): number {
     const { container, options, storage } = this.parts
     if (this.stopped.signal.aborted) return 0
     storage.requireWritable(options)
-    const { amount, error } = container.exchange(method, item, most, held, write)
-    this.budget.take(Math.min(amount, most))
+    const { after, amount, error } = container.exchange(move, this.contents(), write)
+    this.listed = after
+    this.budget.take(Math.min(amount, move.most))
     this.moved += BigInt(amount)
     if (error !== undefined) throw error
     return amount
@@ -171,6 +181,7 @@ export class ContainerRun {
 
   private async followStorage(): Promise<void> {
     for await (const { item, quantity } of this.parts.storage.changes({ signal: this.stopped.signal }))
-      if (quantity > 0n && this.matches(item)) this.candidates.mark(item)
+      if (quantity <= 0n) this.refused.forget(item)
+      else if (!this.refused.has(item) && this.matches(item)) this.candidates.mark(item)
   }
 }

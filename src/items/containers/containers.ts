@@ -10,10 +10,12 @@ import { checkPosition, placeKey } from '../../base/model/world-position.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ContainerPlace } from '../../structure/registry/container-transfers.js'
 import type { SaveSession } from '../saves/save-session.js'
+import type { Amount } from '../storage/amounts.js'
 import { checkOperationOptions } from '../withdrawals/withdraw-options.js'
 import { AttachedContainer, type AttachmentHost } from './attached-container.js'
-import { type Container, checkContainer, GuardedContainer } from './container.js'
+import { type Container, checkContainer } from './container.js'
 import { ContainerRounds } from './container-rounds.js'
+import { GuardedContainer } from './guarded-container.js'
 
 /** The most containers that can be attached to one node. */
 export const MAX_ATTACHED_CONTAINERS = 65_536
@@ -51,7 +53,7 @@ export class Containers {
   /** @internal */
   constructor(host: AttachmentHost) {
     this.#host = host
-    this.#rounds = new ContainerRounds(host.environment)
+    this.#rounds = new ContainerRounds(host.environment, host.registry.parts.store)
   }
 
   /**
@@ -59,7 +61,7 @@ export class Containers {
    * including those that are created later. Detach it when the chunk is unloaded or the block is broken.
    * @throws InvalidArgumentError, NotRunningError, OverloadedError, or ConflictError if the position has a container
    */
-  attach(container: Container, given: SessionAttachOptions | AttachOptions): AttachedContainer {
+  attach(container: Container<Amount>, given: SessionAttachOptions | AttachOptions): AttachedContainer {
     checkContainer('containers.attach', container)
     const { guarded, options } = this.#resolve(container, given)
     const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }
@@ -96,13 +98,13 @@ export class Containers {
 
   /** Replaces a session by the scope, the name and the signal that it stands for. @throws InvalidArgumentError */
   #resolve(
-    container: Container,
+    container: Container<Amount>,
     given: SessionAttachOptions | AttachOptions,
   ): { guarded: GuardedContainer; options: AttachOptions } {
     const place = { world: true, position: true } as const
     if (typeof given !== 'object' || given === null || !('session' in given)) {
       requireKnownOptions('containers.attach', given, { ...place, scope: true, by: true, signal: true })
-      return { guarded: new GuardedContainer(container, this.#host.prepare), options: given }
+      return { guarded: new GuardedContainer(container, this.#host), options: given }
     }
     requireKnownOptions('containers.attach', given, { ...place, session: true })
     const { position, session, world } = given

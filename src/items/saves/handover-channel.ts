@@ -53,12 +53,17 @@ export class HandoverChannel {
 
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
-    const { host, linkTo, refusesPositions, serverId } = this.parts
+    const { host, linkTo, predates, serverId } = this.parts
     if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
     const link = linkTo(request.mark.owner)
     if (!link) return undefined
-    if (request.mark.kind === 'remote' && refusesPositions(request.mark.owner))
+    if (request.mark.kind === 'remote' && predates(request.mark.owner, '0.3.0'))
       return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
+    if (request.step === 'probe' && predates(request.mark.owner, '0.4.0'))
+      return {
+        status: 'busy',
+        detail: 'a version before 0.4.0 cannot tell whether the save is in use; upgrade it',
+      }
     link.sendControl(encodeRequest(request))
     if (request.step === 'release') return undefined
     const key = keyOf(request)

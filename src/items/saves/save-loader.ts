@@ -1,5 +1,6 @@
 import {
   AbortedError,
+  SaveInUseError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
@@ -64,7 +65,10 @@ export class SaveLoader {
     private readonly channel: HandoverChannel,
     private readonly scope: string,
     private readonly game: LoadingGame,
-    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'signal' | 'takeOverAfterMs' | 'timeoutMs'>,
+    private readonly options: Pick<
+      CheckedSaveOptions,
+      'accept' | 'ifOffline' | 'signal' | 'takeOverAfterMs' | 'timeoutMs'
+    >,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
   ) {}
@@ -72,6 +76,7 @@ export class SaveLoader {
   /** @throws as `Saves.open` */
   async load(): Promise<LoadedSave> {
     const { serverId } = this.parts
+    const { ifOffline, takeOverAfterMs } = this.options
     let handover: Handover | undefined
     let returned: Handover | undefined
     for (;;) {
@@ -79,11 +84,15 @@ export class SaveLoader {
       const mark = markOfStored(stored, this.scope)
       const facts = takeOverFactsOf(stored?.state, this.scope)
       const carried = facts.carried.filter(({ owner }) => owner !== serverId)
-      const usesTakeOver = facts.mayBeTakenOver && this.options.takeOverAfterMs !== undefined
+      const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined && !ifOffline
       const mayTakeOver = usesTakeOver && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
       const isTakeOver = mayTakeOver && mark?.isClean === false && mark.owner === this.overtaken
 
-      handover = continued(handover, mark?.isClean || isTakeOver ? undefined : mark)
+      handover = continued(
+        handover,
+        mark?.isClean || isTakeOver ? undefined : mark,
+        ifOffline ? 'probe' : 'fence',
+      )
       if (handover && isPending(handover)) {
         handover = await this.advance(handover, mayTakeOver)
         continue
@@ -133,6 +142,7 @@ export class SaveLoader {
     }
 
     this.requireWanted()
+    if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, owner)
     const isLate = this.nowMs() >= this.untilMs
     const isOwnerSilent = this.silence !== undefined && patienceMs() < 1
     switch (judgeWait(obstacle, { isLate, isOwnerSilent, mayTakeOver, isAccepted: accept === mark.text })) {
@@ -198,8 +208,12 @@ export class SaveLoader {
 }
 
 /** A handover starts over whenever the stored save has another mark. */
-function continued(handover: Handover | undefined, mark: SaveMark | undefined): Handover | undefined {
-  return handover?.mark.text === mark?.text ? handover : mark && beginHandover(mark)
+function continued(
+  handover: Handover | undefined,
+  mark: SaveMark | undefined,
+  firstStep?: PendingHandover['firstStep'],
+): Handover | undefined {
+  return handover?.mark.text === mark?.text ? handover : mark && beginHandover(mark, firstStep)
 }
 
 /** @throws AbortedError */

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { type Container, checkContainer } from '../containers/container.js'
+import type { Amount } from '../storage/amounts.js'
 import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
@@ -48,7 +49,7 @@ export interface SaveWriteContext {
   readonly replaces: string | null
 }
 
-/** Where a save is kept. `saveFile()` returns such a store, and docs/guide/saves.md has one for a SQL table. */
+/** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */
 export interface SaveStore<State> {
   /**
    * Reads the stored save, or returns undefined if there is none. It must see the latest completed write of any server
@@ -69,6 +70,18 @@ export interface SaveStore<State> {
   readonly comparesAndSwaps?: boolean | undefined
 }
 
+/** A save of an open session that has failed. See `SessionOptions.onSaveFailed`. */
+export interface SaveFailure {
+  /** What `snapshot` or the store threw, or why the state cannot be stored. */
+  readonly error: unknown
+  /** How many saves in a row have failed, including this one. */
+  readonly failures: number
+  /** The age of the oldest move that the stored save lacks, in milliseconds, or 0 if it lacks none. */
+  readonly unsavedMs: number
+  /** Whether the session is closing, so that no later save will make up for this one. */
+  readonly isLast: boolean
+}
+
 /** The game's side of a save session, and the options of `Saves.open()`. */
 export interface SessionOptions<State> extends SaveStore<State> {
   /**
@@ -76,7 +89,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * several containers, such as a chunk, gives a map of them by name; the game may add and remove entries at any time, and
    * a container that it removes moves nothing more.
    */
-  readonly inventory?: Container | ReadonlyMap<string, Container> | undefined
+  readonly inventory?: Container<Amount> | ReadonlyMap<string, Container<Amount>> | undefined
   /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
   readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
   /**
@@ -95,7 +108,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
     | undefined
   /**
    * Saves at this interval, in milliseconds, until the session ends. A session with an inventory skips the write while
-   * nothing has changed. By default only `save()` and `close()` save.
+   * nothing has changed, and that of a player also saves at once after it inserts items that its stored save lacks. By default
+   * only `save()` and `close()` save.
    */
   readonly autosaveMs?: number | undefined
   /**
@@ -103,8 +117,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * milliseconds, `open` loads the stored save, and the session reconciles it when the server is back. 2,000 suits players.
    *
    * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
-   * The session saves after every move, refuses moves with SaveOverdueError while one has been unsaved for this long, and
-   * refuses operation ids and provisional withdrawals.
+   * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
+   * operation ids and provisional withdrawals.
    */
   readonly takeOverAfterMs?: number | undefined
   /**
@@ -112,6 +126,21 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * player. It is called after `open` has resolved, and only once the outcome is saved. There is nothing left to apply.
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
+  /**
+   * Is called for each save that fails after the login. The session stays open, and is saved again once the store is back or
+   * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
+   */
+  readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined
+  /**
+   * Refuses moves with SaveOverdueError, which names the cause, while an earlier move has been unsaved for so many
+   * milliseconds. The session saves after half that time at the latest. Without `takeOverAfterMs`, the default is no limit.
+   */
+  readonly maxUnsavedMs?: number | undefined
+  /**
+   * Opens the save only if no server has a session of it, and otherwise rejects with SaveInUseError, as an admin's tool
+   * needs it. Such a call never ends a session and never takes a save over. A later login ends its session as usual.
+   */
+  readonly ifOffline?: boolean | undefined
   /**
    * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
    * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
@@ -168,6 +197,9 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   autosaveMs: true,
   takeOverAfterMs: true,
   onReconciled: true,
+  onSaveFailed: true,
+  maxUnsavedMs: true,
+  ifOffline: true,
   accept: true,
   timeoutMs: true,
   callbackTimeoutMs: true,
@@ -178,13 +210,15 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
 export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSaveOptions {
   const options = given as CheckedSaveOptions
   requireKnownOptions('saves.open', options, NAMES)
-  const { accept, autosaveMs, comparesAndSwaps, correct, inventory, onReconciled, takeOverAfterMs } = options
+  const { accept, autosaveMs, correct, inventory, takeOverAfterMs, maxUnsavedMs = takeOverAfterMs } = options
   if (takeOverAfterMs !== undefined) checkTakeOver(options, takeOverAfterMs)
   const { timeoutMs = Math.max(DEFAULT_TIMEOUT_MS, takeOverAfterMs ?? 0) } = options
   const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
   for (const name of ['read', 'write'] as const)
     if (typeof options[name] !== 'function')
-      refuse(`${name} must be a function; ...saveFile(path) provides read and write`)
+      refuse(
+        `${name} must be a function; a store such as ...folderSaves(path).of(id) provides read and write`,
+      )
   for (const name of ['apply', 'snapshot'] as const)
     if (typeof options[name] !== 'function') refuse(`${name} must be a function`)
   if (typeof correct !== 'function' && (correct !== undefined || inventory === undefined))
@@ -193,18 +227,20 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
     for (const container of inventory instanceof Map ? inventory.values() : [inventory])
       checkContainer('saves.open: inventory', container)
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
-  for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs }))
+  for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs, maxUnsavedMs }))
     if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
       refuse(`${name} must be a number of milliseconds above 0`)
-  if (onReconciled !== undefined && typeof onReconciled !== 'function')
-    refuse('onReconciled must be a function')
-  if (comparesAndSwaps !== undefined && typeof comparesAndSwaps !== 'boolean')
-    refuse('comparesAndSwaps must be true or false')
+  for (const name of ['onReconciled', 'onSaveFailed'] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'function')
+      refuse(`${name} must be a function`)
+  for (const name of ['comparesAndSwaps', 'ifOffline'] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'boolean')
+      refuse(`${name} must be true or false`)
   if (options.signal && typeof options.signal.addEventListener !== 'function')
     refuse('signal must be an AbortSignal, such as controller.signal')
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
-  return { ...options, timeoutMs, callbackTimeoutMs }
+  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs }
 }
 
 function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {

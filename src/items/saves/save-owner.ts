@@ -28,6 +28,8 @@ const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
   readonly id: string
+  /** Whether somebody is logging in or playing. */
+  readonly isInUse: boolean
   /** Why the session has not let go of its scope yet. */
   readonly holdsBecause: string
   /** Closes the session, if it is open, because `server` is opening the same scope. */
@@ -61,7 +63,9 @@ export class SaveOwner {
   /** Handles a request of `asker`, which is this server itself when a save returns to it. */
   answer(request: HandoverRequest, asker: string): HandoverAnswer {
     try {
-      if (request.step === 'fence') return this.fence(request.mark, asker)
+      if (request.step === 'probe' && this.isInUse(request.mark.checkpoint.scope, asker))
+        return { status: 'in-use', detail: 'it has a session of the save' }
+      if (request.step === 'fence' || request.step === 'probe') return this.fence(request.mark, asker)
       this.parts.host.requireWritable()
       if (request.step === 'release') return this.release(request.mark)
       return this.reconcile(request, asker)
@@ -90,6 +94,14 @@ export class SaveOwner {
     } finally {
       this.running.delete(scope)
     }
+  }
+
+  /** When this server asks itself, the embedded session of the scope is the one that asks. */
+  private isInUse(scope: string, asker: string): boolean {
+    const { log, serverId } = this.parts
+    return (
+      log.remoteMark(scope) !== undefined || (asker !== serverId && this.sessionOf(scope)?.isInUse === true)
+    )
   }
 
   private fence(save: SaveMark, asker: string): HandoverAnswer {

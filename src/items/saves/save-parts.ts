@@ -1,5 +1,6 @@
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
+import type { Pacer } from '../../base/util/pacer.js'
 import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
@@ -30,9 +31,11 @@ export interface SaveParts extends CheckpointParts {
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
   readonly freedIds: FreedIds
   readonly storeTurns: StoreTurns
+  /** Spreads a rush of logins or autosaves over several turns. */
+  readonly pacer: Pacer
   readonly linkTo: (server: string) => PeerLink | undefined
-  /** Whether a server runs a version that takes a mark with a position for a broken message, and closes the link. */
-  readonly refusesPositions: (server: string) => boolean
+  /** Whether a server runs an earlier version, which would take a newer request for a broken one and close the link. */
+  readonly predates: (server: string, version: string) => boolean
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other

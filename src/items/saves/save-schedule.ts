@@ -1,12 +1,31 @@
 import { SaveOverdueError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
+import { callHost } from '../../base/util/host-callback.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { CheckedSaveOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The pause before a session tries its store again. */
 export const RETRY_MS = 500
+
+/** How far the stored save lags behind one session. */
+export interface SaveLag {
+  readonly scope: string
+  /** The age of the oldest unsaved move, or 0. */
+  readonly unsavedMs: number
+  /** Why its saves do not get stored, if they do not. */
+  readonly problem: string | undefined
+}
+
+export interface SaveBacklog {
+  readonly sessions: number
+  /** The sessions that have a `problem`. */
+  readonly failing: number
+  readonly oldestUnsavedMs: number
+  /** The session with the oldest unsaved move, among the failing ones if there are any. */
+  readonly worst: SaveLag | undefined
+}
 
 /** The session whose saves are scheduled. */
 export interface ScheduledSession {
@@ -24,31 +43,38 @@ export class SaveSchedule {
   private unsavedSinceMs: number | undefined
   /** The same for the latest snapshot, which is the only one that can still be stored. */
   private uncapturedSinceMs: number | undefined
-  private deadline: Timer | undefined
+  private timers: Timer[] = []
+  private hasAlerted = false
   /** Whether a change that has to be saved promptly is waiting for a snapshot, or is in one that is not stored yet. */
   private urgent: 'none' | 'uncaptured' | 'captured' = 'none'
   private isSavingPromptly = false
-  /** Why the latest of these saves failed, until one is stored. */
-  private failure: { readonly cause: unknown } | undefined
+  /** Why the latest save failed, until one is stored. */
+  private failure: { readonly cause: unknown; readonly count: number } | undefined
 
   constructor(
     private readonly parts: SaveParts,
     private readonly session: ScheduledSession,
-    private readonly options: Pick<CheckedSaveOptions, 'autosaveMs' | 'takeOverAfterMs'>,
+    private readonly options: Pick<CheckedSaveOptions, 'autosaveMs' | 'maxUnsavedMs' | 'onSaveFailed'>,
   ) {}
+
+  get lag(): SaveLag {
+    const { failure, options, session, unsavedSinceMs } = this
+    const unsavedMs = unsavedSinceMs === undefined ? 0 : Math.round(this.nowMs() - unsavedSinceMs)
+    const isOverdue = unsavedMs >= (options.maxUnsavedMs ?? Number.POSITIVE_INFINITY)
+    return { scope: session.key, unsavedMs, problem: failure || isOverdue ? this.problem() : undefined }
+  }
 
   start(): void {
     if (this.options.autosaveMs !== undefined) void this.autosave(this.options.autosaveMs)
   }
 
   stop(): void {
-    this.deadline?.cancel()
+    for (const timer of this.timers.splice(0)) timer.cancel()
   }
 
   moved(): void {
     this.uncapturedSinceMs ??= this.nowMs()
     if (this.unsavedSinceMs === undefined) this.watch(this.uncapturedSinceMs)
-    if (this.options.takeOverAfterMs !== undefined) this.saveSoon()
   }
 
   captured(): void {
@@ -57,7 +83,7 @@ export class SaveSchedule {
   }
 
   stored(): void {
-    this.failure = undefined
+    this.recovered()
     if (this.urgent === 'captured') this.urgent = 'none'
     this.watch(this.uncapturedSinceMs)
   }
@@ -68,27 +94,48 @@ export class SaveSchedule {
     if (!this.isSavingPromptly) void this.savePromptly()
   }
 
+  failed(error: unknown, isLast: boolean): void {
+    const { onSaveFailed } = this.options
+    const { scope, unsavedMs } = this.lag
+    const failures = (this.failure?.count ?? 0) + 1
+    this.failure = { cause: error, count: failures }
+    if (onSaveFailed)
+      callHost(onSaveFailed, [{ error, failures, unsavedMs, isLast }], (thrown) =>
+        this.parts.logger.warn({ scope, error: thrown }, 'onSaveFailed() has failed'),
+      )
+  }
+
   overdueError(): SaveOverdueError {
-    const why = this.failure
-      ? `saving fails with ${String(this.failure.cause)}`
-      : 'the store has not answered'
     return new SaveOverdueError(
-      `nothing has moved, because an earlier move of ${this.session.key} is still unsaved after ${this.options.takeOverAfterMs} ms: ${why}. Moves work again as soon as a save is stored`,
+      `nothing has moved, because an earlier move of ${this.session.key} is still unsaved after ${this.options.maxUnsavedMs} ms: ${this.problem()}. Moves work again as soon as a save is stored`,
       this.failure,
     )
+  }
+
+  private problem(): string {
+    return this.failure ? `saving fails with ${String(this.failure.cause)}` : 'the store has not answered'
+  }
+
+  private recovered(): void {
+    this.failure = undefined
+    this.hasAlerted = false
   }
 
   /** A timer and not the clock makes a session overdue, so that the answer cannot change between a move's two sides. */
   private watch(unsavedSinceMs: number | undefined): void {
     const { session } = this
-    const limitMs = this.options.takeOverAfterMs
+    const limitMs = this.options.maxUnsavedMs
     this.unsavedSinceMs = unsavedSinceMs
-    this.deadline?.cancel()
+    this.stop()
     if (limitMs === undefined || session.signal.aborted) return
     const leftMs = unsavedSinceMs === undefined ? limitMs : unsavedSinceMs + limitMs - this.nowMs()
     session.setOverdue(leftMs <= 0)
-    if (unsavedSinceMs !== undefined && leftMs > 0)
-      this.deadline = this.parts.host.environment.scheduler.after(leftMs, () => session.setOverdue(true))
+    if (unsavedSinceMs === undefined) return
+    const { scheduler } = this.parts.host.environment
+    this.timers = [
+      scheduler.after(Math.max(0, leftMs - limitMs / 2), () => this.urgent === 'none' && this.saveSoon()),
+      scheduler.after(Math.max(0, leftMs), () => session.setOverdue(true)),
+    ]
   }
 
   private async savePromptly(): Promise<void> {
@@ -97,7 +144,7 @@ export class SaveSchedule {
     this.isSavingPromptly = true
     await nextTurn(scheduler)
     while (this.urgent !== 'none' && !session.signal.aborted)
-      if (!(await this.succeeds(() => session.save()))) await pause(scheduler, RETRY_MS, session.signal)
+      if (!(await this.trySave())) await pause(scheduler, RETRY_MS, session.signal)
     this.isSavingPromptly = false
   }
 
@@ -105,20 +152,22 @@ export class SaveSchedule {
     const { session } = this
     for (;;) {
       await pause(this.parts.host.environment.scheduler, intervalMs, session.signal)
+      if (!session.signal.aborted) await this.parts.pacer.admit()
       if (session.signal.aborted) return
-      await this.succeeds(() => (session.isSaved() ? undefined : session.save()))
+      if (session.isSaved()) this.recovered()
+      else await this.trySave()
     }
   }
 
-  private async succeeds(save: () => Promise<void> | undefined): Promise<boolean> {
+  private async trySave(): Promise<boolean> {
     const { key, signal } = this.session
     try {
-      await save()
+      await this.session.save()
       return true
     } catch (error) {
-      if (!this.failure && !signal.aborted)
+      if (!this.hasAlerted && !signal.aborted)
         this.parts.alert({ scope: key, error }, `an autosave of ${key} failed: ${String(error)}`)
-      this.failure = { cause: error }
+      this.hasAlerted = true
       return false
     }
   }

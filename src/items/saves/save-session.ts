@@ -1,6 +1,8 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
-import type { Container, GuardedContainer } from '../containers/container.js'
+import type { Container } from '../containers/container.js'
+import type { GuardedContainer } from '../containers/guarded-container.js'
+import type { Amount } from '../storage/amounts.js'
 import type { SaveDebt } from './core/save-envelope.js'
 import type { SaveParts } from './save-parts.js'
 import type { SessionDriver } from './session-driver.js'
@@ -52,7 +54,7 @@ export class SaveSession implements AsyncDisposable {
   }
 
   /** @internal One of this session's containers as the session calls it, and the name under which its moves are booked. */
-  guard(container: Container): { by: string; guarded: GuardedContainer } {
+  guard(container: Container<Amount>): { by: string; guarded: GuardedContainer } {
     const inventory = this.#inventory('containers.attach')
     const by = inventory.nameOf(container)
     return { by, guarded: inventory.attached(by) }

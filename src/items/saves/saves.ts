@@ -1,5 +1,5 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { AbortedError, NotRunningError, OverloadedError } from '../../base/model/errors.js'
+import { AbortedError, NotRunningError, OverloadedError, SaveInUseError } from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
@@ -10,6 +10,7 @@ import { requireNotAborted } from './save-loader.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import { SaveOwner } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
+import type { SaveBacklog, SaveLag } from './save-schedule.js'
 import { SaveSession } from './save-session.js'
 import { SessionDriver } from './session-driver.js'
 
@@ -65,7 +66,7 @@ export class Saves {
    * or another, is closed.
    *
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
-   * @throws SaveOwnerUnavailableError, SaveCallbackError, SaveWriteStalledError: try again later.
+   * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
    * @throws SaveDamagedError, InvalidArgumentError: nothing has changed.
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
@@ -107,6 +108,22 @@ export class Saves {
     return this.#parts.log
       .unreconciled()
       .map((key) => ({ scope: scopeOfKey(key), isOpen: this.#sessions.get(key)?.isOpen === true }))
+  }
+
+  /** @internal How far the stored saves lag behind the sessions of this process. */
+  backlog(): SaveBacklog {
+    const lags = [...this.#sessions.values()]
+      .filter((session) => !session.isOpening)
+      .map((session) => session.lag)
+    const failing = lags.filter(({ problem }) => problem !== undefined)
+    const oldestOf = (some: readonly SaveLag[]) =>
+      some.reduce((oldest, lag) => (lag.unsavedMs > oldest!.unsavedMs ? lag : oldest), some[0])
+    return {
+      sessions: lags.length,
+      failing: failing.length,
+      oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
+      worst: oldestOf(failing) ?? oldestOf(lags),
+    }
   }
 
   /** @internal The server is about to leave for good. */
@@ -200,6 +217,7 @@ export class Saves {
       host.requireWritable()
       const earlier = this.#sessions.get(key)
       if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
+      if (options.ifOffline && earlier?.isInUse) throw new SaveInUseError(key, serverId)
       earlier?.surrender(serverId)
       if (clock.monotonicMs() >= untilMs)
         throw (

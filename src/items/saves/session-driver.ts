@@ -1,15 +1,18 @@
 import {
   InvalidArgumentError,
   SaveCallbackError,
+  SaveInUseError,
   SaveOwnerUnavailableError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
+import { eitherSignal } from '../../base/util/abort.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { pause } from '../../base/util/deadline.js'
 import { isThenable } from '../../base/util/host-callback.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { beginMark } from '../checkpoints/marking.js'
 import { correctionsOf } from './core/handover.js'
 import type { SaveCorrection } from './core/save-correction.js'
@@ -32,8 +35,9 @@ import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js
 import type { CheckedSaveOptions, SaveApplyContext } from './save-options.js'
 import type { HeldScope } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
-import { RETRY_MS, SaveSchedule, type ScheduledSession } from './save-schedule.js'
+import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from './save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from './save-writer.js'
+import type { SavedStock } from './saved-stock.js'
 import { SessionInventory } from './session-inventory.js'
 
 /** How often a login tries to take over a save that its owner, which is only cut off, keeps replacing. */
@@ -77,7 +81,7 @@ export class SessionDriver
   private readonly ending = new AbortController()
   private readonly gate: OperationGate
   private readonly writer: SaveWriter
-  /** The JSON of the last save that was written, which lets an autosave see that nothing has changed. */
+  /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
   /** Settles, and never rejects, when all saves requested so far are over. */
   private tail: Promise<unknown> = Promise.resolve()
@@ -87,7 +91,7 @@ export class SessionDriver
   /** Gives the capture that `close` has made at once, or throws what prevented it. */
   private last: (() => Capture) | undefined
   /** The game's state and the content of its inventory at the previous capture. */
-  private previous: { readonly state: string; readonly contents: string } | undefined
+  private previous: { readonly state: string; readonly stock: SavedStock } | undefined
 
   constructor(
     private readonly parts: SaveParts,
@@ -119,6 +123,14 @@ export class SessionDriver
     return isLoggingIn(this.state)
   }
 
+  get isInUse(): boolean {
+    return this.isOpening || this.isOpen
+  }
+
+  get lag(): SaveLag {
+    return this.schedule.lag
+  }
+
   get isInsideRun(): boolean {
     return !this.gate.isIdle
   }
@@ -134,16 +146,12 @@ export class SessionDriver
 
   /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
   async open(untilMs: number): Promise<void> {
-    const { channel, game, key, options, parts } = this
-    const loader = new SaveLoader(parts, channel, key, game, options, untilMs)
-    let loaded: LoadedSave
-    let contents: Contents
-    let claims = 0
-    do {
-      loaded = await loader.load()
-      contents = this.adopt(loaded)
-    } while (loaded.isTakeOver && !(await this.claim(contents, ++claims < MAX_CLAIMS)))
-
+    const { key, options, parts } = this
+    // Reading and applying each take their turn, because a store answers many reads at once.
+    await parts.pacer.admit()
+    const { contents, loaded } = await this.load(untilMs)
+    await parts.pacer.admit()
+    requireNotAborted(options.signal, key)
     this.step('loaded')
     await this.apply(contents, correctionsOf(loaded.handover))
     requireNotAborted(options.signal, key)
@@ -154,6 +162,25 @@ export class SessionDriver
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
     this.signal.throwIfAborted()
+  }
+
+  private async load(untilMs: number): Promise<{ loaded: LoadedSave; contents: Contents }> {
+    const { channel, game, key, options, parts } = this
+    const { release, signal } = eitherSignal(this.signal, options.signal)
+    const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs)
+    try {
+      for (let claims = 1; ; claims++) {
+        const loaded = await loader.load()
+        const contents = this.adopt(loaded)
+        if (!loaded.isTakeOver || (await this.claim(contents, claims < MAX_CLAIMS)))
+          return { loaded, contents }
+      }
+    } catch (error) {
+      this.requireNotEnded()
+      throw error
+    } finally {
+      release()
+    }
   }
 
   /** @throws SaveDamagedError, InvalidArgumentError */
@@ -222,8 +249,18 @@ export class SessionDriver
     if (this.state === 'overdue') throw this.schedule.overdueError()
   }
 
-  logged(): void {
+  logged(operation: ScopedOperation): void {
     this.schedule.moved()
+    if (this.options.takeOverAfterMs !== undefined || this.couldDouble(operation)) this.schedule.saveSoon()
+  }
+
+  /** A chunk is left to its interval, because its machines insert what they have just produced all the time. */
+  private couldDouble(operation: ScopedOperation): boolean {
+    if (!this.previous || this.options.autosaveMs === undefined || !('player' in this.scope)) return false
+    const isStored = this.savedJson !== undefined
+    return isStored
+      ? !this.previous.stock.covers(operation)
+      : operation.changes.some(({ deposited }) => deposited > 0)
   }
 
   setOverdue(isOverdue: boolean): void {
@@ -259,6 +296,7 @@ export class SessionDriver
       }),
     )
     this.queued = saving
+    saving.catch((error: unknown) => this.isOpen && this.schedule.failed(error, false))
     return saving
   }
 
@@ -269,6 +307,7 @@ export class SessionDriver
     this.closing = new Promise((resolve, reject) => {
       this.enqueue(() => this.writeLast(reject).finally(() => this.end(closed))).then(resolve, reject)
     })
+    this.closing.catch((error: unknown) => this.schedule.failed(error, true))
     if (this.inventory?.isMoving === false && this.gate.isIdle) this.captureLast()
     this.ending.abort(closed)
     return this.closing
@@ -277,7 +316,7 @@ export class SessionDriver
   /** A game reacts to the end of a session by discarding the player, which a later snapshot would save as empty. */
   private captureLast(): void {
     try {
-      const save = this.capture(true)
+      const save = this.captureOrRepair()
       this.last = () => save
     } catch (error) {
       this.last = () => {
@@ -286,7 +325,20 @@ export class SessionDriver
     }
   }
 
+  /** One value that cannot be stored would cost the player everything since the last save, so the game may repair it. */
+  private captureOrRepair(): Capture {
+    try {
+      return this.capture(true)
+    } catch (error) {
+      if (!this.options.onSaveFailed) throw error
+      this.schedule.failed(error, true)
+      return this.capture(true)
+    }
+  }
+
   surrender(server: string): void {
+    // An admin's tool that waits for an absent owner must not keep the player waiting too.
+    if (this.state === 'loading' && this.options.ifOffline) this.end(new SaveInUseError(this.key, server))
     if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
   }
 
@@ -342,7 +394,12 @@ export class SessionDriver
   isSaved(): boolean {
     const { saved } = this.writer
     if (this.savedJson === undefined || !saved || this.isInsideRun) return false
-    return this.parts.log.isUnchangedSince(saved.checkpoint) && this.snapshot().json === this.savedJson
+    try {
+      return this.parts.log.isUnchangedSince(saved.checkpoint) && this.snapshot().json === this.savedJson
+    } catch {
+      // The save that follows fails in the same way, and reports it.
+      return false
+    }
   }
 
   private enqueue(task: () => Promise<void>): Promise<void> {
@@ -355,7 +412,6 @@ export class SessionDriver
     // A scope keeps only so many marks. New ones must not push out that of a save which may be the stored one.
     if (this.writer.isInDoubt) await this.writer.resolveDoubt()
     const save = await this.captureDurably(false)
-    this.savedJson = undefined
     await this.writer.write(save)
     this.savedJson = save.json
   }
@@ -387,7 +443,10 @@ export class SessionDriver
   }
 
   private async captureDurably(isLast: boolean): Promise<Capture> {
-    const save = await this.gate.whenIdle(() => this.last?.() ?? this.capture(isLast), this.options.timeoutMs)
+    const save = await this.gate.whenIdle(
+      () => this.last?.() ?? (isLast ? this.captureOrRepair() : this.capture(false)),
+      this.options.timeoutMs,
+    )
     // After a power cut the storages must not be older than the save.
     await save.durable()
     if (this.options.takeOverAfterMs !== undefined) await this.replicated(this.options.takeOverAfterMs)
@@ -411,6 +470,7 @@ export class SessionDriver
     this.collectCompensations()
     this.inventory?.settle()
     const { json, state } = this.snapshot()
+    this.savedJson = undefined
     if (this.inventory) this.requireInventoryIn(state, this.inventory)
     if (isLast) log.fence.close(this.key, this.scope)
     // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
@@ -446,8 +506,8 @@ export class SessionDriver
 
   /** Saving a state that ignores the inventory would make the storages' side of its moves final, and double or lose them. */
   private requireInventoryIn(state: unknown, inventory: SessionInventory): void {
-    const now = { state: contentHash(JSON.stringify(state)), contents: inventory.fingerprint() }
-    if (now.state === this.previous?.state && now.contents !== this.previous.contents)
+    const now = { state: contentHash(JSON.stringify(state)), stock: inventory.stock() }
+    if (now.state === this.previous?.state && now.stock.differsFrom(this.previous.stock))
       throw new InvalidArgumentError(
         `not saved, because the inventory of ${this.key} has changed and snapshot() has not; it must return the same items that the inventory holds`,
       )

@@ -1,22 +1,19 @@
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Timer } from '../../base/ports/environment.js'
-import { contentHash } from '../../base/util/content-hash.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { checkActor, MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
 import { isUndecided } from '../../state/partition/provisional.js'
-import {
-  type Container,
-  type ContainerAudit,
-  checkContainer,
-  GuardedContainer,
-} from '../containers/container.js'
+import { type Container, checkContainer } from '../containers/container.js'
+import { type ContainerAudit, GuardedContainer, type Method } from '../containers/guarded-container.js'
+import { ContainerCounter, forOneMove } from '../containers/tally.js'
+import type { Amount } from '../storage/amounts.js'
 import type { SaveDebt } from './core/save-envelope.js'
 import type { SaveParts } from './save-parts.js'
+import { SavedStock } from './saved-stock.js'
 
 /** The game does not report changes of its inventory, so open debts are tried again at this interval. */
 const SETTLE_EVERY_MS = 1_000
-const MOST_AT_ONCE = BigInt(Number.MAX_SAFE_INTEGER)
 
 /**
  * The containers of one save, and the debts between them and the storages. A debt counts as part of its container: the
@@ -27,6 +24,8 @@ export class SessionInventory {
   readonly defaultName: string
   /** One entry for each container and item that a correction has named, until it is settled. */
   private readonly owed = new Map<string, SaveDebt>()
+  /** One for each container, for as long as the game keeps that. */
+  private readonly counters = new WeakMap<Container<Amount>, ContainerCounter>()
   private timer: Timer | undefined
   /** Whether a move is under way, so that a container and its storage may disagree. */
   isMoving = false
@@ -35,11 +34,11 @@ export class SessionInventory {
   constructor(
     private readonly parts: SaveParts,
     private readonly scope: string,
-    private readonly containers: Container | ReadonlyMap<string, Container>,
+    private readonly containers: Container<Amount> | ReadonlyMap<string, Container<Amount>>,
     private readonly ending: AbortSignal,
   ) {
     this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
-    if (!(containers instanceof Map)) requireSynchronous(containers as Container)
+    if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
   }
 
   debts(): SaveDebt[] {
@@ -76,7 +75,7 @@ export class SessionInventory {
   }
 
   /** @throws InvalidArgumentError unless the container belongs to this save */
-  nameOf(container: Container): string {
+  nameOf(container: Container<Amount>): string {
     if (container === this.containers) return this.defaultName
     if (this.containers instanceof Map)
       for (const [name, each] of this.containers) if (each === container) return checkActor(name)
@@ -85,16 +84,11 @@ export class SessionInventory {
     )
   }
 
-  /** Describes what all containers hold, so that two moments can be compared. */
-  fingerprint(): string {
+  /** Counts all containers, for a snapshot of the same moment. */
+  stock(): SavedStock {
     const { containers } = this
     const names: (string | undefined)[] = containers instanceof Map ? [...containers.keys()] : [undefined]
-    const stacks = names.flatMap((by) =>
-      [...this.require(by).kinds().kinds].flatMap(([key, { amount }]) =>
-        amount > 0 ? [`${by} ${key} ${amount}`] : [],
-      ),
-    )
-    return contentHash(stacks.sort().join('\n'))
+    return new SavedStock(new Map(names.map((by) => [by, this.require(by).count()])))
   }
 
   /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */
@@ -174,21 +168,23 @@ export class SessionInventory {
     const container = this.find(debt.by)
     if (!container) return
     const item = renamed(prepare(debt.text))
-    const { kinds } = container.kinds()
-    const size = debt.amount < 0n ? -debt.amount : debt.amount
-    let left = Number(size < MOST_AT_ONCE ? size : MOST_AT_ONCE)
-    const move = (method: 'extract' | 'insert', kind: PreparedItem, most: number) => {
+    let contents = container.count()
+    let left = forOneMove(debt.amount < 0n ? -debt.amount : debt.amount)
+    const move = (method: Method, kind: PreparedItem, most: number) => {
       if (most <= 0) return
-      const { amount, error } = container.move(method, kind, most, kinds.get(kind.key)?.amount ?? 0)
-      this.owe({ ...debt, amount: BigInt(method === 'insert' ? -amount : amount) })
+      const { after, amount, error } = container.exchange({ method, item: kind, most }, contents, (moved) =>
+        this.owe({ ...debt, amount: BigInt(method === 'insert' ? -moved : moved) }),
+      )
+      contents = after
       left -= amount
       if (error !== undefined) throw error
     }
     if (debt.amount > 0n) move('insert', item, container.space(item, left))
     // The inventory may hold a renamed item under any of its names.
     else
-      for (const held of kinds.values())
-        if (renamed(held.item).key === item.key) move('extract', held.item, Math.min(left, held.amount))
+      for (const [key, held] of contents.kinds)
+        if (renamed(held.item).key === item.key)
+          move('extract', held.item, Math.min(left, contents.requireHeld(key, 0)))
   }
 
   private settleLater(delayMs: number): void {
@@ -200,9 +196,9 @@ export class SessionInventory {
     })
   }
 
-  private containerOf(by: string | undefined): Container | undefined {
+  private containerOf(by: string | undefined): Container<Amount> | undefined {
     const { containers } = this
-    return containers instanceof Map ? containers.get(by) : (containers as Container)
+    return containers instanceof Map ? containers.get(by) : (containers as Container<Amount>)
   }
 
   private find(
@@ -213,15 +209,19 @@ export class SessionInventory {
     if (!container) return undefined
     checkContainer('inventory', container)
     requireSynchronous(container)
-    return new GuardedContainer(container, this.parts.prepare, {
-      during,
-      stranded: ({ text }, amount) => this.owe({ text, amount: BigInt(amount), by }),
-    })
+    const reader = { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
+    const counter = this.counters.get(container) ?? new ContainerCounter(container, reader)
+    this.counters.set(container, counter)
+    const stranded: ContainerAudit['stranded'] = ({ text }, amount) => {
+      this.owe({ text, amount, by })
+      this.settleLater(SETTLE_EVERY_MS)
+    }
+    return new GuardedContainer(container, reader, { during, stranded }, counter)
   }
 }
 
 /** An `async` method would change the inventory after the session had counted it. @throws InvalidArgumentError */
-function requireSynchronous(container: Container): void {
+function requireSynchronous(container: Container<Amount>): void {
   for (const name of ['contents', 'extract', 'insert', 'spaceFor'] as const)
     if (container[name]?.constructor.name === 'AsyncFunction')
       throw new InvalidArgumentError(

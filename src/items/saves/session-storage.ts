@@ -3,7 +3,8 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { INVENTORY_FULL, SESSION_ENDED } from '../../base/model/shortfall.js'
 import { eitherSignal } from '../../base/util/abort.js'
-import type { GuardedContainer } from '../containers/container.js'
+import type { GuardedContainer, Move } from '../containers/guarded-container.js'
+import type { Tally } from '../containers/tally.js'
 import { type Amount, countOf } from '../storage/amounts.js'
 import type { BatchWrite } from '../storage/batch.js'
 import type { ItemPage, ItemQuery } from '../storage/item-listing.js'
@@ -88,19 +89,21 @@ export class SessionStorage {
    * capacity admits. The receipt's `amount` says how many moved, and may be 0. `Infinity` moves all.
    * @throws InvalidArgumentError, ScopeClosedError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError:
    * nothing has moved.
+   * @throws TypeError if the inventory's amount of the item cannot be counted exactly: nothing has moved.
    * @throws what the inventory throws. Whatever left it before that is in the storage.
    */
   insert(item: string | ItemKey, most: Amount): Receipt {
     const offered = this.#parts.prepare(item)
     const limit = this.#count(offered, most)
     return this.#moving((container, storage) => {
-      const { error, kinds } = container.kinds()
-      const held = kinds.get(offered.key)?.amount ?? 0
-      if (held === 0 && error !== undefined) throw error
-      const due = Math.min(limit, held)
+      const before = container.count()
+      const due = Math.min(limit, before.requireHeld(offered.key, 1))
       const fitting = due === 0 ? 0 : Number(storage.transaction().insert(offered, due))
-      return this.#exchange(container, 'extract', offered, fitting, held, (amount) =>
-        storage.deposit(offered, amount, this.#operation),
+      return this.#exchange(
+        container,
+        { method: 'extract', item: offered, most: fitting },
+        before,
+        (amount) => storage.deposit(offered, amount, this.#operation),
       )
     })
   }
@@ -130,12 +133,16 @@ export class SessionStorage {
   #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
     const space = container.space(item, limit)
     const backed = Math.min(space, Number(storage.takeable(item)))
-    const held = container.kinds().kinds.get(item.key)?.amount ?? 0
-    const receipt = this.#exchange(container, 'insert', item, backed, held, (amount) => {
-      const withdrawal = storage.tryWithdraw(item, amount, this.#operation)
-      if (withdrawal) return withdrawal
-      throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
-    })
+    const receipt = this.#exchange(
+      container,
+      { method: 'insert', item, most: backed },
+      container.count(),
+      (amount) => {
+        const withdrawal = storage.tryWithdraw(item, amount, this.#operation)
+        if (withdrawal) return withdrawal
+        throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
+      },
+    )
     if (receipt.amount >= limit) return receipt
     // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
     const isFull = receipt.amount >= space || receipt.amount < backed
@@ -152,11 +159,12 @@ export class SessionStorage {
    * await shop.trade([{ item: 'emerald', insert: 5 }, { item: 'diamond', take: 1 }])
    * ```
    * @throws TradeRefusedError, whose `reason` says what is missing; ScopeClosedError, also if the session ends meanwhile;
-   * what the inventory throws; and as `take`. Nothing has moved, except after an OutcomeUnknownError.
+   * what the inventory throws; and as `take`. Nothing has moved, except after an OutcomeUnknownError. If the inventory
+   * could not be put back as it was, the error's `owed` lists the new debts.
    */
   async trade(steps: readonly TradeStep[], options: WaitOptions = {}): Promise<Receipt> {
     const trade = new Trade(this.#parts, this.#storage, steps)
-    this.#moving((container) => trade.requirePayment(container))
+    this.#moving((container) => trade.requirePayment(container.count()))
     const wanted = { writes: trade.withdrawals, acceptsFewer: false }
     const receipt = await this.#withRights('trade', wanted, options, (container) =>
       trade.execute(container, this.#operation),
@@ -190,6 +198,11 @@ export class SessionStorage {
     }
   }
 
+  /** As `Storage.preload()`. */
+  preload(): Promise<void> {
+    return this.#storage.preload()
+  }
+
   /** As `Storage.requestRights()`. */
   requestRights(item: string | ItemKey, most: Amount): void {
     this.#storage.requestRights(item, most)
@@ -214,15 +227,13 @@ export class SessionStorage {
 
   #exchange(
     container: GuardedContainer,
-    method: 'extract' | 'insert',
-    item: PreparedItem,
-    most: number,
-    held: number,
+    move: Move,
+    before: Tally,
     write: (amount: number) => Receipt,
   ): Receipt {
     let receipt = Receipt.ofNothing(this.#parts.host)
-    if (most === 0) return receipt
-    const { error } = container.exchange(method, item, most, held, (amount) => {
+    if (move.most === 0) return receipt
+    const { error } = container.exchange(move, before, (amount) => {
       receipt = write(amount)
     })
     if (error !== undefined) throw error

@@ -3,7 +3,8 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { checkStorageId } from '../../base/model/names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
-import type { GuardedContainer } from '../containers/container.js'
+import type { GuardedContainer, Method } from '../containers/guarded-container.js'
+import type { Tally } from '../containers/tally.js'
 import { type Amount, countOf } from '../storage/amounts.js'
 import type { BatchWrite } from '../storage/batch.js'
 import type { ItemTransaction } from '../storage/item-transaction.js'
@@ -22,6 +23,8 @@ export interface TradeStep {
   readonly take?: Amount
   /** The id of another storage of the same world, or another shared one. The default is the handle's storage. */
   readonly storage?: string
+  /** With `insert`, the id of a storage that gives the items in place of the inventory, such as the player's bank. */
+  readonly from?: string
 }
 
 interface Step {
@@ -37,6 +40,9 @@ interface Step {
 export class Trade {
   private readonly inserts: Step[] = []
   private readonly takes: Step[] = []
+  /** The storages' side, which also has the steps that bypass the container. */
+  private readonly deposits: Step[] = []
+  private readonly removals: Step[] = []
 
   /** @throws InvalidArgumentError */
   constructor(
@@ -53,36 +59,41 @@ export class Trade {
         `trade: ${steps.length} steps, but one atomic write holds at most ${MAX_BATCH_CHANGES}; use several trades`,
       )
     for (const step of steps as readonly TradeStep[]) {
-      requireKnownOptions('trade', step, { item: true, insert: true, take: true, storage: true })
-      const { insert, storage = home.id, take } = step
+      requireKnownOptions('trade', step, { item: true, insert: true, take: true, storage: true, from: true })
+      const { from, insert, storage = home.id, take } = step
       if ((insert === undefined) === (take === undefined))
         throw new InvalidArgumentError('trade: each step has exactly one of insert and take')
+      if (from !== undefined && (insert === undefined || from === storage))
+        throw new InvalidArgumentError(
+          'trade: from goes with insert, and must differ from the storage that receives the items',
+        )
       const item = parts.prepare(step.item)
       const amount = Number(countOf(parts.settings, item, (insert ?? take)!))
       if (!Number.isSafeInteger(amount))
         throw new InvalidArgumentError(`trade: an inventory cannot count ${amount} of ${item.key}`)
-      const side = insert === undefined ? this.takes : this.inserts
-      side.push({ item, amount, storage: checkStorageId(storage) })
+      const checked = { item, amount, storage: checkStorageId(storage) }
+      const [ofContainer, ofStorages] =
+        insert === undefined ? [this.takes, this.removals] : [this.inserts, this.deposits]
+      ofStorages.push(checked)
+      if (from === undefined) ofContainer.push(checked)
+      else this.removals.push({ item, amount, storage: checkStorageId(from) })
     }
   }
 
   /** The withdrawals whose rights this server needs. */
   get withdrawals(): BatchWrite[] {
-    return this.takes.map(({ amount, item, storage }) => ({ item, storage, withdraw: amount }))
+    return this.removals.map(({ amount, item, storage }) => ({ item, storage, withdraw: amount }))
   }
 
-  /** @throws TradeRefusedError */
-  requirePayment(container: GuardedContainer): void {
-    const { error, kinds } = container.kinds()
+  /** @throws TradeRefusedError; TypeError if the container's amount of any of the items cannot be counted exactly */
+  requirePayment(contents: Tally): void {
+    for (const { item } of this.takes) contents.requireExact(item.key)
     const due = new Map<string, number>()
     for (const { amount, item } of this.inserts) due.set(item.key, (due.get(item.key) ?? 0) + amount)
     for (const [key, amount] of due) {
-      const held = kinds.get(key)?.amount ?? 0
-      if (held >= amount) continue
-      throw (
-        error ??
-        new TradeRefusedError('inventory-lacks', key, `the inventory has ${held} of ${amount} ${key}`)
-      )
+      const held = contents.requireHeld(key, amount)
+      if (held < amount)
+        throw new TradeRefusedError('inventory-lacks', key, `the inventory has ${held} of ${amount} ${key}`)
     }
   }
 
@@ -93,26 +104,26 @@ export class Trade {
    */
   execute(container: GuardedContainer, options: OperationOptions): Receipt {
     this.home.requireWritable(options)
-    this.requirePayment(container)
+    const before = container.count()
+    this.requirePayment(before)
     const transaction = this.plan()
-    const reversals: (() => void)[] = []
-    const move = (method: 'extract' | 'insert', { amount: wanted, item }: Step) => {
-      const held = container.kinds().kinds.get(item.key)?.amount ?? 0
-      const { amount, error } = container.move(method, item, wanted, held)
-      if (amount > 0) reversals.unshift(() => container.reverse(method, item, amount, held))
+    let now = before
+    const moved: PreparedItem[] = []
+    const move = (method: Method, step: Step) => {
+      const { amount: most, item } = step
+      if (method === 'insert') requireWhole(method, step, container.space(item, most))
+      const { after, amount = 0, error } = container.attempt({ method, item, most }, now)
+      now = after
+      moved.push(item)
       if (error !== undefined) throw error
-      if (amount === wanted) return
-      const share = `only ${amount} of ${wanted} ${item.key}`
-      throw method === 'extract'
-        ? new TradeRefusedError('inventory-lacks', item.key, `the inventory gave ${share}`)
-        : new TradeRefusedError('inventory-full', item.key, `the inventory has space for ${share}`)
+      requireWhole(method, step, amount)
     }
     try {
       for (const step of this.inserts) move('extract', step)
       for (const step of this.takes) move('insert', step)
       return transaction.commit(options)
     } catch (error) {
-      for (const reverse of reversals) reverse()
+      container.reverse(before, now, moved, error)
       throw error
     }
   }
@@ -125,7 +136,7 @@ export class Trade {
   /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */
   private plan(): ItemTransaction {
     const transaction = this.home.transaction()
-    for (const { amount, item, storage } of this.takes) {
+    for (const { amount, item, storage } of this.removals) {
       const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
       if (missing === 0n) continue
       const { locked } = this.parts.storage(storage, this.home.world).shortfall(item)
@@ -134,19 +145,34 @@ export class Trade {
             'rights-unreachable',
             item.key,
             `the rights to ${missing} ${item.key} in ${storage} are missing (${locked.message}); try again`,
-            locked,
+            { locked, storage },
           )
-        : new TradeRefusedError('storage-lacks', item.key, `${storage} has fewer than ${amount} ${item.key}`)
+        : new TradeRefusedError(
+            'storage-lacks',
+            item.key,
+            `${storage} has fewer than ${amount} ${item.key}`,
+            { storage },
+          )
     }
-    for (const { amount, item, storage } of this.inserts) {
+    for (const { amount, item, storage } of this.deposits) {
       const fitting = transaction.insert(item, amount, { storage })
       if (fitting < amount)
         throw new TradeRefusedError(
           'storage-full',
           item.key,
           `${storage} has space for only ${fitting} of ${amount} ${item.key}`,
+          { storage },
         )
     }
     return transaction
   }
+}
+
+/** @throws TradeRefusedError */
+function requireWhole(method: Method, { amount, item }: Step, possible: number): void {
+  if (possible === amount) return
+  const share = `only ${possible} of ${amount} ${item.key}`
+  throw method === 'extract'
+    ? new TradeRefusedError('inventory-lacks', item.key, `the inventory gave ${share}`)
+    : new TradeRefusedError('inventory-full', item.key, `the inventory has space for ${share}`)
 }

@@ -1,6 +1,6 @@
 import { definitionHash, LARGE_KEY_ENDING } from '../../base/model/items/large-item.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { jsonSafe } from '../../base/util/json-safe.js'
+import { copyJsonSafe, jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -20,6 +20,7 @@ import {
   selectPage,
 } from './item-listing.js'
 import { PageWatch, type WatchOptions } from './page-watch.js'
+import { keyOfQuery, SharedListing } from './shared-listing.js'
 import type { ItemQuantity, QuantityChange } from './storage-host.js'
 import type { PartitionParts } from './storage-parts.js'
 
@@ -29,7 +30,7 @@ export interface ChangeOptions extends ItemFilter {
   readonly signal?: AbortSignal
 }
 
-/** An open `changes` or `watch` iteration. */
+/** An open `changes` iteration, or the `watch` iterations of one query. */
 interface Watcher {
   push(item: string): void
   end(): void
@@ -44,6 +45,8 @@ export class ItemView {
    * removed when its loop ends.
    */
   readonly #streams = new Set<Watcher>()
+  /** Those of the streams that are listings, by query. */
+  readonly #listings = new Map<unknown, SharedListing>()
 
   constructor(parts: PartitionParts, id: string) {
     this.#id = id
@@ -97,7 +100,7 @@ export class ItemView {
       const available = BigInt(this.#parts.withdrawals.takeable(entry))
       const locked = available < this.visible(entry) && this.#parts.withdrawals.locked(entry)
       const text = this.textOf(key)
-      entries.push(jsonSafe({ ...this.#describe(key, entry), available, text, ...(locked && { locked }) }))
+      entries.push(Object.assign(this.#describe(key, entry), { available, text }, locked ? { locked } : {}))
     }
     // A page whose items have all gone has no first item, so the way back starts at its cursor.
     const first = places[0] ?? asked.after
@@ -114,16 +117,33 @@ export class ItemView {
 
   watch({ signal, intervalMs, ...query }: WatchOptions): AsyncIterableIterator<ItemPage> {
     checkItemQuery(query)
+    const test = this.#testOf(query)
+    const { environment } = this.#parts.host
     const watch = new PageWatch({
-      environment: this.#parts.host.environment,
+      environment,
       intervalMs,
       signal,
-      test: this.#testOf(query),
-      reach: this.#parts.withdrawals.reachWatch,
-      read: () => this.list(query),
-      onEnd: (ended) => this.#unwatch(ended),
+      listing: () => this.#listingOf(query, test),
     })
-    return this.#begin(watch, signal)
+    if (this.#parts.hasEnded()) watch.end()
+    return watch
+  }
+
+  #listingOf(query: ItemQuery, test: ItemTest | undefined): SharedListing {
+    const key = keyOfQuery(query)
+    const known = this.#listings.get(key)
+    if (known) return known
+    const listing = new SharedListing({
+      test,
+      reach: this.#parts.withdrawals.reachWatch,
+      list: () => this.list(query),
+      onUnused: () => {
+        this.#listings.delete(key)
+        this.#unwatch(listing)
+      },
+    })
+    this.#listings.set(key, listing)
+    return this.#begin(listing, undefined)
   }
 
   *#places(isSearch: boolean): IterableIterator<ItemPlace> {
@@ -191,7 +211,7 @@ export class ItemView {
 
   #describe(item: string, entry: EntryRow): ItemQuantity {
     const attainable = this.#parts.withdrawals.attainable(entry)
-    return jsonSafe({ item, quantity: this.visible(entry), attainable })
+    return copyJsonSafe({ item, quantity: this.visible(entry), attainable })
   }
 
   #testOf(filter: ItemFilter): ItemTest | undefined {

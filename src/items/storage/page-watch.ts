@@ -2,9 +2,9 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
-import type { ReachWatch } from '../withdrawals/reach-watch.js'
-import type { ItemTest } from './item-filter.js'
+import { copyJsonSafe } from '../../base/util/json-safe.js'
 import type { ItemPage, ItemQuery } from './item-listing.js'
+import type { Listing, SharedListing, Viewer } from './shared-listing.js'
 
 /** Which page to watch, and how often it may be reported. */
 export interface WatchOptions extends Omit<ItemQuery, 'level' | 'timeoutMs' | 'signal'> {
@@ -18,48 +18,36 @@ interface PageWatchParts {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly intervalMs: number | undefined
   readonly signal: AbortSignal | undefined
-  readonly test: ItemTest | undefined
-  readonly reach: ReachWatch
-  readonly read: () => Promise<ItemPage>
-  readonly onEnd: (watch: PageWatch) => void
+  /** Is called once the options have been accepted. */
+  readonly listing: () => SharedListing
 }
 
 const DEFAULT_INTERVAL_MS = 50
 
-/** A live page. A change only marks it as stale, so any number of changes costs one listing and no queue. */
-export class PageWatch implements AsyncIterableIterator<ItemPage> {
+/** One window's iteration over the changes of a page. */
+export class PageWatch implements AsyncIterableIterator<ItemPage>, Viewer {
+  wake: () => void = () => undefined
   private readonly ended = new AbortController()
   private readonly pages = this.changedPages()
   private readonly intervalMs: number
   private unlisten: () => void = () => undefined
-  private readonly unsubscribe: () => void
-  private wake: () => void = () => undefined
-  private isStale = true
+  private readonly listing: SharedListing
 
   /** @throws InvalidArgumentError */
   constructor(private readonly parts: PageWatchParts) {
     this.intervalMs = parts.intervalMs ?? DEFAULT_INTERVAL_MS
     if (!(Number.isFinite(this.intervalMs) && this.intervalMs >= 0))
       throw new InvalidArgumentError('watch: intervalMs must be a number of 0 or more')
-    this.unsubscribe = parts.reach.subscribe(() => this.invalidate())
+    this.listing = parts.listing()
+    this.listing.join(this)
     this.unlisten = onAbort(parts.signal, () => this.end())
-  }
-
-  push(item: string): void {
-    if (!this.isStale && this.parts.test?.matches(item) !== false) this.invalidate()
-  }
-
-  private invalidate(): void {
-    this.isStale = true
-    this.wake()
   }
 
   end(): void {
     this.ended.abort()
     this.unlisten()
-    this.unsubscribe()
     this.wake()
-    this.parts.onEnd(this)
+    this.listing.leave(this)
   }
 
   next(): Promise<IteratorResult<ItemPage>> {
@@ -79,15 +67,17 @@ export class PageWatch implements AsyncIterableIterator<ItemPage> {
     const { clock, scheduler } = this.parts.environment
     const { signal } = this.ended
     let shown: ItemPage | undefined
+    let seen: Listing | undefined
     while (!signal.aborted) {
       const readAtMs = clock.monotonicMs()
-      // This page may show an absence that is over before the next regular check.
-      this.parts.reach.check()
-      this.isStale = false
-      const page = await this.parts.read()
-      if (!signal.aborted && !(shown && samePage(shown, page))) yield page
+      seen = this.listing.read(seen, readAtMs, this.intervalMs)
+      const page = await seen.page
+      // A game may sort or annotate its page, which other windows must not see.
+      if (!signal.aborted && !(shown && samePage(shown, page)))
+        yield { ...page, entries: page.entries.map(copyJsonSafe) }
       shown = page
-      if (!this.isStale && !signal.aborted) await new Promise<void>((resolve) => (this.wake = resolve))
+      if (seen.version === this.listing.version && !signal.aborted)
+        await new Promise<void>((resolve) => (this.wake = resolve))
       // Even a delay of 0 lets the game finish the tick in which the first change happened.
       await pause(scheduler, Math.max(0, readAtMs + this.intervalMs - clock.monotonicMs()), signal)
     }

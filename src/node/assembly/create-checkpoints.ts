@@ -1,6 +1,7 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { silentLogger } from '../../base/model/logger.js'
+import { Pacer } from '../../base/util/pacer.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
@@ -13,6 +14,9 @@ import { RENAMES_KEY } from '../../structure/registry/keys.js'
 import { isBefore, VERSION } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 
+/** The snapshot of a well-equipped player takes up to a millisecond. */
+const SNAPSHOTS_PER_TURN = 4
+
 /** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
 export function createCheckpoints(
   core: NodeCore,
@@ -23,6 +27,7 @@ export function createCheckpoints(
   const saves = new Saves(saveParts(core, parts, storage))
   core.onSaveMessage = (server, type, tuple) => saves.receive(server, type, tuple)
   core.awaitedWithScope = (call, scope) => saves.awaitedWithScope(call, scope)
+  core.saveBacklog = () => saves.backlog()
   core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
   core.on('stopped', () => saves.stopped())
@@ -79,6 +84,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
       config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
     storage,
     storeTurns: new StoreTurns(environment.scheduler),
+    pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
     awaitsDisk: config.durability === 'sync',
     prepare,
@@ -96,7 +102,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     },
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
-    refusesPositions: (server) => isBefore(directory.get(server)?.version ?? VERSION, '0.3.0'),
+    predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),
     replicated: async (name, timeoutMs) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))

@@ -15,6 +15,8 @@ export const THRESHOLDS = {
   diskFailureBytes: 100 * MIB,
   loopDelayMs: 1_000,
   openWithdrawalMs: 60_000,
+  /** Games that save by hand do so every few minutes. */
+  unsavedMoveMs: 1_800_000,
   /** The effect of a shorter absence on garbage collection is of no concern. */
   longAbsenceMs: LONG_ABSENCE_MS,
 } as const
@@ -236,6 +238,22 @@ export const CHECKS = {
       yield warning(
         `${compensations} withdrawals were taken back, and nobody has confirmed that the players returned the items`,
         'Run `silo-mesh compensation list`.',
+      )
+  },
+
+  *saves({ saves }) {
+    if (!saves?.worst) return
+    const { problem, scope, unsavedMs } = saves.worst
+    const oldest = `the oldest unsaved move of ${scope} was made ${describeSpan(unsavedMs)} ago`
+    if (problem !== undefined)
+      yield warning(
+        `${saves.failing} of ${saves.sessions} sessions cannot save; ${unsavedMs > 0 ? oldest : `one is ${scope}`}, and ${problem}`,
+        'Repair the store of the saves, or the value that the error names. The sessions then save again, whereas a restart loses what is unsaved.',
+      )
+    else if (unsavedMs >= THRESHOLDS.unsavedMoveMs)
+      yield warning(
+        `${oldest}, and a crash would undo it`,
+        'Let the plugin set `autosaveMs`, or call `session.save()` more often.',
       )
   },
 

@@ -1,3 +1,4 @@
+import type { SaveBacklog } from '../../items/saves/save-schedule.js'
 import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { DiskSpace } from '../../platform/disk-space.js'
 import type { SettingSkew } from '../config/mesh-settings.js'
@@ -41,6 +42,8 @@ export interface HealthFacts {
     readonly conflicts: number
     readonly compensations: number
   }
+  /** The save sessions in this server's process. */
+  readonly saves: SaveBacklog | undefined
   /** What the node and its backends have said about their settings. */
   readonly warnings: readonly string[]
   /** The number of unresolved duplicates. */

@@ -82,6 +82,7 @@ export class Monitor {
         ...core.backends.flatMap(({ warnings }) => warnings),
         ...packWarnings(core),
       ],
+      saves: this.core.saveBacklog(),
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,

@@ -1,6 +1,6 @@
-import { GuardedContainer } from '../../items/containers/container.js'
 import { ContainerStock } from '../../items/containers/container-rules.js'
 import { Containers } from '../../items/containers/containers.js'
+import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'T4', withinSeeds: 60, workload: 'containers' }
@@ -29,7 +29,7 @@ export const containerMutants: readonly Mutant[] = [
     ...common,
     name: 'a-callback-that-throws-is-taken-to-have-moved-nothing',
     apply(run) {
-      run.override(GuardedContainer.prototype, 'move', (original) => {
+      run.override(GuardedContainer.prototype, 'attempt', (original) => {
         return function (...move) {
           const moved = original.apply(this, move)
           return moved.error === undefined ? moved : { ...moved, amount: 0 }

@@ -1,4 +1,4 @@
-import { GuardedContainer } from '../../items/containers/container.js'
+import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
 import { InheritedMarks } from '../../items/saves/inherited-marks.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
@@ -74,7 +74,7 @@ export const saveMutants: readonly Mutant[] = [
     name: 'a-refused-trade-keeps-the-payment',
     withinSeeds: 10,
     apply(run) {
-      run.override(GuardedContainer.prototype, 'reverse', () => () => undefined)
+      run.override(GuardedContainer.prototype, 'reverse', () => (_before, after) => after)
     },
   },
   {

@@ -303,3 +303,24 @@ t.test(
     await t.rejects(login(hub), { code: 'SAVE_DAMAGED' })
   },
 )
+
+t.test('ifOffline ends no session and takes nothing over, but reconciles after a crash', async (t) => {
+  await using world = await network()
+  const { game, hub, login, mesh } = world
+  const { session } = await world.unsavedInsertion()
+  for (const node of [hub, game])
+    await t.rejects(login(node, { ifOffline: true }), { code: 'SAVE_IN_USE', serverId: 'game' })
+  t.notOk(session.signal.aborted)
+  mesh.crash('game')
+  await t.rejects(login(hub, { ifOffline: true }), { code: 'SAVE_OWNER_UNAVAILABLE' })
+  const restarted = await mesh.start('game')
+  const admin = await login(hub, { ifOffline: true })
+  t.same([admin.diamonds(), inVault(restarted)], [64, 0])
+  await login(restarted)
+  t.ok(admin.session.signal.aborted, 'the player goes first')
+
+  mesh.crash('game')
+  const waiting = t.rejects(login(hub, { ifOffline: true }), { code: 'SAVE_IN_USE' })
+  t.same((await login(hub)).session.awaitedServers, ['game'], 'also while the tool waits')
+  await waiting
+})

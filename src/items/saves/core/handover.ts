@@ -6,11 +6,12 @@ import type { SaveMark } from './save-mark.js'
  * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
  *
  * - 'fence': end the session that wrote the mark, so that it never writes again.
+ * - 'probe': the same as a fence, except that a session of the scope is reported and not ended.
  * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
  */
 export interface HandoverRequest {
-  readonly step: 'fence' | 'reconcile' | 'release'
+  readonly step: 'fence' | 'probe' | 'reconcile' | 'release'
   readonly mark: SaveMark
   readonly offset: number
 }
@@ -25,7 +26,7 @@ export interface Done {
 
 export type NotDone =
   /** `detail` is a clause for an error message, and no decision depends on it. */
-  | { readonly status: 'busy' | 'unverifiable'; readonly detail: string }
+  | { readonly status: 'busy' | 'in-use' | 'unverifiable'; readonly detail: string }
   /** The owner has had a later session, which the asker's fence did not cover. */
   | { readonly status: 'unfenced' }
 
@@ -37,13 +38,14 @@ export type Reply = Done | NotDone | { readonly status: 'silent'; readonly stand
 
 /** Why the last request brought no progress. */
 export interface Obstacle {
-  readonly reason: 'busy' | 'unreachable' | 'unknown'
+  readonly reason: 'busy' | 'in-use' | 'unreachable' | 'unknown'
   readonly detail: string
 }
 
 export interface PendingHandover {
   readonly state: 'fencing' | 'reconciling'
   readonly mark: SaveMark
+  readonly firstStep: 'fence' | 'probe'
   /** The pages that have arrived so far. */
   readonly corrections: readonly SaveCorrection[]
   readonly obstacle?: Obstacle
@@ -67,9 +69,9 @@ const SILENCE: Readonly<Record<Exclude<Standing, 'departed'>, Obstacle>> = {
   unknown: { reason: 'unknown', detail: 'this server has not heard of it' },
 }
 
-export function beginHandover(mark: SaveMark): PendingHandover {
+export function beginHandover(mark: SaveMark, firstStep: 'fence' | 'probe' = 'fence'): PendingHandover {
   assertInvariant(!mark.isClean, 'U2', 'a save that was closed cleanly needs no handover')
-  return { state: 'fencing', mark, corrections: [] }
+  return { state: 'fencing', mark, firstStep, corrections: [] }
 }
 
 export function isPending(handover: Handover): handover is PendingHandover {
@@ -80,23 +82,27 @@ export function correctionsOf(handover: FinishedHandover | undefined): readonly 
   return handover?.state === 'reconciled' ? handover.corrections : []
 }
 
-export function nextRequest({ corrections, mark, state }: PendingHandover): HandoverRequest {
-  return { step: state === 'fencing' ? 'fence' : 'reconcile', mark, offset: corrections.length }
+export function nextRequest({ corrections, firstStep, mark, state }: PendingHandover): HandoverRequest {
+  return { step: state === 'fencing' ? firstStep : 'reconcile', mark, offset: corrections.length }
 }
 
 export function afterReply(handover: PendingHandover, reply: Reply): Handover {
-  const { mark } = handover
+  const { firstStep, mark } = handover
   switch (reply.status) {
     case 'done': {
       const corrections = [...handover.corrections, ...reply.corrections]
       return handover.state === 'fencing' || reply.hasMore
-        ? { state: 'reconciling', mark, corrections }
+        ? { state: 'reconciling', mark, firstStep, corrections }
         : { state: 'reconciled', mark, corrections, undone: reply.undone }
     }
     case 'busy':
-      return { ...handover, obstacle: { reason: 'busy', detail: reply.detail } }
+    case 'in-use':
+      return { ...handover, obstacle: { reason: reply.status, detail: reply.detail } }
     case 'unfenced':
-      return { ...beginHandover(mark), obstacle: { reason: 'busy', detail: 'it has opened the save again' } }
+      return {
+        ...beginHandover(mark, firstStep),
+        obstacle: { reason: 'busy', detail: 'it has opened the save again' },
+      }
     case 'unverifiable':
       return { state: 'unverifiable', mark, detail: reply.detail }
     case 'silent':

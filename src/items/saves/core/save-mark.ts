@@ -88,6 +88,11 @@ export function markOfStored(stored: unknown, scope: string): SaveMark | undefin
       scope,
       'its mark was made by node.checkpoints (reconcile it there first, then let read() return mark: null)',
     )
+  if (String(text).startsWith('moved:'))
+    throw new SaveDamagedError(
+      scope,
+      'it has been carried over to another store, which this server must use too',
+    )
   const mark = parseSaveMark(text)
   if (!mark) throw new SaveDamagedError(scope, 'its mark is truncated or altered')
   if (mark.checkpoint.scope !== scope)

@@ -43,6 +43,11 @@ export class Candidates<Item = EntryRow> {
     else this.walkToRetry = true
   }
 
+  /** Takes back a `wait`. */
+  forget(entry: Item): void {
+    this.waiting.delete(entry)
+  }
+
   get isWaiting(): boolean {
     return this.waiting.size > 0
   }

@@ -1,0 +1,228 @@
+import type { PreparedItem } from '../../base/model/items/item-key.js'
+import { isThenable } from '../../base/util/host-callback.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import type { Amount } from '../storage/amounts.js'
+import type { Container } from './container.js'
+import { ContainerCounter, forOneMove, type ItemReader, type KindChange, type Tally } from './tally.js'
+
+export type Method = 'extract' | 'insert'
+
+/** The additional care that a save session takes with its inventory. */
+export interface ContainerAudit {
+  /** Runs an exchange, during which the container and the storage disagree. It may refuse by throwing. */
+  during(exchange: () => Moved): Moved
+  /** Items that a reversal could not give back (above 0) or take back (below 0). */
+  stranded(item: PreparedItem, amount: bigint): void
+}
+
+/** One call of a container's method. */
+export interface Move {
+  readonly method: Method
+  readonly item: PreparedItem
+  readonly most: number
+}
+
+/** The outcome of a move. */
+export interface Moved {
+  /** What the other side has to book. */
+  readonly amount: number
+  /** What the game threw, or why its answer was refused. */
+  readonly error?: unknown
+  readonly after: Tally
+}
+
+/** The outcome of a call, before anything is reversed. The amount is undefined if no amount of the item explains it. */
+export interface Attempt extends Omit<Moved, 'amount'> {
+  readonly amount: number | undefined
+}
+
+/**
+ * Calls a container and establishes what it really did, even when the game's code is wrong. Moves, trades, debts and machines
+ * all go through it. A call either changes the container by an amount that the other side can book, or is reversed. What
+ * cannot be reversed becomes a debt, and is named in the error.
+ */
+export class GuardedContainer {
+  /**
+   * With an `audit`, the container is counted after every call. Without one, a possible answer is believed, because such a
+   * machine may produce or consume items within the call.
+   */
+  constructor(
+    private readonly container: Container<Amount>,
+    reader: ItemReader,
+    private readonly audit?: ContainerAudit,
+    private readonly counter = new ContainerCounter(container, reader),
+  ) {}
+
+  /** @throws what `contents` throws */
+  count(): Tally {
+    return this.counter.count()
+  }
+
+  /** How many of `most` the container expects to fit. Without a usable answer, `insert` is left to find out. */
+  space(item: PreparedItem, most: number): number {
+    const space = this.container.spaceFor?.(item)
+    const isUsable = typeof space === 'number' || typeof space === 'bigint'
+    return isUsable && space < most ? Math.max(0, Math.floor(Number(space))) : most
+  }
+
+  /**
+   * Changes the container, and has `write` book the amount that really moved in the storage. The container goes first
+   * because only it can say how much it takes or gives. If the write is refused, the container's half is reversed.
+   * @throws what `write` throws, and as `attempt`
+   */
+  exchange(move: Move, before: Tally, write: (amount: number) => unknown): Moved {
+    const exchange = (): Moved => {
+      const { after, amount, error } = this.attempt(move, before)
+      if (amount === undefined)
+        return { amount: 0, error, after: this.reverse(before, after, [move.item], error) }
+      try {
+        if (amount > 0) write(amount)
+      } catch (refusal) {
+        this.reverse(before, after, [move.item], refusal)
+        throw refusal
+      }
+      return { amount, error, after }
+    }
+    return this.audit ? this.audit.during(exchange) : exchange()
+  }
+
+  /**
+   * Makes one call, for a caller that books or reverses it.
+   * @throws TypeError before the call, if the container's count of the item is not exact
+   */
+  attempt(move: Move, before: Tally): Attempt {
+    before.requireExact(move.item.key)
+    return this.call(move, before)
+  }
+
+  /**
+   * Takes the container back to an earlier tally after moves of these items, and adds to `error` what remains owed. It goes
+   * by the difference and not by the moves, because a game may have stamped what arrived, or taken the wrong stack.
+   */
+  reverse(before: Tally, after: Tally, moved: readonly PreparedItem[], error: unknown): Tally {
+    let now = after
+    for (const { gain, item } of changesOf(before, now, moved))
+      if (gain > 0n) now = this.call({ method: 'extract', item, most: forOneMove(gain) }, now).after
+
+    const owed: { text: string; amount: bigint }[] = []
+    const owe = (item: PreparedItem, amount: bigint) => {
+      if (amount === 0n) return
+      this.audit?.stranded(item, amount)
+      owed.push(jsonSafe({ text: item.text, amount }))
+    }
+    for (const { gain, item } of changesOf(before, now, moved)) {
+      if (gain > 0n) {
+        owe(item, -gain)
+        continue
+      }
+      const returned = this.call({ method: 'insert', item, most: forOneMove(-gain) }, now)
+      owe(item, -gain - BigInt(returned.amount ?? 0))
+      if (returned.amount === undefined)
+        for (const stray of changesOf(now, returned.after, [item])) owe(stray.item, -stray.gain)
+      now = returned.after
+    }
+    if (owed.length > 0) nameOwed(error, owed)
+    return now
+  }
+
+  private call(move: Move, before: Tally): Attempt {
+    const { item, method, most } = move
+    const expected = (amount: number) => before.plus(item, method === 'insert' ? amount : -amount)
+    let answer: number | undefined
+    let error: unknown
+    try {
+      const returned = this.container[method](item, most)
+      const amount = typeof returned === 'bigint' ? Number(returned) : returned
+      if (Number.isInteger(amount) && amount >= 0 && amount <= most) answer = amount
+      else
+        error = new TypeError(
+          `${method}() must synchronously return a whole number from 0 to ${most}, not ${String(returned)}`,
+        )
+      // A promise will probably move the items after any count. Booking none would let each retry move them again.
+      if (this.audit && isThenable(returned)) return { amount: most, error, after: expected(most) }
+    } catch (thrown) {
+      error = thrown
+    }
+    if (answer !== undefined && !this.audit) return { amount: answer, after: expected(answer) }
+
+    // A method that fails may still have changed some slots, so the difference counts and not the answer.
+    const after = this.recount(item, () => expected(answer ?? 0))
+    const gains = gainsOf(move, changesOf(before, after, [item]))
+    if (answer !== undefined && bearsOut(method, gains, BigInt(answer))) return { amount: answer, after }
+    const [from, to] = [before, after].map((tally) => tally.kinds.get(item.key)?.count ?? 0n)
+    error ??= new TypeError(
+      `${method}() returned ${answer}, but contents() went from ${from} to ${to} of ${item.key}. ` +
+        'Return how many items moved, and identify them by item.text, which includes the namespace',
+    )
+    return { amount: gains.bookable, error, after }
+  }
+
+  /** Where the container cannot be counted any more, its answer is all that there is to go by. */
+  private recount(item: PreparedItem, expected: () => Tally): Tally {
+    try {
+      const tally = this.count()
+      const kind = tally.kinds.get(item.key)
+      return kind && kind.count === undefined
+        ? tally.with({ ...kind, count: expected().kinds.get(item.key)?.count })
+        : tally
+    } catch {
+      // The next move begins with a count, and reports this error.
+      return expected()
+    }
+  }
+}
+
+/** Leaves out other items whose data alone has changed, such as a torch that burns down between two counts. */
+function changesOf(before: Tally, after: Tally, moved: readonly PreparedItem[]): KindChange[] {
+  const changes = after.since(before, moved.at(-1))
+  if (changes.length < 2) return changes
+  const gains = new Map<string, bigint>()
+  for (const { gain, item } of changes) gains.set(item.id, (gains.get(item.id) ?? 0n) + gain)
+  return changes.filter(({ item }) => gains.get(item.id) !== 0n || moved.some(({ id }) => id === item.id))
+}
+
+/** How far a call has changed the container in the direction of its move. */
+interface Gains {
+  readonly ofKind: bigint
+  /** The same item with any data. */
+  readonly ofId: bigint
+  readonly ofAll: bigint
+  /** The amount of the item that accounts for every change, if there is one. */
+  readonly bookable: number | undefined
+}
+
+function gainsOf({ item, method }: Move, changes: readonly KindChange[]): Gains {
+  const sum = (some: readonly KindChange[]) =>
+    some.reduce((total, { gain }) => (method === 'insert' ? total + gain : total - gain), 0n)
+  const ofKind = changes.filter(({ key }) => key === item.key)
+  const ofId = changes.filter((change) => change.key === item.key || change.item.id === item.id)
+  // A game may stamp what arrives, but what leaves must be the very kind that the storage gets.
+  const own = method === 'insert' ? ofId : ofKind
+  const amount = Number(sum(own))
+  const isBookable = own.length === changes.length && amount >= 0 && Number.isSafeInteger(amount)
+  return {
+    ofKind: sum(ofKind),
+    ofId: sum(ofId),
+    ofAll: sum(changes),
+    bookable: isBookable ? amount : undefined,
+  }
+}
+
+/** Other items may change along with a move that is borne out, as when a quest rewards it. That is the game's affair. */
+function bearsOut(method: Method, { ofAll, ofId, ofKind }: Gains, answer: bigint): boolean {
+  if (ofId === answer) return method === 'insert' || ofKind >= answer
+  if (ofId > answer || answer === 0n) return false
+  // The total vouches for a game that knows the item under another id.
+  return ofKind === answer || (method === 'insert' && ofAll === answer)
+}
+
+/** The error may be the game's own, which keeps its identity. */
+function nameOwed(error: unknown, owed: readonly { text: string; amount: bigint }[]): void {
+  if (!(error instanceof Error)) return
+  const clauses = owed.map(
+    ({ amount, text }) => `${amount > 0n ? `is owed ${amount}` : `owes ${-amount}`} ${text.slice(0, 200)}`,
+  )
+  const lead = '. The inventory could not be put back as it was, and '
+  Reflect.set(error, 'message', error.message.split(lead)[0] + lead + clauses.join(', and '))
+  Reflect.set(error, 'owed', owed)
+}

@@ -1,0 +1,173 @@
+import { parseDecimal } from '../../base/model/decimal.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import type { Amount } from '../storage/amounts.js'
+import type { Container } from './container.js'
+
+const MOST_AT_ONCE = BigInt(Number.MAX_SAFE_INTEGER)
+/** How many more parsed texts than stacks a counter remembers. */
+const SPARE_TEXTS = 16
+
+/** How a node reads the entries of a container. */
+export interface ItemReader {
+  /** @throws InvalidArgumentError, DefinitionMissingError */
+  readonly prepare: (item: string | ItemKey) => PreparedItem
+  readonly itemScales: ReadonlyMap<string, number>
+}
+
+/** All stacks of one kind in a container. */
+export interface Kind {
+  readonly item: PreparedItem
+  /** It is negative for an overdrawn balance, rounded for a fraction, and undefined for something that is no number. */
+  readonly count: bigint | undefined
+  /** Says why the count is not exact. No move of such a kind begins. */
+  readonly flaw: string | undefined
+}
+
+/** What a container held at one moment. */
+export class Tally {
+  constructor(
+    /** By key. */
+    readonly kinds: ReadonlyMap<string, Kind>,
+    /** The stacks whose item cannot be parsed: their sum, and the first error. They stay in the container. */
+    readonly unnamed: { readonly count: bigint; readonly error: unknown },
+  ) {}
+
+  /** How many of a kind one move could take out. */
+  held(key: string): number {
+    const { count = 0n, flaw } = this.kinds.get(key) ?? {}
+    return flaw === undefined ? forOneMove(count) : 0
+  }
+
+  /** As `held`, for a caller that is about to take the items out. @throws why the container may have more than it seems */
+  requireHeld(key: string, wanted: number): number {
+    this.requireExact(key)
+    const held = this.held(key)
+    if (held < wanted && this.unnamed.error !== undefined) throw this.unnamed.error
+    return held
+  }
+
+  /** @throws TypeError */
+  requireExact(key: string): void {
+    const flaw = this.kinds.get(key)?.flaw
+    if (flaw !== undefined) throw new TypeError(flaw)
+  }
+
+  /** The tally that a move leads to if the container does exactly as it says. */
+  plus(item: PreparedItem, change: number): Tally {
+    const { count = 0n, flaw } = this.kinds.get(item.key) ?? {}
+    return this.with({ item, count: count + BigInt(change), flaw })
+  }
+
+  with(kind: Kind): Tally {
+    return new Tally(new Map(this.kinds).set(kind.item.key, kind), this.unnamed)
+  }
+
+  /** The kinds whose count differs from an earlier tally. Unnamed items appear as `unnamedAs`, under an empty key. */
+  since(before: Tally, unnamedAs?: PreparedItem): KindChange[] {
+    const changes: KindChange[] = []
+    for (const [key, { count, item }] of this.kinds) {
+      const earlier = before.kinds.get(key)
+      const from = earlier ? earlier.count : 0n
+      if (count !== from && count !== undefined && from !== undefined)
+        changes.push({ key, item, gain: count - from })
+    }
+    for (const [key, { count, item }] of before.kinds)
+      if (count && !this.kinds.has(key)) changes.push({ key, item, gain: -count })
+    const gain = this.unnamed.count - before.unnamed.count
+    if (unnamedAs && gain !== 0n) changes.push({ key: '', item: unnamedAs, gain })
+    return changes
+  }
+}
+
+export interface KindChange {
+  readonly key: string
+  readonly item: PreparedItem
+  readonly gain: bigint
+}
+
+/** The methods of a container take numbers, so a larger balance moves in several steps. */
+export function forOneMove(count: bigint): number {
+  return count <= 0n ? 0 : Number(count < MOST_AT_ONCE ? count : MOST_AT_ONCE)
+}
+
+/** Counts one container, again and again. */
+export class ContainerCounter {
+  /**
+   * Parsing a filled box costs far more than a move, so each text is parsed once. The texts that the container no longer
+   * lists are removed as soon as there are `SPARE_TEXTS` of them.
+   */
+  private readonly parsed = new Map<string, { readonly item: PreparedItem; listing: number }>()
+  private listing = 0
+
+  constructor(
+    private readonly container: Container<Amount>,
+    private readonly reader: ItemReader,
+  ) {}
+
+  /** @throws what `contents` throws */
+  count(): Tally {
+    const kinds = new Map<string, Kind>()
+    const unnamed = { count: 0n, error: undefined as unknown }
+    let stacks = 0
+    this.listing += 1
+    for (const stack of this.container.contents()) {
+      stacks += 1
+      try {
+        const kind = this.kindOf(this.parse(stack.item), stack.amount)
+        const other = kinds.get(kind.item.key)
+        kinds.set(kind.item.key, other ? merged(other, kind) : kind)
+      } catch (error) {
+        unnamed.error ??= error
+        unnamed.count += nearestCount(stack?.amount) ?? 0n
+      }
+    }
+    if (this.parsed.size > stacks + SPARE_TEXTS)
+      for (const [text, { listing }] of this.parsed) if (listing !== this.listing) this.parsed.delete(text)
+    return new Tally(kinds, unnamed)
+  }
+
+  private parse(item: string | ItemKey): PreparedItem {
+    // An object may have been changed in place, so only texts are remembered.
+    if (typeof item !== 'string') return this.reader.prepare(item)
+    let known = this.parsed.get(item)
+    if (!known) {
+      known = { item: this.reader.prepare(item), listing: 0 }
+      this.parsed.set(item, known)
+    }
+    known.listing = this.listing
+    return known.item
+  }
+
+  private kindOf(item: PreparedItem, amount: Amount): Kind {
+    if (Number.isSafeInteger(amount) || typeof amount === 'bigint')
+      return { item, count: BigInt(amount), flaw: undefined }
+    const scale = this.reader.itemScales.get(item.id)
+    const units = typeof amount === 'string' && scale !== undefined ? unitsOf(amount, scale) : undefined
+    if (units !== undefined) return { item, count: units, flaw: undefined }
+    const shown = typeof amount === 'string' ? JSON.stringify(amount.slice(0, 64)) : String(amount)
+    const decimals = scale === undefined ? 'if the item is in itemScales' : `with at most ${scale} decimals`
+    const flaw =
+      `contents() gives ${shown} of ${item.key}, which cannot be counted exactly. ` +
+      `An amount must be a safe integer or a bigint of the smallest unit, or a decimal string ${decimals}`
+    return { item, count: nearestCount(amount), flaw }
+  }
+}
+
+function merged(one: Kind, other: Kind): Kind {
+  const count = one.count === undefined || other.count === undefined ? undefined : one.count + other.count
+  return { item: one.item, count, flaw: one.flaw ?? other.flaw }
+}
+
+/** A balance that a move has left at 1998.9999999999998 still shows how much has moved. */
+function nearestCount(amount: unknown): bigint | undefined {
+  if (typeof amount === 'bigint') return amount
+  return Number.isFinite(amount) ? BigInt(Math.round(amount as number)) : undefined
+}
+
+/** Unlike an amount that is to be moved, a balance may have a sign, and the trailing zeros of a database column. */
+function unitsOf(text: string, scale: number): bigint | undefined {
+  const [, sign, whole, decimals] = /^(-?)(0|[1-9]\d{0,150})(?:\.(\d{0,30}?)0*)?$/.exec(text) ?? []
+  if (whole === undefined || (decimals?.length ?? 0) > scale) return undefined
+  const units = parseDecimal(decimals ? `${whole}.${decimals}` : whole, scale)
+  return sign ? -units : units
+}

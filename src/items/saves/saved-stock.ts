@@ -1,0 +1,41 @@
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { Tally } from '../containers/tally.js'
+
+/** What the containers of a session held at a snapshot. */
+export class SavedStock {
+  /** What has been inserted since, by container and key. It has only kinds that the tallies have, and goes with them. */
+  private readonly inserted = new Map<string, bigint>()
+
+  /** A save with a single container has it under the name undefined. */
+  constructor(private readonly tallies: ReadonlyMap<string | undefined, Tally>) {}
+
+  /** Whether any container has gained or lost items that can be counted exactly. */
+  differsFrom(earlier: SavedStock): boolean {
+    return this.hasUnlike(earlier) || earlier.hasUnlike(this)
+  }
+
+  /**
+   * Deducts the insertions of an operation, and returns whether this snapshot has all their items. Otherwise the player has
+   * found, crafted or used them since, and a correction after a crash could not take them out of the save.
+   */
+  covers({ by, changes }: ScopedOperation): boolean {
+    const name = this.tallies.has(undefined) ? undefined : by
+    return changes.every(({ deposited, item }) => {
+      if (deposited <= 0) return true
+      const key = `${name ?? ''}\n${item}`
+      const sum = (this.inserted.get(key) ?? 0n) + BigInt(deposited)
+      if (sum > (this.tallies.get(name)?.kinds.get(item)?.count ?? 0n)) return false
+      this.inserted.set(key, sum)
+      return true
+    })
+  }
+
+  private hasUnlike(other: SavedStock): boolean {
+    for (const [name, { kinds }] of this.tallies) {
+      const others = other.tallies.get(name)?.kinds
+      for (const [key, { count, flaw }] of kinds)
+        if (flaw === undefined && count !== (others?.get(key)?.count ?? 0n)) return true
+    }
+    return false
+  }
+}
