@@ -37,6 +37,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
   typeof import('../../docs/examples/testing.js'),
+  typeof import('../../docs/examples/trading.js'),
   typeof import('../../docs/examples/two-worlds.js'),
   typeof import('../../docs/examples/withdrawals.js'),
   typeof import('../../docs/examples/worlds.js'),
