@@ -16,6 +16,8 @@ export class Tally {
   logins = 0
   /** Logins that were told to wait for the server that has the inventory. */
   waits = 0
+  /** Logins with a save that an absent server has yet to reconcile. */
+  takeOvers = 0
   searches = 0
   pages = 0
   /** Disconnects between a click and its answer. */
@@ -29,6 +31,9 @@ class Disconnected extends Error {}
 
 /** A player who goes from server to server, and clicks at random in the shared chest. */
 export class Player {
+  /** The server on which the player has moved items during the present visit. */
+  activeOn: ServerProcess | undefined
+
   constructor(
     readonly name: string,
     private readonly tally: Tally,
@@ -42,23 +47,32 @@ export class Player {
       } catch (error) {
         if (!(error instanceof Disconnected)) throw error
       }
+      this.activeOn = undefined
       await sleep(200)
     }
   }
 
-  /** The inventory as the client receives it after one more login. */
+  /** The inventory as the client receives it after one more login, and the player's debts. */
   async inventory(server: ServerProcess): Promise<GameStack[]> {
     const untilMs = Date.now() + PATIENCE_MS
     for (;;) {
       try {
+        await this.awaitCorrections(server)
         using connection = await this.logIn(server)
-        return connection.bot.inventory.slots.flatMap((stack) =>
+        const stacks = connection.bot.inventory.slots.flatMap((stack) =>
           stack ? [{ name: stack.name, count: stack.count, nbt: stack.nbt }] : [],
         )
+        return [...stacks, ...(await server.ask('reconciled-debts'))]
       } catch (error) {
         if (!(error instanceof Disconnected) || Date.now() > untilMs) throw error
       }
     }
+  }
+
+  /** A save that was taken over is reconciled only while its player is logged in. */
+  private async awaitCorrections(server: ServerProcess): Promise<void> {
+    using _connection = await this.logIn(server)
+    await server.ask('reconciled-debts')
   }
 
   private async visit(server: ServerProcess, isOver: () => boolean): Promise<void> {
@@ -79,7 +93,10 @@ export class Player {
       await drawn(() => connection.click(slot))
       tally.clicks += 1
       if (slot === SLOT.next || slot === SLOT.previous) tally.pages += 1
-      if (carried(bot) !== before) tally.moves += 1
+      if (carried(bot) !== before) {
+        tally.moves += 1
+        this.activeOn = server
+      }
     }
     // Leaving in the same instant as a take, which may have to wait for rights.
     connection.click(0)
@@ -90,6 +107,7 @@ export class Player {
     const connection = new Connection(this.name, server.setup.gamePort)
     connection.bot.on('messagestr', (text) => {
       if (text.includes('Please wait')) this.tally.waits += 1
+      if (text.includes('continue from your last save')) this.tally.takeOvers += 1
       if (text.includes('inventory is loaded')) connection.events.emit('loaded')
     })
     await connection.after(() => undefined, connection.events, 'loaded')

@@ -1,6 +1,7 @@
 /**
  * Two Minecraft servers share a chest. Bots move items by clicks while the link between the servers is cut and each
- * server is killed, and in the end every item is counted. `npm run play -- --help` lists the options.
+ * server is killed. A killed server stays down until its bots have played on at the other, and in the end every item is
+ * counted. `npm run play -- --help` lists the options.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -21,8 +22,6 @@ export interface PlayOptions {
 }
 
 const PLAYERS = ['Alex', 'Steve', 'Kai']
-/** Long enough for a player to try the other server and be told to wait. */
-const DOWN_MS = 4_000
 /** Long enough for logins and takes to run into their timeouts. */
 const CUT_MS = 6_000
 /** The play fails when nobody could click for this long. */
@@ -63,6 +62,33 @@ export async function play(options: PlayOptions): Promise<boolean> {
     }
   }
 
+  const until = async (what: string, isSo: () => boolean) => {
+    for (let waitedMs = 0; !isSo(); waitedMs += 50) {
+      if (waitedMs > STALLED_MS) throw new Error(`waited ${STALLED_MS / 1_000} s in vain until ${what}`)
+      await sleep(50)
+    }
+  }
+
+  const killAndPlayOn = async (server: ServerProcess, other: ServerProcess) => {
+    const { name } = server.setup
+    const guests = () => players.filter(({ activeOn }) => activeOn === server)
+    await until(`somebody plays on ${name}`, () => guests().length > 0)
+    const stranded = guests()
+    await server.kill()
+    faults.kills += 1
+    say(`${name} is killed with SIGKILL, after ${tally.clicks} clicks`)
+    await Promise.all(
+      stranded.map(async (player) => {
+        const news = `${player.name} has come from ${name}, and moves items on ${other.setup.name}`
+        await until(news, () => player.activeOn === other)
+        say(news)
+      }),
+    )
+    await clicks(0.1)
+    await server.start()
+    say(`${name} runs again`)
+  }
+
   const direct = async () => {
     await clicks(0.2)
     say('the link between the servers is cut')
@@ -71,15 +97,10 @@ export async function play(options: PlayOptions): Promise<boolean> {
     await Promise.all([clicks(0.15), sleep(CUT_MS)])
     heal()
     say('the link is back')
-    for (const server of [mine, lobby]) {
-      await clicks(0.25)
-      await server.kill()
-      faults.kills += 1
-      say(`${server.setup.name} is killed with SIGKILL, after ${tally.clicks} clicks`)
-      await sleep(DOWN_MS)
-      await server.start()
-      say(`${server.setup.name} runs again`)
-    }
+    await clicks(0.15)
+    await killAndPlayOn(mine, lobby)
+    await clicks(0.15)
+    await killAndPlayOn(lobby, mine)
     await clicks(0.15)
   }
 
@@ -118,7 +139,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
       `${items.players} items with the players, ${items.machines} in the machines and ${items.storage} in the storage, of ${items.expected}`,
     )
     say(
-      `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins; the quarry fed in ${fed} items`,
+      `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins, ${tally.takeOvers} with a save taken over; the quarry fed in ${fed} items`,
     )
     if (!converged) say('the servers disagree about the storage')
     say(

@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { MeshNode, type SaveEnvelope, type SaveSession, type SessionOptions } from 'silo-mesh'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { folderSaves, MeshNode, type SaveEnvelope, type SaveSession, type SessionOptions } from 'silo-mesh'
 import { Vec3 } from 'vec3'
 import type { SavedInventory } from '../plugin/inventory.js'
 import { installSharedChest } from '../plugin/plugin.js'
@@ -32,7 +33,7 @@ const node = await MeshNode.start({
   secret: await readFile(join(directory, 'secret')),
   dataDir: join(directory, name),
   ...(name === 'lobby'
-    ? { found: true, listen: { host: '127.0.0.1', port: mesh.port }, advertise: mesh.proxy }
+    ? { found: true, keeper: true, listen: { host: '127.0.0.1', port: mesh.port }, advertise: mesh.proxy }
     : { peers: [mesh.proxy] }),
 })
 await node.ready
@@ -75,16 +76,22 @@ for (const [block, { x, y, z }] of [
 const stacks = new Stacks(node, server.registry)
 const asLoose = (all: readonly GameStack[]) =>
   all.map((stack) => [stacks.itemOf(stack as never).text, stack.count] as const)
-// The mine's world begins as a save of version 0.2 of the plugin, so that each play shows that those still load.
+// The mine's world begins as a save of version 0.2 of the plugin, so that each play shows that those carry over.
 const worldFile = join(saveDirectory, `world-${name}.json`)
 if (name === 'mine' && !existsSync(worldFile)) {
   const { x, y, z } = machine.position
   const state = { [`machine:${x},${y},${z}`]: { slots: [], owed: asLoose(machine.stock) } }
   await writeFile(worldFile, JSON.stringify({ state, mark: null }))
 }
+let latestSession: SaveSession | undefined
 await installSharedChest(server, {
   node,
-  saves: checkpoints ? node.saves : { open: openWithoutCheckpoints },
+  saves: {
+    async open(scope, options) {
+      latestSession = await node.saves.open(scope, checkpoints ? options : withoutCheckpoints(options))
+      return latestSession
+    },
+  },
   storage: STORAGE,
   world: name,
   saveDirectory,
@@ -112,10 +119,15 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
     const { entries } = await node.storage(STORAGE).list({ level: 'QUORUM', timeoutMs: 60_000 })
     return entries.map(({ text, quantity }) => inGame(text, Number(quantity)))
   },
+  async 'reconciled-debts'() {
+    const session = latestSession!
+    const signal = AbortSignal.timeout(60_000)
+    while (session.awaitedServers.length > 0) await sleep(50, undefined, { signal })
+    return session.debts.map(({ amount, text }) => inGame(text, Number(amount)))
+  },
   async machines() {
-    const { debts, state }: SaveEnvelope<Record<string, SavedInventory>> = JSON.parse(
-      await readFile(worldFile, 'utf8'),
-    ).state
+    const store = folderSaves(saveDirectory).of(`world-${name}`)
+    const { debts, state } = (await store.read<SaveEnvelope<Record<string, SavedInventory>>>())!.state
     return [
       ...Object.values(state).flatMap(({ slots }) => slots.map(([, text, count]) => inGame(text, count))),
       ...debts.map(({ amount, text }) => inGame(text, Number(amount))),
@@ -136,16 +148,19 @@ function inGame(text: string, count: number): GameStack {
   return { name, nbt, count }
 }
 
-/** For `--no-checkpoints`: the same files at the same moments, but their marks are ignored, so nothing is undone after a crash. */
-function openWithoutCheckpoints<State>(
-  scope: SaveSession['scope'],
-  options: SessionOptions<State>,
-): Promise<SaveSession> {
-  return node.saves.open(scope, {
+/** For `--no-checkpoints`: ordinary autosaves, whose marks are ignored, so that nothing is undone after a crash. */
+function withoutCheckpoints<State>(options: SessionOptions<State>): SessionOptions<State> {
+  return {
     ...options,
+    takeOverAfterMs: undefined,
+    comparesAndSwaps: false,
     async read(context) {
       const stored = await options.read(context)
       return stored && { state: stored.state, mark: null }
     },
-  })
+    async write(save, context) {
+      const replaces = (await options.read(context))?.mark ?? null
+      await options.write(save, { ...context, replaces })
+    },
+  }
 }

@@ -96,4 +96,4 @@ export interface ServerSetup {
 }
 
 /** What the play asks of a server process. Each request is answered with a list of stacks. */
-export type ServerRequest = 'furnish' | 'close-saves' | 'storage' | 'machines'
+export type ServerRequest = 'furnish' | 'close-saves' | 'storage' | 'machines' | 'reconciled-debts'

@@ -1,5 +1,4 @@
-import { join } from 'node:path'
-import { type AttachedContainer, type Position, saveFile } from 'silo-mesh'
+import type { AttachedContainer, Position } from 'silo-mesh'
 import { blockSlots, Inventory, type LooseItems, type SavedInventory } from './inventory.js'
 import type { Plugin } from './plugin.js'
 
@@ -24,7 +23,7 @@ export async function loadMachines(plugin: Plugin): Promise<void> {
   const session = await saves.open<Record<string, SavedInventory>>(
     { world },
     {
-      ...saveFile(join(plugin.saveDirectory, `world-${world}.json`)),
+      ...plugin.stores.of(`world-${world}`),
       autosaveMs: plugin.autosaveMs,
       inventory: new Map(machines.map(({ by, inventory }) => [by, inventory])),
       apply: (saved, { give }) => {

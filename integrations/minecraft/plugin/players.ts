@@ -1,12 +1,11 @@
-import { join } from 'node:path'
-import { SaveOwnerUnavailableError, saveFile } from 'silo-mesh'
+import { SaveOwnerUnavailableError, type SaveReconciliation } from 'silo-mesh'
 import { ChestWindow, WINDOW_ID } from './chest-window.js'
 import { Inventory, type SavedInventory } from './inventory.js'
 import type { Plugin } from './plugin.js'
 import type { Click, Player } from './squid.js'
 
 const MAIN_SLOTS = { first: 9, last: 44 }
-const LOGIN_TIMEOUT_MS = 3_000
+const TAKE_OVER_AFTER_MS = 2_000
 
 /** Loads a player's inventory, saves it until the player leaves, and gives the player a chest window. */
 export async function logIn(
@@ -20,7 +19,9 @@ export async function logIn(
     const session = await saves.open<SavedInventory>(
       { player: player.uuid },
       {
-        ...saveFile(join(plugin.saveDirectory, `player-${player.uuid}.json`)),
+        ...plugin.stores.of(`player-${player.uuid}`),
+        takeOverAfterMs: TAKE_OVER_AFTER_MS,
+        onReconciled: (reconciliation) => explain(player, reconciliation),
         autosaveMs: plugin.autosaveMs,
         inventory,
         apply: (saved, { give }) => inventory.restore(saved ?? { slots: [], loose: plugin.starterKit }, give),
@@ -31,7 +32,6 @@ export async function logIn(
             loose: cursor ? [[stacks.itemOf(cursor).text, cursor.count]] : [],
           }
         },
-        timeoutMs: LOGIN_TIMEOUT_MS,
         signal: disconnected,
       },
     )
@@ -45,6 +45,8 @@ export async function logIn(
     })
     disconnected.addEventListener('abort', () => session.close().catch(plugin.report))
     routeClicks(player, window)
+    for (const away of session.awaitedServers)
+      player.chat(`Server ${away} is away, so you continue from your last save.`)
     player.chat('Your inventory is loaded. The ender chest is shared with all servers.')
     return window
   } catch (error) {
@@ -57,6 +59,13 @@ export async function logIn(
     }
     return undefined
   }
+}
+
+function explain(player: Player, { corrections, serverId, undone }: SaveReconciliation): void {
+  if (undone.length > 0)
+    player.chat(`Your last moves on server ${serverId} were not saved, and have been undone.`)
+  if (corrections.length > 0)
+    player.chat(`Your inventory has been corrected for your last moves on server ${serverId}.`)
 }
 
 /** The stock listener ignores the window id, so it would apply clicks in the chest to the player's inventory. */

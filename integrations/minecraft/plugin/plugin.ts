@@ -3,7 +3,7 @@
  * it through container transfers, and inventories are saved so that no crash or change of server doubles an item.
  * docs/guide/minecraft.md walks through it.
  */
-import type { MeshNode, Saves } from 'silo-mesh'
+import { folderSaves, type MeshNode, type SaveStores, type Saves } from 'silo-mesh'
 import type { ChestWindow } from './chest-window.js'
 import type { LooseItems } from './inventory.js'
 import { loadMachines, type Machine } from './machines.js'
@@ -21,7 +21,7 @@ export interface PluginOptions {
   readonly storage: string
   /** The id of this server's world. */
   readonly world: string
-  /** A directory that all servers share, for the saves of players and worlds. */
+  /** A local directory that all servers share, for the saves of players and worlds. */
   readonly saveDirectory: string
   /** What a player gets at the first login. */
   readonly starterKit: LooseItems
@@ -31,6 +31,7 @@ export interface PluginOptions {
 export interface Plugin extends PluginOptions {
   readonly server: Server
   readonly stacks: Stacks
+  readonly stores: SaveStores
   readonly autosaveMs: number
   readonly report: (error: unknown) => void
 }
@@ -39,7 +40,8 @@ export interface Plugin extends PluginOptions {
 export async function installSharedChest(server: Server, options: PluginOptions): Promise<void> {
   const report = (error: unknown) => server.err(`shared chest: ${String(error)}`)
   const stacks = new Stacks(options.node, server.registry)
-  const plugin = { ...options, server, stacks, autosaveMs: AUTOSAVE_MS, report }
+  const stores = folderSaves(options.saveDirectory)
+  const plugin = { ...options, server, stacks, stores, autosaveMs: AUTOSAVE_MS, report }
   const windows = new WeakMap<Player, ChestWindow | undefined>()
   await loadMachines(plugin)
 
