@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   type Container,
+  folderSaves,
   MeshNode,
   type Position,
   type PreparedItem,
   SaveOwnerUnavailableError,
-  saveFile,
   TradeRefusedError,
 } from 'silo-mesh'
 
@@ -52,12 +52,15 @@ const node = await MeshNode.start({
 // Awaiting this would keep the game from starting while its peers are down.
 node.ready.catch((error) => log('cannot join the mesh:', error.message))
 
+const players = folderSaves(join(directory, 'players'))
+
 async function logIn(id: string, connection?: { closed: AbortSignal; kick(reason: string): void }) {
   const bag = new Bag()
   const session = await node.saves.open<Items>(
     { player: id },
     {
-      ...saveFile(join(directory, 'players', `${encodeURIComponent(id)}.json`)),
+      ...players.of(id),
+      takeOverAfterMs: 2_000,
       autosaveMs: 5_000,
       inventory: bag,
       snapshot: () => bag.items,
@@ -127,7 +130,7 @@ async function loadChunk(world: string, name: string, hoppers: readonly Position
   const session = await node.saves.open<Record<string, Items>>(
     { world: `${world}/${name}` },
     {
-      ...saveFile(join(directory, world, `${name}.json`)),
+      ...folderSaves(join(directory, world)).of(name),
       autosaveMs: 30_000,
       inventory: bags,
       snapshot: () => Object.fromEntries([...bags].map(([by, bag]) => [by, bag.items])),

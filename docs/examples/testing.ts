@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MeshNode } from 'silo-mesh'
+import { type MeshNode, memorySaves, type SaveStores } from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 
 // The code to test: a shop that sells diamonds on every server.
@@ -35,4 +35,43 @@ test('two servers sell the same diamonds while the network is cut', async () => 
   mesh.crash('mine-1')
   const again = await mesh.start('mine-1')
   assert.equal(again.withdrawals.compensations().length, 1, 'the application has not acknowledged it')
+})
+
+// More code to test: a login that is given its stores, so that a test can choose them.
+async function logIn(node: MeshNode, players: SaveStores, player: string) {
+  const items: Record<string, number> = {}
+  const add = (item: string, amount: number) => {
+    items[item] = (items[item] ?? 0) + amount
+    return Math.abs(amount)
+  }
+  const session = await node.saves.open(
+    { player },
+    {
+      ...players.of(player),
+      takeOverAfterMs: 2_000,
+      snapshot: () => items,
+      apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),
+      inventory: {
+        contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
+        insert: (item, most) => add(item.text, most),
+        extract: (item, most) => add(item.text, -most),
+      },
+    },
+  )
+  return { items, session }
+}
+
+test('a player plays on elsewhere after a crash', async () => {
+  await using mesh = new TestMesh()
+  const lobby = await mesh.start('lobby-1')
+  const mine = await mesh.start('mine-1')
+  const players = memorySaves()
+  const before = await mesh.passUntil(logIn(lobby, players, 'steve'))
+  before.session.storage('vault').insert('diamond', 24)
+  await mesh.pass(1_000)
+
+  mesh.crash('lobby-1')
+  const after = await mesh.passUntil(logIn(mine, players, 'steve'))
+  assert.deepEqual(after.items, { 'minecraft:diamond': 40 })
+  assert.equal(mine.storage('vault').quantity('diamond'), 24n)
 })

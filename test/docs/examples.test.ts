@@ -19,6 +19,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/batches.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
+  typeof import('../../docs/examples/crash.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
   typeof import('../../docs/examples/game-api.js'),
@@ -64,6 +65,11 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^found 1$/m,
     /^drained 2 kinds; left 0$/m,
   ],
+  'crash.ts': [
+    /^before the crash: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,
+    /^while lobby is away: \{ 'minecraft:diamond': 40 \} and in the vault 54n$/m,
+    /^lobby has undone the unsaved move: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
+  ],
   'embed.ts': [
     /^lobby-1 sees 100n$/m,
     /^mine-1 sees 100n$/m,
@@ -90,11 +96,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 has \{ vault: 'The vault', ores: 'Ores' \} from the cluster$/m,
   ],
   'provider.ts': [/^sold: sword$/m, /^sold: shield$/m, /^sales: 3n$/m, /^diamonds: 100n$/m],
-  'quickstart.ts': [
-    /^before the crash, on lobby: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,
-    /^after the crash, on mine: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
-    /^after taking them back: \{ 'minecraft:diamond': 64 \} and in the vault 0n$/m,
-  ],
+  'quickstart.ts': [/^inserted on lobby: 24n$/m, /^taken on mine: 24n$/m],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
     /^in 40n$/m,
@@ -130,7 +132,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^sold: true$/m,
     /^transfers left: 0$/m,
   ],
-  'testing.ts': [/^# pass 2$/m, /^# fail 0$/m],
+  'testing.ts': [/^# pass 3$/m, /^# fail 0$/m],
   'trading.ts': [
     /^in the bank: 67.50$/m,
     /^ann has 7000n and bob 5000n$/m,
@@ -217,6 +219,12 @@ t.test('the examples do what they say', async (t) => {
       from += found!.index + found![0].length
     }
   }
+})
+
+t.test("the README's example says the same when it is run again", async (t) => {
+  const directory = t.testdir()
+  const run = () => runAlone(join(ROOT, 'dist/docs/examples/quickstart.js'), directory)
+  t.equal(await run(), await run())
 })
 
 t.test('the code in the README and the manual is an excerpt of an example that runs', async (t) => {
