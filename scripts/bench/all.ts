@@ -13,6 +13,7 @@ import { scale } from './scale.js'
 import { search } from './search.js'
 import { strong } from './strong.js'
 import { sync } from './sync.js'
+import { week } from './week.js'
 import { withdraw } from './withdraw.js'
 
 /** By the name given on the command line. A new benchmark is a file of its own and a line here. */
@@ -31,5 +32,6 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['search', search],
   ['strong', strong],
   ['sync', sync],
+  ['week', week],
   ['withdraw', withdraw],
 ])

@@ -1,0 +1,96 @@
+import { type Benchmark, UsageError } from './benchmark.js'
+import { rounded } from './report.js'
+import { EVENTS } from './week/events.js'
+import { type Outcome, runEvent } from './week/run.js'
+import type { Share, Tally } from './week/tally.js'
+
+type Figures = ReturnType<typeof figuresOf>
+
+/**
+ * What thirty roaming players notice while servers stop, crash and are cut off, with keepers, members and take-over and
+ * without them. It runs in virtual time, so its figures depend on the seeds and not on the machine.
+ */
+export const week: Benchmark = {
+  description: 'what players notice while servers are away, with and without keepers and take-over',
+  defaultSeconds: 1,
+  flags: {
+    rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
+    seeds: 'the seeds to play them with (default: 1,2,3)',
+    options: 'with or without (default: both)',
+  },
+  async run({ flags, report }) {
+    const names = rowsOf(flags.rows ?? 'awake,dormant')
+    const seeds = (flags.seeds ?? '1,2,3').split(',').map(Number)
+    if (!seeds.every((seed) => Number.isSafeInteger(seed) && seed > 0))
+      throw new UsageError('--seeds: whole numbers above 0, such as 1,2,3')
+    const sides = ['without', 'with'].filter((side) => [side, 'both'].includes(flags.options ?? 'both'))
+    if (sides.length === 0) throw new UsageError('--options: with, without or both')
+
+    const rows: Record<string, Record<string, Figures>> = {}
+    for (const name of names) {
+      report.line(name)
+      for (const side of sides) {
+        const outcomes: Outcome[] = []
+        for (const seed of seeds) outcomes.push(await runEvent(EVENTS[name]!, seed, side === 'with'))
+        const figures = figuresOf(outcomes)
+        rows[name] = { ...rows[name], [side]: figures }
+        report.line(`  ${side.padEnd(7)}  ${describe(figures)}`)
+      }
+    }
+    const inexact = names.filter((name) => {
+      const figures = rows[name]?.with
+      return figures && figures.doubled + figures.lost + figures.stuck > 0
+    })
+    if (inexact.length > 0)
+      throw new Error(`with the options, the count is wrong after ${inexact.join(', ')}`)
+    return { seeds, rows }
+  },
+}
+
+function rowsOf(list: string): string[] {
+  const all = Object.keys(EVENTS)
+  return list.split(',').flatMap((word) => {
+    const found = all.filter(
+      (name) => word === name || word === (EVENTS[name]!.hasOldVaults ? 'dormant' : 'awake'),
+    )
+    if (found.length === 0)
+      throw new UsageError(`--rows: ${word} is none of awake, dormant, ${all.join(', ')}`)
+    return found
+  })
+}
+
+/** Pools the attempts of all seeds. */
+function figuresOf(outcomes: readonly Outcome[]) {
+  const sum = (read: (outcome: Outcome) => number) =>
+    outcomes.reduce((all, outcome) => all + read(outcome), 0)
+  const percent = ({ all, failed }: Pick<Share, 'all' | 'failed'>) =>
+    rounded((100 * failed) / Math.max(1, all), 1)
+  const pooled = (name: Exclude<keyof Tally, 'longestLoginMs'>) =>
+    percent({ all: sum(({ tally }) => tally[name].all), failed: sum(({ tally }) => tally[name].failed) })
+  return {
+    logins: sum(({ tally }) => tally.logins.all),
+    logins_refused_percent: pooled('logins'),
+    logins_refused_with_store: sum(({ tally }) => tally.loginsWithStore.failed),
+    longest_login_ms: Math.max(...outcomes.map(({ tally }) => tally.longestLoginMs)),
+    takes: sum(({ tally }) => tally.takes.all),
+    takes_short_percent: pooled('takes'),
+    takes_short_percent_by_seed: outcomes.map(({ tally }) => percent(tally.takes)),
+    trades_refused_percent: pooled('trades'),
+    locks_refused_percent: pooled('locks'),
+    dormant_percent: rounded(100 * Math.min(...outcomes.map(({ dormantShare }) => dormantShare)), 1),
+    items: sum(({ items }) => items),
+    doubled: sum(({ doubled }) => doubled),
+    lost: sum(({ lost }) => lost),
+    owed: sum(({ owed }) => owed),
+    stuck: sum(({ stuck }) => stuck),
+  }
+}
+
+function describe(figures: Figures): string {
+  return [
+    `${figures.logins_refused_percent} % of ${figures.logins} logins refused, the longest in ${figures.longest_login_ms} ms`,
+    `${figures.takes_short_percent} % of ${figures.takes} takes short`,
+    `${figures.trades_refused_percent} % of trades and ${figures.locks_refused_percent} % of locks refused`,
+    `${figures.doubled} items doubled, ${figures.lost} lost, ${figures.stuck} stuck`,
+  ].join('; ')
+}

@@ -1,0 +1,87 @@
+import type { Logger, MeshNode } from '../../../src/index.js'
+import { TestMesh } from '../../../src/testing.js'
+
+export const PERMANENT = ['s1', 's2', 's3', 's4', 's5']
+const KEEPERS = ['s1', 's2']
+const PORT = 7001
+
+const ignore = () => undefined
+/** Failed saves and absent peers are the subject here, and would otherwise become warnings of the process. */
+const SILENT: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+
+export interface Layout {
+  /** The servers that run from the beginning. */
+  readonly permanent: readonly string[]
+  /** The servers that are expected to be off, and that a planned network therefore keeps from voting. */
+  readonly members: readonly string[]
+}
+
+/** The game servers of one run, as their operator and the players' proxy see them. */
+export class Servers {
+  readonly mesh: TestMesh
+  /** The servers that accept players. */
+  readonly up = new Map<string, MeshNode>()
+  readonly cutFromStore = new Set<string>()
+  /** The servers that are off, and will return with their disks. */
+  private readonly away = new Set<string>()
+  /** The servers that have been destroyed, and are not yet retired. */
+  private readonly destroyed: string[] = []
+
+  /** @param hasOptions whether the network uses keepers, members and take-over */
+  constructor(
+    seed: number,
+    readonly hasOptions: boolean,
+    private readonly layout: Layout,
+  ) {
+    this.mesh = new TestMesh({ seed })
+  }
+
+  node(name: string): MeshNode {
+    const node = this.up.get(name)
+    if (!node) throw new Error(`server ${name} is not running`)
+    return node
+  }
+
+  async start(name: string): Promise<void> {
+    const { members, permanent } = this.layout
+    const peers = permanent.filter((other) => other !== name).map((other) => `ws://${other}:${PORT}`)
+    const node = await this.mesh.start(name, {
+      listen: { host: name, port: PORT },
+      logger: SILENT,
+      ...(this.away.delete(name) && { peers }),
+      ...(this.hasOptions && KEEPERS.includes(name) && { keeper: true }),
+      ...(this.hasOptions && members.includes(name) && { role: 'member' }),
+    })
+    this.up.set(name, node)
+  }
+
+  async stop(name: string, { depart = false } = {}): Promise<void> {
+    const node = this.node(name)
+    this.up.delete(name)
+    if (!depart) this.away.add(name)
+    await this.mesh.passUntil(node.stop({ depart }))
+  }
+
+  crash(name: string, { forGood = false } = {}): void {
+    this.mesh.crash(name)
+    this.up.delete(name)
+    if (forGood) this.destroyed.push(name)
+    else this.away.add(name)
+  }
+
+  split(minority: readonly string[]): void {
+    for (const one of minority)
+      for (const other of this.up.keys()) if (!minority.includes(other)) this.mesh.cut(one, other)
+  }
+
+  /** Does what the operator would do afterwards, so that every item can be counted. */
+  async repair(): Promise<void> {
+    this.mesh.heal()
+    this.cutFromStore.clear()
+    for (const name of [...this.away]) await this.start(name)
+    await this.mesh.pass(15_000)
+    if (this.destroyed.length === 0) return
+    await this.mesh.passUntil(this.node('s1').members.retire(this.destroyed.splice(0)))
+    await this.mesh.pass(10_000)
+  }
+}
