@@ -51,6 +51,8 @@ export type Effect =
 
 /** Asks or answers in one effect, so that one message carries them. */
 export const MAX_ASKS_PER_EFFECT = 256
+/** The characters of their names, of up to three bytes each. The rest of a message's 256 KiB is left for the numbers. */
+const MAX_NAMES_PER_EFFECT = 48_000
 
 /** Notifications for observers such as the simulator. The protocol does not depend on them. */
 export interface SettlementReports {
@@ -106,10 +108,17 @@ export class EffectQueue {
   }
 }
 
-function parts<Element>(all: readonly Element[]): Element[][] {
+function parts<Element extends ItemPlace>(all: readonly Element[]): Element[][] {
   const cut: Element[][] = []
-  for (let from = 0; from < all.length; from += MAX_ASKS_PER_EFFECT) {
-    cut.push(all.slice(from, from + MAX_ASKS_PER_EFFECT))
+  let room = 0
+  for (const element of all) {
+    const length = element.storage.length + element.item.length
+    if (cut.length === 0 || length > room || cut.at(-1)!.length === MAX_ASKS_PER_EFFECT) {
+      cut.push([])
+      room = MAX_NAMES_PER_EFFECT
+    }
+    cut.at(-1)!.push(element)
+    room -= length
   }
   return cut
 }

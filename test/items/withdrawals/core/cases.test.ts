@@ -1,6 +1,11 @@
 import fc from 'fast-check'
 import t from 'tap'
-import { answersFromTuple, answersToTuple } from '../../../../src/items/withdrawals/borrow-messages.js'
+import { encodeMessage } from '../../../../src/base/codec/encode.js'
+import {
+  answersFromTuple,
+  answersToTuple,
+  asksToTuple,
+} from '../../../../src/items/withdrawals/borrow-messages.js'
 import { BORROW_TIMEOUT_MS } from '../../../../src/items/withdrawals/core/borrowing.js'
 import { Demand, FORGOTTEN_AFTER_MS } from '../../../../src/items/withdrawals/core/demand.js'
 import {
@@ -594,4 +599,19 @@ t.test('provisional withdrawals that pile up are not listed again until rights a
   t.same([...b.settlement.index.undecidedSums(b.entry)], [[b.replica, 500]])
   t.equal(b.settlement.withdrawal(PLACE.storage, 'w149')?.state, 'confirmed')
   t.equal(b.settlement.withdrawal(PLACE.storage, 'w150')?.state, 'open')
+})
+
+t.test('requests for items with long names are cut into messages that can be sent', async (t) => {
+  const queue = new EffectQueue()
+  const ask = {
+    storage: '倉'.repeat(256),
+    item: '石'.repeat(1_024),
+    target: 2n ** 1_000n,
+    purpose: 'claim',
+  } as const
+  for (let count = 0; count < MAX_ASKS_PER_EFFECT; count++) queue.ask('a@1', ask)
+  const parts = queue.take().map((effect) => (effect.type === 'borrow' ? effect.asks : []))
+  t.equal(parts.flat().length, MAX_ASKS_PER_EFFECT)
+  for (const asks of parts)
+    t.doesNotThrow(() => encodeMessage(asksToTuple({ partition: '', from: 'b@1', to: 'a@1' }, asks)))
 })
