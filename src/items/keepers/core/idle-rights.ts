@@ -19,8 +19,12 @@ const PRELOADED_MS = 30_000
 export const PASS_PAUSE_MS = 60_000
 /** The work of each of the two scans in one tick, counted in entries looked at. */
 const WORK_PER_TICK = 2_048
-/** What a grant counts as. Every server has to merge it, so this keeps each scan to 64 grants in a tick. */
+/** What a grant counts as. Every server has to merge it, so this keeps the pass to 64 grants in a tick. */
 const GRANT_COST = 32
+/** The sweep makes only 16, because rights to a storage in use may soon be borrowed back. */
+const CANDIDATE_COST = 128
+/** A server that takes this many kinds of item from a storage is likely to want any other kind next. */
+const BUSY_KINDS = 3
 
 export interface IdleRightsPorts {
   /** The other keepers that can be given rights now. */
@@ -52,7 +56,7 @@ export class IdleRights {
   private reachableSinceMs = new Map<ReplicaId, number>()
   /** The keepers among which storages are divided, which may include this server. Every tick replaces them. */
   private keepers: readonly ReplicaId[] = []
-  /** Oldest first. A tick adds at most 64, and each is removed after `IDLE_MS`. */
+  /** Oldest first. A tick adds at most 16, and each is removed after `IDLE_MS`. */
   private readonly candidates: Candidate[] = []
   /** An entry goes with its storage's rows. */
   private readonly preloadedUntilMs = new WeakMap<Namespace, number>()
@@ -134,15 +138,26 @@ export class IdleRights {
       yield 1
       if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
         continue
+      if ((yield* this.isBusy(storage)) || storage.isGone) continue
       for (const entry of storage.entries.values()) {
         const rights = own.rights(entry)
         const isCandidate = rights > 0 && this.surplus(storage, entry) > 0
         if (isCandidate)
           this.candidates.push({ storage, item: table.keyOf(entry), rights, dueMs: this.nowMs + IDLE_MS })
-        yield isCandidate ? GRANT_COST : 1
+        yield isCandidate ? CANDIDATE_COST : 1
         if (storage.isGone) break
       }
     }
+  }
+
+  private *isBusy(storage: Namespace): Generator<number, boolean> {
+    let kinds = 0
+    for (const entry of storage.entries.values()) {
+      if (this.ports.inDemand(entry) > 0 && ++kinds === BUSY_KINDS) return true
+      yield 1
+      if (storage.isGone) break
+    }
+    return false
   }
 
   private grantIfIdle({ item, rights, storage }: Candidate): void {
