@@ -28,6 +28,7 @@ import { investigate, pageOf } from '../src/simulation/run/investigate.js'
 import { drawRunOptions } from '../src/simulation/run/options.js'
 import { type RunResult, simulate } from '../src/simulation/run/simulate.js'
 import type { Violation } from '../src/simulation/run/violation.js'
+import { KEEPER_VARIANTS } from '../src/simulation/run/with-keepers.js'
 import { noWithdrawals } from '../src/simulation/run/withdrawal-book.js'
 import { WORKLOADS } from '../src/simulation/workloads/all.js'
 import type { CostedOutcome, MutantOutcome } from './sim/worker.js'
@@ -49,6 +50,7 @@ const EXPLAIN_MS = 20_000
 
 const { positionals, values } = parse()
 const json = values.json ?? false
+const known = [...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys()]
 const workload = values.workload ?? 'mixed'
 requireKnown(workload)
 
@@ -237,8 +239,7 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!WORKLOADS.has(workload))
-    usage(`unknown workload ${workload}; known: ${[...WORKLOADS.keys()].join(', ')}`)
+  if (!known.includes(workload)) usage(`unknown workload ${workload}; known: ${known.join(', ')}`)
 }
 
 /** Until the time is up; a part without a count goes on until then. */

@@ -1,5 +1,6 @@
 import { BackendStore } from '../backends/driver/keys/backend-store.js'
 import type { ReplicaId } from '../base/model/identity.js'
+import type { ScopedOperation } from '../durable/checkpoints/scoped-operation.js'
 import type { Tier } from '../mesh/gossip/core/tier.js'
 import type { Link } from '../mesh/link/link.js'
 import type { Generation } from '../state/partition/own-writes.js'
@@ -44,6 +45,10 @@ export interface NodeInspection {
   isFormer(replica: ReplicaId): boolean
   /** Servers that host a partition, as far as known, this one included. */
   knownServers(partition: string): readonly string[]
+  /** The other live keepers that host a partition and take rights. */
+  keepers(partition: string): readonly ReplicaId[]
+  /** The operations that may yet be undone, each once for every scope that retains it. */
+  undoableOperations(): ScopedOperation[]
   /**
    * For each partition with unnumbered writes from an earlier run, the servers that must be heard before numbering.
    */
@@ -101,6 +106,8 @@ function inspectionOf(core: NodeCore): NodeInspection {
     isSuperseded: (replica) => view.isSuperseded(replica),
     isFormer: (replica) => view.isFormer(replica),
     knownServers: (partition) => view.knownServers(partition),
+    keepers: (partition) => view.keepers(partition),
+    undoableOperations: () => durableState.checkpoints.unsealed(),
     unnumberedGenerations: (partition) => committer.unnumberedGenerations(partition),
     awaitedForFormer: (partition, state) => gossip.formerSums.awaited(partition, state),
     awaitedForNumbering() {

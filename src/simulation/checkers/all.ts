@@ -46,6 +46,7 @@ import { timesToLive } from './times-to-live.js'
 import { totalsTrue } from './totals-true.js'
 import { transferRates } from './transfer-rates.js'
 import { transfersKept } from './transfers-kept.js'
+import { undoRightsKept } from './undo-rights-kept.js'
 import { vectorsAdvance } from './vectors-advance.js'
 import { worldsApart } from './worlds-apart.js'
 
@@ -67,6 +68,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   grantsKept,
   settledWithdrawals,
   rightsHandedOver,
+  undoRightsKept,
   compensationsTold,
   ledgerTrue,
   conservation,

@@ -148,6 +148,13 @@ export const EXPECTED = {
     handOverEnded: 'must occur',
   } satisfies Record<Phase, Expectation>,
 
+  /** The causes of grants to keepers, and the command. */
+  keepers: {
+    idle: 'must occur',
+    absence: 'must occur',
+    'hand-over completed': 'must occur',
+  },
+
   dormancy: {
     'dormant storage judged': 'must occur',
     'pack damaged': 'must occur',
@@ -256,6 +263,9 @@ export const EXPECTED = {
     L1: 'must occur',
     M2: 'must occur',
     O1: 'must occur',
+    P1: 'must occur',
+    P2: 'must occur',
+    P3: 'must occur',
     Q1: 'must occur',
     R1: 'must occur',
     S1: 'must occur',

@@ -10,6 +10,7 @@ import { expiryMutants } from './expiry.js'
 import { foldMutants } from './folds.js'
 import { founderMutants } from './founders.js'
 import { freeingMutants } from './freeing.js'
+import { keeperMutants } from './keepers.js'
 import { leaseMutants } from './leases.js'
 import { ledgerMutants } from './ledger.js'
 import { loneServerMutants } from './lone-servers.js'
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...retirementMutants,
   ...freeingMutants,
   ...dormancyMutants,
+  ...keeperMutants,
   ...transferMutants,
   ...renameMutants,
   ...retryMutants,

@@ -48,7 +48,7 @@ export function pageOf(result: RunResult): string {
     servers: options.names.map((name, number) => `${name} (${options.durability[number]})`),
     facts: {
       seed: String(options.seed),
-      workload: options.workload,
+      workload: options.workload + (options.keepers ? '+keepers' : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

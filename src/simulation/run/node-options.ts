@@ -19,6 +19,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,
     ...(options.ledgers[server] && { ledger: {} }),
+    keeper: options.keepers?.includes(server) === true,
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

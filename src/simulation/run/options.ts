@@ -23,6 +23,7 @@ import { forLastHolderHunt } from './last-holder-options.js'
 import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { type DormancyLimits, drawDormancy } from './sleep-sooner.js'
+import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -94,6 +95,8 @@ export interface RunOptions {
   readonly faults: readonly Fault[]
   /** How each server decides conflicts; they need not agree. */
   readonly resolvers: readonly ResolverChoice[]
+  /** The servers that run with `keeper: true`. */
+  readonly keepers?: readonly number[]
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
   /** Share of runs in which nothing is withdrawn but what is backed. */
@@ -127,6 +130,8 @@ const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
 const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  const plain = KEEPER_VARIANTS.get(workload)
+  if (plain) return withKeepers(drawRunOptions(seed, plain), new SeededRandom(seed).fork('keepers'))
   const options = drawForWorkload(seed, workload)
   const faults = withAmbushes(options, options.names.length, new SeededRandom(seed).fork('ambushes'))
   return { ...options, faults }

@@ -13,6 +13,7 @@ import type { RecordedTrace } from '../trace/recorder.js'
 import { whyNotClaimed } from '../withdrawals/held-rights.js'
 import { provisionalsOf } from '../withdrawals/provisionals.js'
 import { WORKLOADS } from '../workloads/all.js'
+import { orderHandOvers } from '../workloads/hand-overs.js'
 import { Acquaintances } from './acquaintances.js'
 import { Agreement } from './agreement.js'
 import { audited } from './audited.js'
@@ -20,6 +21,7 @@ import { copyAlone } from './copy-alone.js'
 import { freeSooner } from './free-sooner.js'
 import { freed } from './freed.js'
 import type { RunOptions } from './options.js'
+import { rightsAtRest } from './rights-at-rest.js'
 import { Run, stackOf } from './run.js'
 import { withoutWaking } from './sleep-sooner.js'
 import type { Violation } from './violation.js'
@@ -102,6 +104,7 @@ async function phases(run: Run): Promise<void> {
     cluster.after(starts.uniform() * options.startSpreadMs, () => server.start())
   }
   WORKLOADS.get(options.workload)?.begin(run)
+  orderHandOvers(run)
   injector.begin(options.faults)
   await observed(run, options.safetyMs, () => false)
 
@@ -123,6 +126,7 @@ async function phases(run: Run): Promise<void> {
     await asked(run, 'rest')
     await converge(run, all, 'a mesh at rest')
   }
+  await rightsAtRest(run, (ms, done) => observed(run, ms, done))
   if (run.over) return
   for (const checker of run.checkers) {
     checker.observe?.()

@@ -1,0 +1,26 @@
+import { inspect, type NodeInspection } from '../../node/inspect.js'
+import { CellKind } from '../../state/model/cell.js'
+import type { Run } from '../run/run.js'
+import { neededForUndo } from '../withdrawals/needed-for-undo.js'
+import type { Checker } from './checker.js'
+
+/** A server that stays a member never gives a keeper, unasked, the rights that its undo log needs (P3). */
+export function undoRightsKept(run: Run): Checker {
+  // The cluster no longer shows a node that is stopping.
+  const nodes = new Map<number, NodeInspection>()
+  run.onRunning(({ number }, node) => nodes.set(number, inspect(node)))
+  run.probes.on('rightsHandedOver', (event, server) => {
+    const { cause, donor, item, storage } = event
+    if (cause === undefined) return
+    run.coverage.count('keepers', cause)
+    const node = nodes.get(server)!
+    const { least } = neededForUndo(node, event)
+    if (least === 0n) return
+    const { own, table } = node.partitions.get(event.partition)!
+    const left = own.rights(table.awakeNamespace(CellKind.counter, storage)!.entries.get(item)!)
+    run.checked('P3')
+    if (left < least)
+      run.fail('P3', `${donor} has kept ${left} ${item} in ${storage}, but an undo needs ${least}`, server)
+  })
+  return { invariants: ['P3'] }
+}

@@ -1,0 +1,36 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { RunOptions } from './options.js'
+
+/** The workloads that also run with keepers, under their name followed by `+keepers`. */
+const WITH_KEEPERS = [
+  'mixed',
+  'withdrawals',
+  'chests',
+  'containers',
+  'transfers',
+  'renames',
+  'freeing',
+  'checkpoints',
+  'saves',
+  'take-overs',
+  'requests',
+  'membership',
+  'worlds',
+  'crossings',
+  'backends',
+]
+
+/** Maps the name of each such variant to its workload. */
+export const KEEPER_VARIANTS: ReadonlyMap<string, string> = new Map(
+  WITH_KEEPERS.map((workload) => [`${workload}+keepers`, workload]),
+)
+
+/** Chooses at least one keeper among the permanent servers that have a disk, if there are any. */
+export function withKeepers(options: RunOptions, random: SeededRandom): RunOptions {
+  const { durability, guests = 0, names } = options
+  const able = [...names.keys()].filter(
+    (server) => server < names.length - guests && durability[server] !== 'memory',
+  )
+  const first = able.length > 0 ? random.pick(able) : undefined
+  return { ...options, keepers: able.filter((server) => server === first || random.chance(0.35)) }
+}
