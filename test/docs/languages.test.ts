@@ -107,6 +107,7 @@ const ROWS: readonly Row[] = [
     ['SyncProvider.getState', 'SyncProvider.setState'],
     FOR_PLUGINS,
   ],
+  ['hand rights to the keepers', ['node.handOver'], 'for operators', 'for operators', ['hand-over']],
   [
     'start and stop a node',
     ['MeshNode.start', 'node.stop'],
