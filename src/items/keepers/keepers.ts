@@ -183,6 +183,7 @@ export class Keepers {
       mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.sealedCount === 0,
       spare: (entry) => this.spare(partition, entry),
       inDemand: (entry) => withdrawals(partition).inDemand(entry),
+      activeItems: () => withdrawals(partition).activeItems,
       grant: (entry, receiver, amount) => {
         grantUnasked(partition, { entry, receiver, amount }, environment.probe, 'idle')
         groupOf(partition)

@@ -196,6 +196,11 @@ export class WithdrawalDriver {
     this.settlement.wanted(entry, amount, this.nowMs())
   }
 
+  /** How many items this server has recently taken or asked for. */
+  get activeItems(): number {
+    return this.settlement.activeItems
+  }
+
   /** The rights that this server wants at hand for its coming withdrawals. */
   inDemand(entry: EntryRow): Quantity {
     return this.settlement.inDemand(entry, this.nowMs())

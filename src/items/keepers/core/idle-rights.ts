@@ -9,22 +9,27 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { isStorage, type Namespace } from '../../../state/table/namespace.js'
 import { keeperOf } from './keeper-of.js'
 
-/** Rights are idle once their amount has not changed for this long. */
-const IDLE_MS = 2_000
+/** The work of each of the two scans in one tick, counted in entries looked at. */
+const WORK_PER_TICK = 2_048
+/** Rights are idle once their amount has not changed for `idleMs`. */
+const USUAL_SWEEP = { idleMs: 2_000, work: WORK_PER_TICK }
+/** Where withdrawals spread over very many items, a short pause of one says little, and the game needs the time. */
+const LOADED_SWEEP = { idleMs: 30_000, work: WORK_PER_TICK / 8 }
+const LOADED_FROM_ITEMS = 1_024
 /** A keeper gets idle rights once it has been reachable for this long, so one that flaps gets none. */
 const STEADY_MS = 3_000
 /** How long the rights of a preloaded storage stay although nobody uses them. */
 const PRELOADED_MS = 30_000
 /** The least time from the end of one pass over the dormant storages to the next. */
 export const PASS_PAUSE_MS = 60_000
-/** The work of each of the two scans in one tick, counted in entries looked at. */
-const WORK_PER_TICK = 2_048
 /** What a grant counts as. Every server has to merge it, so this keeps the pass to 64 grants in a tick. */
 const GRANT_COST = 32
 /** The sweep makes only 16, because rights to a storage in use may soon be borrowed back. */
 const CANDIDATE_COST = 128
 /** A server that takes this many kinds of item from a storage is likely to want any other kind next. */
 const BUSY_KINDS = 3
+/** A large storage is judged by its first kinds, so that a look at it stays cheap. */
+const SAMPLED_KINDS = 64
 
 export interface IdleRightsPorts {
   /** The other keepers that can be given rights now. */
@@ -35,6 +40,8 @@ export interface IdleRightsPorts {
   spare(entry: EntryRow): Quantity
   /** The reserve or the cushion that this server wants to have at hand. */
   inDemand(entry: EntryRow): Quantity
+  /** How many items this server has recently taken or asked for. */
+  activeItems(): number
   grant(entry: EntryRow, keeper: ReplicaId, amount: Quantity): void
 }
 
@@ -43,7 +50,7 @@ interface Candidate {
   readonly storage: Namespace
   readonly item: string
   readonly rights: Quantity
-  readonly dueMs: number
+  readonly seenMs: number
 }
 
 /**
@@ -56,7 +63,7 @@ export class IdleRights {
   private reachableSinceMs = new Map<ReplicaId, number>()
   /** The keepers among which storages are divided, which may include this server. Every tick replaces them. */
   private keepers: readonly ReplicaId[] = []
-  /** Oldest first. A tick adds at most 16, and each is removed after `IDLE_MS`. */
+  /** Oldest first. A tick adds at most 16, and each is removed within half a minute. */
   private readonly candidates: Candidate[] = []
   /** An entry goes with its storage's rows. */
   private readonly preloadedUntilMs = new WeakMap<Namespace, number>()
@@ -80,15 +87,16 @@ export class IdleRights {
     this.nowMs = nowMs
     this.watchKeepers()
     if (this.keepers.length === 0 || !this.ports.mayGrant()) return
-    while (this.candidates.length > 0 && this.candidates[0]!.dueMs <= nowMs)
+    const { idleMs, work } = this.ports.activeItems() < LOADED_FROM_ITEMS ? USUAL_SWEEP : LOADED_SWEEP
+    while (this.candidates.length > 0 && this.candidates[0]!.seenMs + idleMs <= nowMs)
       this.grantIfIdle(this.candidates.shift()!)
-    this.sweep = advance(this.sweep ?? this.sweepAwake())
+    this.sweep = advance(this.sweep ?? this.sweepAwake(), work)
 
     // Dormant rights are safe with any keeper, so a new or returning one wakes nothing on the others.
     const { cells, isCrowded } = this.partition.sleepers
     if (this.ports.isKeeper() || isCrowded) return
     if (this.passedAt !== cells.absorbed && nowMs >= this.nextPassMs) this.pass ??= this.passDormant()
-    this.pass &&= advance(this.pass)
+    this.pass &&= advance(this.pass, WORK_PER_TICK)
   }
 
   preloaded(storage: Namespace, nowMs: number): void {
@@ -138,31 +146,31 @@ export class IdleRights {
       yield 1
       if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
         continue
-      if ((yield* this.isBusy(storage)) || storage.isGone) continue
+      yield Math.min(storage.entries.size, SAMPLED_KINDS)
+      if (storage.isGone || this.isBusy(storage)) continue
       for (const entry of storage.entries.values()) {
         const rights = own.rights(entry)
         const isCandidate = rights > 0 && this.surplus(storage, entry) > 0
         if (isCandidate)
-          this.candidates.push({ storage, item: table.keyOf(entry), rights, dueMs: this.nowMs + IDLE_MS })
+          this.candidates.push({ storage, item: table.keyOf(entry), rights, seenMs: this.nowMs })
         yield isCandidate ? CANDIDATE_COST : 1
         if (storage.isGone) break
       }
     }
   }
 
-  private *isBusy(storage: Namespace): Generator<number, boolean> {
-    let kinds = 0
+  private isBusy(storage: Namespace): boolean {
+    let [seen, wanted] = [0, 0]
     for (const entry of storage.entries.values()) {
-      if (this.ports.inDemand(entry) > 0 && ++kinds === BUSY_KINDS) return true
-      yield 1
-      if (storage.isGone) break
+      if (this.ports.inDemand(entry) > 0) wanted += 1
+      if (wanted === BUSY_KINDS || ++seen === SAMPLED_KINDS) break
     }
-    return false
+    return wanted === BUSY_KINDS
   }
 
   private grantIfIdle({ item, rights, storage }: Candidate): void {
     const entry = storage.isGone ? undefined : storage.entries.get(item)
-    if (entry === undefined || this.partition.own.rights(entry) !== rights) return
+    if (entry === undefined || this.partition.own.rights(entry) !== rights || this.isBusy(storage)) return
     const keeper = this.receiverFor(storage)
     const surplus = this.surplus(storage, entry)
     if (keeper && surplus > 0) this.ports.grant(entry, keeper, surplus)
@@ -208,8 +216,8 @@ export class IdleRights {
 }
 
 /** Runs a scan for one tick, and returns it unless it has ended. */
-function advance(scan: Iterator<number>): Iterator<number> | undefined {
-  for (let work = 0; work < WORK_PER_TICK; ) {
+function advance(scan: Iterator<number>, most: number): Iterator<number> | undefined {
+  for (let work = 0; work < most; ) {
     const { done, value } = scan.next()
     if (done) return undefined
     work += value

@@ -332,6 +332,11 @@ export class Settlement {
     this.items.of(entry, nowMs).demand.keep(amount, nowMs)
   }
 
+  /** How many items this server has recently taken or asked for. */
+  get activeItems(): number {
+    return this.items.size
+  }
+
   /** The rights that this server wants at hand: its reserve or its cushion, whichever is larger. */
   inDemand(entry: EntryRow, nowMs: number): Quantity {
     const state = this.items.get(entry)
