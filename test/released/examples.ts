@@ -6,8 +6,8 @@ import { parse, visit } from '../layout/source.js'
 import { ROOT } from '../project.js'
 import { type Build, compile, run, THIRD } from './releases.js'
 
-/** This example is a test file, which runs and reports only when its process has nothing else to do. */
-const TEST_EXAMPLE = 'testing.ts'
+/** The first may start its own program again. The second is a test file, which reports only when its process is idle. */
+const ALONE = ['quickstart.ts', 'testing.ts']
 /**
  * Outputs that have changed on purpose. This example stages a crash with `node.stop()`, which now saves its player, so
  * the same 64 diamonds are divided otherwise and nobody has to wait.
@@ -32,8 +32,8 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
   const expected = { ...(await expectedOutput(release)), ...CORRECTED[release.name] }
   const names = (await readdir(join(application, 'examples'))).sort()
   t.same(names, Object.keys(expected).sort(), 'each example has its expected output')
-  const shared = names.filter((name) => name !== TEST_EXAMPLE)
-  const batches = [shared, ...(names.includes(TEST_EXAMPLE) ? [[TEST_EXAMPLE]] : [])]
+  const shared = names.filter((name) => !ALONE.includes(name))
+  const batches = [shared, ...ALONE.filter((name) => names.includes(name)).map((name) => [name])]
   for (const batch of batches) {
     const outputs = await runInTurn(application, batch)
     for (const [at, name] of batch.entries()) {
@@ -48,6 +48,8 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
 
 /** Runs examples in one process, because loading the package costs more than most of them, and returns each output. */
 async function runInTurn(application: string, names: readonly string[]): Promise<string[]> {
+  if (names.length === 1)
+    return [await run(process.execPath, [`dist/examples/${names[0]!.replace(/ts$/, 'js')}`], application)]
   const steps = names.map(
     (name) => `console.log('${SEPARATOR}'); await import('./dist/examples/${name.replace(/ts$/, 'js')}')`,
   )
