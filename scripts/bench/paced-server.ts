@@ -23,6 +23,7 @@ export interface Cost {
 let load: NetworkLoad
 let players: { scope: { player: string }; by: string }[]
 let saves = 0
+const withdrawals = { made: 0, refused: 0 }
 
 async function stock(storages: number): Promise<void> {
   load = new NetworkLoad(storages)
@@ -44,7 +45,7 @@ function tick(): void {
     const { change, item, number, storage } = load.next()
     const options = players[number % PLAYERS]!
     if (change > 0) node.storage(storage).deposit(item, 1, options)
-    else if (!node.storage(storage).tryWithdraw(item, 1, options)) throw new Error('a withdrawal was refused')
+    else withdrawals[node.storage(storage).tryWithdraw(item, 1, options) ? 'made' : 'refused'] += 1
   }
   const marks = Array.from(
     { length: SAVES_A_TICK },
@@ -68,6 +69,14 @@ async function paced(seconds: number, work: () => void): Promise<Cost> {
   const mainThread = (threadCpuMs() - threadMs) / elapsedMs
   const otherThreads = (processCpuMs() - processMs) / elapsedMs - mainThread
   return { inCalls: inCallsMs / elapsedMs, mainThread, otherThreads }
+}
+
+/** Also returns the share of withdrawals that were refused, each of which has fetched rights. */
+async function play(seconds: number) {
+  const before = { ...withdrawals }
+  const cost = await paced(seconds, tick)
+  const refused = withdrawals.refused - before.refused
+  return { ...cost, refused: refused / (refused + withdrawals.made - before.made) }
 }
 
 /** The watch samples every millisecond, which would distort the shares, so it has a run of its own. */
@@ -101,11 +110,11 @@ const handlers = {
   stock,
   settle,
   idle: (seconds: number) => paced(seconds, () => undefined),
-  play: (seconds: number) => paced(seconds, tick),
+  play,
   stalls,
   playRedis,
   total,
-  expectedTotal: () => load.expectedTotal,
+  expectedTotal: () => load.expectedTotal + withdrawals.refused,
 }
 export type PacedServerChild = typeof handlers
 

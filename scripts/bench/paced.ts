@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Benchmark } from './benchmark.js'
+import { type Benchmark, UsageError } from './benchmark.js'
 import { Child } from './child.js'
 import { NetworkRedis, USUAL_REDIS } from './network-redis.js'
 import { type Cost, OPERATIONS_A_TICK, type PacedServerChild, STALL_MS, TICK_MS } from './paced-server.js'
@@ -15,7 +15,10 @@ const PHASES = 5
 export const paced: Benchmark = {
   description: "a game's share of a core at 2,000 operations a second with scopes and ledger, beside Redis",
   defaultSeconds: 50,
-  async run({ report, seconds, workplace }) {
+  flags: { keepers: 'how many of the three servers are keepers (default: 0)' },
+  async run({ flags, report, seconds, workplace }) {
+    if (!/^[0-3]$/.test(flags.keepers ?? '0')) throw new UsageError('--keepers: a number from 0 to 3')
+    const keepers = Number(flags.keepers ?? 0)
     const secret = Uint8Array.from(randomBytes(32))
     const servers: Child<PacedServerChild>[] = []
     const peers: string[] = []
@@ -25,7 +28,8 @@ export const paced: Benchmark = {
         new URL(import.meta.resolve('./paced-server.js')),
       )
       const dataDir = await workplace.directory(serverId)
-      peers.push(await server.ask('start', { serverId, secret, peers, dataDir, ledger: {} }))
+      const keeper = servers.length < keepers
+      peers.push(await server.ask('start', { serverId, secret, peers, dataDir, ledger: {}, keeper }))
       servers.push(server)
     }
     const onAll = <Result>(ask: (server: Child<PacedServerChild>) => Promise<Result>) =>
@@ -36,19 +40,24 @@ export const paced: Benchmark = {
     await onAll((server) => server.ask('stock', STORAGES))
     await onAll((server) => server.ask('play', phase))
     const ours = await onAll((server) => server.ask('play', phase))
+    const refused = ours.reduce((sum, cost) => sum + cost.refused, 0) / ours.length
+    if (refused > 0 && keepers === 0) throw new Error('a withdrawal was refused')
     const turns = await onAll((server) => server.ask('stalls', phase))
     await onAll((server) => server.ask('settle'))
     const expected = (await onAll((server) => server.ask('expectedTotal'))).reduce((sum, each) => sum + each)
     for (const held of await onAll((server) => server.ask('total')))
       if (held !== expected) throw new Error(`a server holds ${held} items instead of ${expected}`)
     const idle = await onAll((server) => server.ask('idle', phase))
-    const redis = await NetworkRedis.start(workplace, STORAGES, USUAL_REDIS)
+    // Once the load ends, the whole stock moves to the keepers, which would count as the cost of Redis.
+    const redis = keepers > 0 ? undefined : await NetworkRedis.start(workplace, STORAGES, USUAL_REDIS)
     const theirs =
       redis && (await onAll((server) => server.ask('playRedis', { ...redis.access, seconds: phase })))
     // The idle node still runs in the process that uses Redis.
     const peer = theirs && rounded(percent(theirs, 'mainThread') - percent(idle, 'mainThread'), 1)
     const figures = {
       thread_percent: percent(ours, 'mainThread'),
+      busiest_thread_percent: rounded(100 * Math.max(...ours.map(({ mainThread }) => mainThread)), 1),
+      refused_percent: rounded(100 * refused, 1),
       in_calls_percent: percent(ours, 'inCalls'),
       other_threads_percent: percent(ours, 'otherThreads'),
       idle_thread_percent: percent(idle, 'mainThread'),
@@ -63,6 +72,8 @@ export const paced: Benchmark = {
     report.line(
       `  the game's thread: ${figures.thread_percent} % of a core, ${figures.in_calls_percent} % in calls, ${figures.idle_thread_percent} % when idle`,
     )
+    if (keepers > 0)
+      report.line(`  withdrawals refused because a keeper had the rights: ${figures.refused_percent} %`)
     report.line(`  other threads: ${figures.other_threads_percent} %`)
     report.line(
       `  longest turn on any server: ${figures.longest_turn_ms} ms, and ${figures.stalls} turns above ${STALL_MS} ms`,
@@ -70,7 +81,7 @@ export const paced: Benchmark = {
     report.line(
       peer
         ? `  with Redis (appendfsync ${USUAL_REDIS.appendfsync}, a pipeline each tick): ${peer} %, ratio ${figures.ratio}`
-        : '  no Redis here',
+        : '  no comparison with Redis',
     )
     return figures
   },
