@@ -19,7 +19,7 @@ export async function searchLedger(
   const { entries, isTruncated, ...found } = search.groupBy
     ? await sumsOf(pacing, ledger, search, search.groupBy)
     : await pageOf(ledger, search)
-  const details = { ...found, keptSinceMs: await ledger.keptSinceMs() }
+  const details = { ...found, keptSinceMs: await ledger.keptSinceMs(search.by) }
   return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }
 }
 

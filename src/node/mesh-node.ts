@@ -133,6 +133,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       logger: config.logger,
       registry: core.registry,
       storageOf: (anchor) => this.storageOf(anchor),
+      nameMachine: (by) => core.durableState.ledger?.machines.attach(by),
       prepare: (item) => this.item(item),
       itemScales: this.#settings.itemScales,
     })

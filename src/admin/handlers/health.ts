@@ -23,7 +23,10 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
     health: async ({ fresh }) => {
       if (!fresh) return describeHealth(monitor.facts())
       const { facts, health } = await judgeMesh(coreOf(node), monitor)
-      return describeHealth(facts, health)
+      // A disk that fails is a finding, which must still be reported.
+      const { ledger } = coreOf(node).durableState
+      const history = ledger ? await ledger.reach().then(toWire, () => undefined) : null
+      return { ...describeHealth(facts, health), ...(history !== undefined && { history }) }
     },
     overview: async () => {
       const facts = monitor.facts()

@@ -48,7 +48,13 @@ export const healthRoutes = {
     'GET /v1/health',
     'Judge the health of this server and its mesh; with fresh, measure everything first and ask every server',
     { fresh: flag },
-    v.object(health),
+    v.object({
+      ...health,
+      /** With `fresh`: the times before which this server's ledger has removed lines, or null if it keeps none. */
+      history: v.optional(
+        v.nullable(v.object({ players_since_ms: nullableNumber, machines_since_ms: nullableNumber })),
+      ),
+    }),
   ),
   overview: call(
     'GET /v1/overview',

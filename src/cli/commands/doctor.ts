@@ -2,6 +2,8 @@ import type { Command } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
 import type { Given } from '../../admin/routes.js'
 import { OverloadedError } from '../../base/model/errors.js'
+import { describeSpan } from '../../base/util/span.js'
+import { isoTime } from '../../base/util/time-text.js'
 import { VERDICTS } from '../../node/health/verdict.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { type Paint, painter, printJson, printTable } from '../../terminal/output.js'
@@ -50,6 +52,8 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
     stdout.write(`\nadvice (${topic}): ${message}\n  ${remedy}\n`)
   const inTransit = ('servers' in health && health.in_transit) || '0'
   if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
+  if ('servers' in health && health.history !== undefined)
+    stdout.write(`\nhistory: ${describeHistory(health.history, context.environment.clock.wallMs())}\n`)
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []
   const rows = peers.map(({ clock_offset_ms: offset, lag, server_id, status, version }) => [
     server_id,
@@ -63,6 +67,15 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
     printTable(stdout, ['peer', 'status', 'lag', 'clock', 'version'], rows)
   }
   return health.verdict
+}
+
+function describeHistory(history: Given<'health'>['history'], nowMs: number): string {
+  if (!history) return 'this server keeps no ledger, so `rollback` cannot see what is done here'
+  const reach = (sinceMs: number | null) =>
+    sinceMs === null
+      ? 'to its beginning'
+      : `${describeSpan(Math.max(0, nowMs - sinceMs))}, to ${isoTime(sinceMs)}`
+  return `for players, this server's ledger reaches back ${reach(history.players_since_ms)}; for machines, ${reach(history.machines_since_ms)}`
 }
 
 /** The verdict in one line, with the worst finding. */

@@ -1,203 +1,154 @@
 import { DiskError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { AppendFile, Clock, Disk } from '../../base/ports/environment.js'
+import type { Disk } from '../../base/ports/environment.js'
 import { binaryEntries, convertBinaryFiles, unconvertedFiles } from './conversion.js'
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
 import { encodeLines, encodeMark } from './lines.js'
-import { SegmentCursor } from './segment-cursor.js'
-import { SegmentDigest } from './segment-digest.js'
-import { type FoundSegments, listSegments, type Segment, segmentPath } from './segments.js'
+import type { Machines } from './machines.js'
+import {
+  type FoundSegments,
+  listSegments,
+  MACHINE_SERIES,
+  MAIN_SERIES,
+  POSITIONS_A_FILE,
+  type Series,
+} from './segments.js'
+import { SeriesReader } from './series-reader.js'
+import { type SeriesOptions, SeriesWriter } from './series-writer.js'
 import { type LedgerCursor, type LedgerStore, newestOf, type PlacedEntry } from './store.js'
 
-export interface FileStoreOptions {
-  readonly disk: Disk
-  readonly clock: Clock
-  readonly directory: string
+export interface FileStoreOptions extends SeriesOptions {
   readonly logger: Logger
-  /**
-   * A file is removed once all its entries are older than this. Only the server's running time counts, so this is a
-   * minimum, and a jump of the wall clock removes nothing.
-   */
-  readonly retentionMs: number
-  /** About the most bytes of all files; the oldest are removed. */
-  readonly maxBytes: number
+  readonly machines: Machines
 }
 
-/** A file is ended at this size, or sooner where `maxBytes` is small. */
-export const MAX_SEGMENT_BYTES = 4 * 1024 * 1024
-/** Files at once, whatever their size: each start begins a new one. */
-export const MAX_SEGMENTS = 1_000
-/** `maxBytes` is spread over at least this many files, so that removing one loses little. */
-const SEGMENTS_IN_MAX_BYTES = 8
-/** An entry's position is made of its file's number and its place in that file. */
-const POSITIONS_A_FILE = 2 ** 24
-
-interface Written {
-  readonly number: number
-  /** The server's running time when the file was started. */
-  readonly beganRunningMs: number
-  bytes: number
-}
-
-/** The ledger in files of its own in the data directory. Each start begins a new one: nothing is ever changed. */
+/**
+ * The ledger in files of the data directory. The lines of machines have a series of files to themselves, so that they never
+ * displace a player's. Every entry takes its position from the range of the open main file, which orders the two series.
+ */
 export class FileStore implements LedgerStore {
-  private current: AppendFile | undefined
-  private hasWritten = false
-  /**
-   * Digests by file number, for the files that this process has written or fully read. Each is removed with its file, of
-   * which there are at most `MAX_SEGMENTS`.
-   */
-  private readonly digests = new Map<number, SegmentDigest>()
-
-  private readonly segments: Written[]
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
+  private readonly main: SeriesWriter
+  private readonly machines: SeriesWriter
+  private readonly reader: SeriesReader
+  private lastPosition = 0
+  /** Set once the entries of the open main file no longer have consecutive positions, and have to state them. */
+  private statesPositions = false
+  /** The entries that a failed append has written all the same. The next append that succeeds clears them. */
+  private readonly written = new Set<LedgerEntry>()
   /** Running time of all starts before this one, as far as it was recorded. */
   private readonly ranMs: number
   private readonly startedMs: number
 
   private constructor(
     private readonly options: FileStoreOptions,
-    { segments, end }: FoundSegments,
+    main: FoundSegments,
+    machines: FoundSegments,
   ) {
-    this.segments = segments.map((segment) => ({ ...segment }))
-    this.endedInCrash = segments.length > 0 && end === undefined
-    const began = segments.map(({ beganRunningMs }) => beganRunningMs).filter(Number.isFinite)
-    this.ranMs = Math.max(0, end?.runningMs ?? 0, ...began)
+    this.main = new SeriesWriter(options, MAIN_SERIES, main, () => this.runningMs)
+    this.machines = new SeriesWriter(options, MACHINE_SERIES, machines, () => this.runningMs)
+    this.reader = new SeriesReader(this.main, this.machines)
+    this.endedInCrash = main.segments.length > 0 && main.end === undefined
+    const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
+    this.ranMs = Math.max(0, main.end?.runningMs ?? 0, ...began.filter(Number.isFinite))
     this.startedMs = options.clock.monotonicMs()
   }
 
   /** @throws DiskError, JournalFormatError */
   static async open(options: FileStoreOptions): Promise<FileStore> {
-    const store = new FileStore(options, await convertedSegments(options))
-    await store.removeOld()
+    const main = await convertedSegments(options)
+    const machines = await listSegments(options.disk, options.directory, MACHINE_SERIES, main.names)
+    const store = new FileStore(options, main, machines)
+    await store.main.removeOld()
+    await store.machines.removeOld()
     return store
   }
 
   async append(entries: readonly LedgerEntry[], { durable }: { durable: boolean }): Promise<void> {
-    await this.write(encodeLines(entries), durable, entries)
+    const { machines, main, written } = this
+    await this.reservePositions(entries.length)
+    const ofMachines: PlacedEntry[] = []
+    const ofOthers: PlacedEntry[] = []
+    for (const entry of entries) {
+      const share = this.options.machines.wrote(entry) ? ofMachines : ofOthers
+      if (!written.has(entry)) share.push({ entry, position: ++this.lastPosition })
+    }
+    const done: PlacedEntry[] = []
+    try {
+      if (ofMachines.length > 0) {
+        this.statesPositions = true
+        if (!machines.isOpen)
+          await machines.begin(machines.segments.length === 0 ? 1 : ofMachines[0]!.position)
+        await this.write(machines, ofMachines, durable)
+        done.push(...ofMachines)
+      }
+      if (ofOthers.length > 0) await this.write(main, ofOthers, durable)
+      done.push(...ofOthers)
+      for (const series of [machines, main]) if (series.isFull) await series.rotate()
+    } catch (error) {
+      for (const { entry } of done) written.add(entry)
+      throw error
+    }
+    written.clear()
   }
 
   async sync(): Promise<void> {
-    await this.current?.append([], { durable: true })
+    await this.main.sync()
+    await this.machines.sync()
   }
 
   oldest(): LedgerCursor {
-    return this.cursor(this.all)
+    return this.reader.cursor('oldest')
   }
 
   atEnd(): LedgerCursor {
-    return SegmentCursor.atEnd(this.options.disk, this.options.directory, this.all)
+    return this.reader.cursor('end')
   }
 
-  async *backwards(filter: LedgerFilter, before: number): AsyncGenerator<PlacedEntry[]> {
-    const { directory, disk } = this.options
-    try {
-      yield* filesBackwards(disk, directory, this.segments, filter, before, this.digests)
-    } finally {
-      // Drop the digests of files that were removed during the read.
-      const oldest = this.segments[0]?.number ?? 0
-      for (const number of this.digests.keys()) if (number < oldest) this.digests.delete(number)
-    }
+  backwards(filter: LedgerFilter, before: number): AsyncIterable<readonly PlacedEntry[]> {
+    return this.reader.backwards(filter, before)
   }
 
-  async keptSinceMs(): Promise<number | undefined> {
-    if ((this.segments[0]?.number ?? 1) === 1) return undefined
-    for await (const entry of entriesOf(this.oldest())) if (entry.timeMs > 0) return entry.timeMs
-    return this.options.clock.wallMs()
+  async keptSinceMs(withMachines: boolean): Promise<number | undefined> {
+    const times: number[] = []
+    for (const series of withMachines ? [this.main, this.machines] : [this.main])
+      if (series.hasRemoved) times.push((await series.oldestMs()) ?? this.options.clock.wallMs())
+    return times.length > 0 ? Math.max(...times) : undefined
   }
 
   async close(): Promise<void> {
     // With nothing written, the previous process's end marker is still the last line.
-    if (!this.hasWritten) return
+    if (this.lastPosition === 0) return
+    await this.machines.sync()
+    await this.machines.close()
+    await this.reservePositions(0)
     const end = { type: 'end', runningMs: this.runningMs } as const
-    await this.write(encodeMark(end, this.options.clock.wallMs()), true, [])
-    await this.current?.close()
-    this.current = undefined
-  }
-
-  private readonly all = (): readonly Segment[] => this.segments
-
-  private cursor(segments: () => readonly Segment[]): LedgerCursor {
-    return new SegmentCursor(this.options.disk, this.options.directory, segments)
+    await this.main.write(encodeMark(end, this.options.clock.wallMs()), true, [])
+    await this.main.close()
   }
 
   private get runningMs(): number {
     return this.ranMs + this.options.clock.monotonicMs() - this.startedMs
   }
 
-  private async write(lines: Uint8Array, durable: boolean, entries: readonly LedgerEntry[]): Promise<void> {
-    const file = this.current ?? (await this.begin())
-    const segment = this.segments.at(-1)!
-    // Update the digest first, or a concurrent reader could skip a file that already holds matching lines.
-    const digest = this.digests.get(segment.number)
-    for (const entry of entries) digest?.add(entry)
-    try {
-      await file.append([lines], { durable })
-    } catch (error) {
-      await this.takeBack(file, segment.bytes)
-      throw error
-    }
-    this.hasWritten = true
-    segment.bytes += lines.length
-    if (segment.bytes < this.segmentBytes) return
-    digest?.complete()
-    if (!durable) await this.sync()
-    this.current = undefined
-    await file.close()
-    await this.removeOld()
+  /** Makes sure that a main file is open, and that its range has so many positions left. */
+  private async reservePositions(count: number): Promise<void> {
+    const { machines, main } = this
+    if (main.isOpen && (this.lastPosition % POSITIONS_A_FILE) + count >= POSITIONS_A_FILE) await main.rotate()
+    if (main.isOpen) return
+    // The machines' files are ahead only if somebody has deleted the main ones.
+    const ofMachines = Math.floor((machines.segments.at(-1)?.number ?? 0) / POSITIONS_A_FILE)
+    const number = Math.max(main.segments.at(-1)?.number ?? 0, ofMachines) + 1
+    await main.begin(number)
+    this.lastPosition = MAIN_SERIES.startOf(number)
+    this.statesPositions = false
   }
 
-  /** Truncates a partial write, so that the next lines follow the last complete one. */
-  private async takeBack(file: AppendFile, bytes: number): Promise<void> {
-    try {
-      await file.truncate(bytes)
-    } catch {
-      // If truncation fails, the next entries start a new file.
-      this.current = undefined
-      await file.close().catch(() => undefined)
-    }
-  }
-
-  private async begin(): Promise<AppendFile> {
-    const { clock, disk, directory } = this.options
-    const number = (this.segments.at(-1)?.number ?? 0) + 1
-    const beganRunningMs = this.runningMs
-    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs())
-    const file = await disk.openAppend(segmentPath(directory, number))
-    // Discard what a failed earlier attempt left in the file.
-    if (file.size > 0) await file.truncate(0)
-    try {
-      await file.append([header], { durable: true })
-      await disk.syncDirectory(directory)
-    } catch (error) {
-      await file.close().catch(() => undefined)
-      throw error
-    }
-    this.segments.push({ number, beganRunningMs, bytes: header.length })
-    this.digests.set(number, new SegmentDigest())
-    this.current = file
-    return file
-  }
-
-  private get segmentBytes(): number {
-    return Math.min(MAX_SEGMENT_BYTES, this.options.maxBytes / SEGMENTS_IN_MAX_BYTES)
-  }
-
-  private async removeOld(): Promise<void> {
-    const { directory, disk, maxBytes, retentionMs } = this.options
-    let total = this.segments.reduce((sum, { bytes }) => sum + bytes, 0)
-    const beforeMs = this.runningMs - retentionMs
-    while (this.segments.length > 1) {
-      const [oldest, following] = this.segments as [Written, Written]
-      // Every entry of a file is older than the start of the next file.
-      const isOld = following.beganRunningMs < beforeMs
-      if (!isOld && total <= maxBytes && this.segments.length <= MAX_SEGMENTS) return
-      await disk.remove(segmentPath(directory, oldest.number))
-      this.segments.shift()
-      this.digests.delete(oldest.number)
-      total -= oldest.bytes
-    }
+  private write(series: SeriesWriter, placed: readonly PlacedEntry[], durable: boolean): Promise<void> {
+    const entries = placed.map(({ entry }) => entry)
+    const positions = this.statesPositions ? placed.map(({ position }) => position) : undefined
+    return series.write(encodeLines(entries, positions), durable, entries)
   }
 }
 
@@ -229,46 +180,16 @@ export async function readLedger(
   limit: number | undefined,
   filter: LedgerFilter,
 ): Promise<AsyncIterable<LedgerEntry>> {
-  const { segments } = await listSegments(disk, directory)
+  const filesOf = async (series: Series) => {
+    const { segments } = await listSegments(disk, directory, series)
+    return { place: { disk, directory, series }, segments, digests: new Map() }
+  }
+  const reader = new SeriesReader(await filesOf(MAIN_SERIES), await filesOf(MACHINE_SERIES))
   const older = wantedOf(binaryEntries(disk, directory), filter)
-  if (limit === undefined)
-    return joined(older, wantedOf(entriesOf(new SegmentCursor(disk, directory, () => segments)), filter))
-  const placed = await newestOf(filesBackwards(disk, directory, segments, filter), limit)
+  if (limit === undefined) return joined(older, wantedOf(entriesOf(reader.cursor('oldest')), filter))
+  const placed = await newestOf(reader.backwards(filter), limit)
   const newest = placed.map(({ entry }) => entry)
   return joined(newest.length < limit ? await lastOf(older, limit - newest.length) : [], newest)
-}
-
-/**
- * Yields the matching entries of each file, beginning with the newest file. It skips files whose digest rules out a
- * match, and each file that it reads to its end gets a digest.
- */
-async function* filesBackwards(
-  disk: Disk,
-  directory: string,
-  segments: readonly Segment[],
-  filter: LedgerFilter,
-  before = Number.POSITIVE_INFINITY,
-  /** The caller's digests, to which this search adds those of the files that it reads in full. */
-  digests = new Map<number, SegmentDigest>(),
-): AsyncGenerator<PlacedEntry[]> {
-  for (const segment of segments.map((each) => ({ ...each })).reverse()) {
-    const { number } = segment
-    const known = digests.get(number)
-    let position = number * POSITIONS_A_FILE
-    if (position >= before || known?.mayHold(filter) === false) continue
-    const digest = known ?? new SegmentDigest()
-    const found: PlacedEntry[] = []
-    for await (const entry of entriesOf(new SegmentCursor(disk, directory, () => [segment], number))) {
-      position += 1
-      if (!known) digest.add(entry)
-      else if (position >= before) break
-      if (position < before && passes(entry, filter)) found.push({ entry, position })
-    }
-    // A file without a digest was written by an earlier process, so it no longer grows.
-    digests.set(number, digest)
-    if (!known) digest.complete()
-    yield found
-  }
 }
 
 async function* entriesOf(cursor: LedgerCursor): AsyncGenerator<LedgerEntry> {

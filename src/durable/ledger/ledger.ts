@@ -5,6 +5,7 @@ import { type LedgerEntry, type LedgerFilter, type LedgerGap, type LedgerLine, p
 import { FileStore } from './file-store.js'
 import { LineCounts } from './line-counts.js'
 import { entryBytes } from './lines.js'
+import { Machines } from './machines.js'
 import { MemoryStore } from './memory-store.js'
 import type { LedgerQuery } from './query.js'
 import { type LedgerStore, newestOf, type PlacedEntry } from './store.js'
@@ -12,6 +13,12 @@ import { type LedgerStore, newestOf, type PlacedEntry } from './store.js'
 export interface LedgerSettings {
   readonly retentionMs: number
   readonly maxBytes: number
+}
+
+/** The wall times before which lines have been removed, or undefined where none has. */
+export interface LedgerReach {
+  readonly playersSinceMs: number | undefined
+  readonly machinesSinceMs: number | undefined
 }
 
 export interface LedgerHome extends LedgerSettings {
@@ -25,6 +32,8 @@ export interface LedgerHome extends LedgerSettings {
 
 /** Bytes of entries that may wait to be written, about; what comes beyond is counted and not kept. */
 export const MAX_WAITING_BYTES = 8 * 1024 * 1024
+/** The lines of machines leave the rest of the queue to the players. */
+const MACHINES_WAITING_BYTES = 7 * 1024 * 1024
 /** How long entries are collected before they are written as one batch. */
 const WRITE_AFTER_MS = 50
 /** Entries that are written at once. */
@@ -61,14 +70,16 @@ export class Ledger {
   private constructor(
     private readonly options: LedgerHome,
     private readonly store: LedgerStore,
+    readonly machines: Machines,
   ) {}
 
   /** @throws DiskError */
   static async open(options: LedgerHome): Promise<Ledger> {
     const { directory, environment } = options
-    if (directory === undefined) return new Ledger(options, new MemoryStore())
-    const store = await FileStore.open({ ...options, ...environment, directory })
-    const ledger = new Ledger(options, store)
+    const machines = new Machines()
+    if (directory === undefined) return new Ledger(options, new MemoryStore(), machines)
+    const store = await FileStore.open({ ...options, ...environment, directory, machines })
+    const ledger = new Ledger(options, store, machines)
     if (store.endedInCrash || options.followsCrash) ledger.add(ledger.gap('crash', undefined))
     return ledger
   }
@@ -77,7 +88,9 @@ export class Ledger {
   record(line: LedgerLine): void {
     if (this.closed) return
     this.counts.add(line)
-    if (this.waitingBytes >= MAX_WAITING_BYTES) this.miss(this.isFailing ? 'disk' : 'overload', 1)
+    const { waitingBytes } = this
+    const isCrowdedOut = waitingBytes >= MACHINES_WAITING_BYTES && this.machines.wrote(line)
+    if (isCrowdedOut || waitingBytes >= MAX_WAITING_BYTES) this.miss(this.isFailing ? 'disk' : 'overload', 1)
     else this.add(line)
   }
 
@@ -121,9 +134,14 @@ export class Ledger {
     yield* this.store.backwards(filter, before)
   }
 
-  /** The wall time before which entries have been removed, or undefined if none has. */
-  keptSinceMs(): Promise<number | undefined> {
-    return this.store.keptSinceMs()
+  /** The wall time before which lines of this actor, or of any, have been removed, or undefined if none has. */
+  keptSinceMs(by?: string): Promise<number | undefined> {
+    return this.store.keptSinceMs(by === undefined || this.machines.has(by))
+  }
+
+  async reach(): Promise<LedgerReach> {
+    const { store } = this
+    return { playersSinceMs: await store.keptSinceMs(false), machinesSinceMs: await store.keptSinceMs(true) }
   }
 
   /** Writes the queued entries, unless the disk refuses them. */

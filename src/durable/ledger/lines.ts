@@ -15,6 +15,7 @@ const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed'])
 const LINE_FEED = 0x0a
+const LAST_FIELDS_BYTES = 48
 const USUAL_LINE_BYTES = 256
 
 /** The header or end marker of a segment, with the server's recorded running time. */
@@ -26,15 +27,17 @@ export interface SegmentMark {
 /** One line of a segment. 'unknown': of a later version of this program. */
 export type ReadLine = LedgerEntry | SegmentMark | 'unknown' | 'damaged'
 
-export function encodeLines(entries: readonly LedgerEntry[]): Uint8Array {
+/** Without `positions`, each entry directly follows the one before it. */
+export function encodeLines(entries: readonly LedgerEntry[], positions?: readonly number[]): Uint8Array {
   const writer = new LineWriter(entries.length * USUAL_LINE_BYTES)
-  for (const entry of entries) {
+  for (const [index, entry] of entries.entries()) {
     writer.field('type', entry.type)
     writer.field('time_ms', Math.max(0, Math.floor(entry.timeMs)))
     if (entry.type === 'gap') {
       writer.field('reason', entry.reason)
       writer.field('missing', entry.missing)
     } else writeLine(writer, entry)
+    writer.field('position', positions?.[index])
     writer.endLine()
   }
   return writer.finish()
@@ -63,6 +66,13 @@ export function decodeLine(bytes: Uint8Array): ReadLine {
   } catch {
     return 'damaged'
   }
+}
+
+/** The position that an intact line states, which is its last field before the checksum. */
+export function statedPosition(line: Uint8Array): number | undefined {
+  const end = Buffer.from(line.subarray(-LAST_FIELDS_BYTES)).toString('latin1')
+  const digits = /,"position":(\d+),"crc":\d+\}$/.exec(end)?.[1]
+  return digits === undefined ? undefined : Number(digits)
 }
 
 /** Returns the format version in the header with which these bytes begin, or 0 if there is no intact header. */

@@ -1,16 +1,18 @@
 import { FileNotFoundError } from '../../base/model/errors.js'
-import type { Disk } from '../../base/ports/environment.js'
-import type { LedgerEntry, LedgerGap } from './entry.js'
-import { decodeLine, linesIn, MAX_LINE_BYTES } from './lines.js'
-import { type Segment, segmentPath } from './segments.js'
-import type { LedgerCursor } from './store.js'
+import type { ReadFile } from '../../base/ports/environment.js'
+import type { LedgerGap } from './entry.js'
+import { decodeLine, linesIn, MAX_LINE_BYTES, statedPosition } from './lines.js'
+import { type Segment, type SeriesPlace, segmentPath } from './segments.js'
+import type { PlacedEntry } from './store.js'
 
 /** Read at once. Any whole line fits. */
 const READ_BYTES = 4 * MAX_LINE_BYTES
 
 /** Reads segments one after the other, and continues as they grow. Each position is read once. */
-export class SegmentCursor implements LedgerCursor {
+export class SegmentCursor {
   private offset = 0
+  /** The position of the last entry read. */
+  private position: number
   /** It has read all that there was. */
   private isAtEnd = false
   /** Damaged lines that follow each other are one gap. */
@@ -20,21 +22,22 @@ export class SegmentCursor implements LedgerCursor {
 
   /** `segments`: what there is now, ascending, with the bytes that may be read. */
   constructor(
-    private readonly disk: Disk,
-    private readonly directory: string,
+    private readonly place: SeriesPlace,
     private readonly segments: () => readonly Segment[],
     private number = 0,
-  ) {}
+  ) {
+    this.position = place.series.startOf(number)
+  }
 
   /** A cursor behind the last entry that exists now. */
-  static atEnd(disk: Disk, directory: string, segments: () => readonly Segment[]): SegmentCursor {
+  static atEnd(place: SeriesPlace, segments: () => readonly Segment[]): SegmentCursor {
     const last = segments().at(-1)
-    const cursor = new SegmentCursor(disk, directory, segments, last?.number)
+    const cursor = new SegmentCursor(place, segments, last?.number)
     if (last) cursor.offset = last.bytes
     return cursor
   }
 
-  async next(): Promise<readonly LedgerEntry[] | undefined> {
+  async next(): Promise<readonly PlacedEntry[] | undefined> {
     for (;;) {
       const all = this.segments()
       const segment = all.find(({ number }) => number >= this.number)
@@ -60,19 +63,20 @@ export class SegmentCursor implements LedgerCursor {
 
   private begin(number: number): void {
     this.number = number
+    this.position = this.place.series.startOf(number)
     this.offset = 0
     this.isAtEnd = false
     this.isInDamage = false
   }
 
   /** The entries of the next piece of a segment. */
-  private async read(segment: Segment): Promise<readonly LedgerEntry[]> {
+  private async read(segment: Segment): Promise<readonly PlacedEntry[]> {
     const bytes = await this.bytesAt(segment)
     if (bytes === undefined) {
       this.begin(segment.number + 1)
       return [this.gap('removed')]
     }
-    const entries: LedgerEntry[] = []
+    const entries: PlacedEntry[] = []
     let read = 0
     for (const { line, end } of linesIn(bytes)) {
       read = end
@@ -87,7 +91,7 @@ export class SegmentCursor implements LedgerCursor {
     return entries
   }
 
-  private take(line: Uint8Array, entries: LedgerEntry[]): void {
+  private take(line: Uint8Array, entries: PlacedEntry[]): void {
     const read = line.length > MAX_LINE_BYTES ? 'damaged' : decodeLine(line)
     if (read === 'damaged') {
       this.damaged(entries)
@@ -96,19 +100,21 @@ export class SegmentCursor implements LedgerCursor {
     this.isInDamage = false
     if (read === 'unknown' || 'runningMs' in read) return
     this.timeMs = read.timeMs
-    entries.push(read)
+    this.position = statedPosition(line) ?? this.position + 1
+    entries.push({ entry: read, position: this.position })
   }
 
-  private damaged(entries: LedgerEntry[]): void {
+  private damaged(entries: PlacedEntry[]): void {
     if (!this.isInDamage) entries.push(this.gap('damage'))
     this.isInDamage = true
   }
 
   /** Undefined when the file is gone. */
   private async bytesAt({ number, bytes }: Segment): Promise<Uint8Array | undefined> {
-    let file: Awaited<ReturnType<Disk['openRead']>>
+    let file: ReadFile
     try {
-      file = await this.disk.openRead(segmentPath(this.directory, number))
+      const { directory, disk, series } = this.place
+      file = await disk.openRead(segmentPath(directory, number, series))
     } catch (error) {
       if (error instanceof FileNotFoundError) return undefined
       throw error
@@ -120,7 +126,8 @@ export class SegmentCursor implements LedgerCursor {
     }
   }
 
-  private gap(reason: LedgerGap['reason']): LedgerGap {
-    return { type: 'gap', timeMs: this.timeMs, reason, missing: undefined }
+  private gap(reason: LedgerGap['reason']): PlacedEntry {
+    const entry = { type: 'gap', timeMs: this.timeMs, reason, missing: undefined } as const
+    return { entry, position: ++this.position }
   }
 }

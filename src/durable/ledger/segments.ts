@@ -2,7 +2,26 @@ import { JournalFormatError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { decodeLine, FORMAT_VERSION, linesIn, MAX_LINE_BYTES, type SegmentMark, versionOf } from './lines.js'
 
-const PATTERN = /^ledger-(\d{16})\.ndjson$/
+/** The positions that each file of the main series has for its own entries and for the machines' lines between them. */
+export const POSITIONS_A_FILE = 2 ** 24
+
+/** A sequence of files with a budget of its own. */
+export interface Series {
+  readonly prefix: string
+  /** A position before all entries of that file, and not before any entry of an earlier one. */
+  startOf(number: number): number
+}
+
+export const MAIN_SERIES: Series = { prefix: 'ledger', startOf: (number) => number * POSITIONS_A_FILE }
+/** The first file has the number 1, and each later one the position of its first line. */
+export const MACHINE_SERIES: Series = { prefix: 'ledger-machines', startOf: (number) => number - 1 }
+
+/** Where the files of a series lie. */
+export interface SeriesPlace {
+  readonly disk: Disk
+  readonly directory: string
+  readonly series: Series
+}
 
 /** A file of the ledger. */
 export interface Segment {
@@ -21,23 +40,29 @@ export interface FoundSegments {
   readonly end: SegmentMark | undefined
 }
 
-export function segmentPath(directory: string, number: number): string {
-  return `${directory}/ledger-${String(number).padStart(16, '0')}.ndjson`
+export function segmentPath(directory: string, number: number, series = MAIN_SERIES): string {
+  return `${directory}/${series.prefix}-${String(number).padStart(16, '0')}.ndjson`
 }
 
 /** Returns the numbers of the segments among these file names, ascending. */
-export function segmentNumbers(names: readonly string[]): number[] {
-  const numbers = names.flatMap((name) => PATTERN.exec(name)?.[1] ?? []).map(Number)
+export function segmentNumbers(names: readonly string[], series = MAIN_SERIES): number[] {
+  const pattern = new RegExp(`^${series.prefix}-(\\d{16})\\.ndjson$`)
+  const numbers = names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
   return numbers.sort((left, right) => left - right)
 }
 
 /** @throws DiskError; JournalFormatError for a segment of a newer format */
-export async function listSegments(disk: Disk, directory: string): Promise<FoundSegments> {
-  const names = await disk.list(directory)
+export async function listSegments(
+  disk: Disk,
+  directory: string,
+  series = MAIN_SERIES,
+  listed?: readonly string[],
+): Promise<FoundSegments> {
+  const names = listed ?? (await disk.list(directory))
   const segments: (Segment & { beganRunningMs: number })[] = []
   let end: SegmentMark | undefined
-  for (const number of segmentNumbers(names)) {
-    const path = segmentPath(directory, number)
+  for (const number of segmentNumbers(names, series)) {
+    const path = segmentPath(directory, number, series)
     const file = await disk.openRead(path)
     try {
       const head = await file.read(0, Math.min(file.size, MAX_LINE_BYTES))

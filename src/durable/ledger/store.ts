@@ -14,7 +14,7 @@ export interface PlacedEntry {
 
 /** Where a ledger keeps its entries. One `append` at a time. */
 export interface LedgerStore {
-  /** @throws DiskFullError, DiskError: then none of them is kept. */
+  /** @throws DiskFullError, DiskError: the caller then appends the same entries again, and each is kept once. */
   append(entries: readonly LedgerEntry[], options: { readonly durable: boolean }): Promise<void>
   /** What has been appended survives a power cut. @throws DiskError */
   sync(): Promise<void>
@@ -25,7 +25,7 @@ export interface LedgerStore {
   /** The entries that pass and lie before a position, in runs. The newest run comes first, and each is oldest first. */
   backwards(filter: LedgerFilter, before: number): AsyncIterable<readonly PlacedEntry[]>
   /** The wall time before which entries have been removed, or undefined if none has. */
-  keptSinceMs(): Promise<number | undefined>
+  keptSinceMs(withMachines: boolean): Promise<number | undefined>
   /** Marks a proper end. */
   close(): Promise<void>
 }

@@ -45,6 +45,8 @@ export interface ContainerProgress {
 
 /** What an attached container needs of its node. */
 export interface AttachmentHost extends ItemReader {
+  /** Tells the ledger, if there is one, that an actor is a machine until the returned function is called. */
+  readonly nameMachine: (by: string) => (() => void) | undefined
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   readonly registry: Pick<Registry, 'anchors' | 'containerTransfers' | 'names' | 'parts'>

@@ -82,9 +82,11 @@ export class Containers {
         `${MAX_ATTACHED_CONTAINERS} containers are attached; detach those of unloaded chunks`,
       )
 
-    const attached = new AttachedContainer(this.#host, guarded, place, operation, () =>
-      this.#attached.delete(key),
-    )
+    const forgetName = this.#host.nameMachine(by)
+    const attached = new AttachedContainer(this.#host, guarded, place, operation, () => {
+      this.#attached.delete(key)
+      forgetName?.()
+    })
     this.#attached.set(key, attached)
     attached.start(this.#rounds, signal)
     return attached

@@ -216,7 +216,7 @@ export interface LedgerConfigOptions {
   readonly retentionMs?: number
   /**
    * The approximate size limit of the ledger's files, at least 65,536. Default 67,108,864. The oldest lines are
-   * deleted first.
+   * deleted first. The lines of machines have a separate budget of the same size.
    */
   readonly maxBytes?: number
 }

@@ -150,7 +150,8 @@ export const LEDGER_OPTIONS = {
     default: 64 * 1024 * 1024,
     unit: 'bytes',
     inFile: true,
-    meaning: 'approximate size limit of the ledger files; the oldest lines are deleted first',
+    meaning:
+      'approximate size limit of the ledger files, with as much again for the lines of machines; the oldest lines are deleted first',
   },
 } as const satisfies OptionTable<LedgerConfigOptions>
 

@@ -17,6 +17,7 @@ import {
 } from '../../../src/durable/ledger/lines.js'
 import { MAX_ENTRIES_IN_MEMORY } from '../../../src/durable/ledger/memory-store.js'
 import { checkQuery, type LedgerOptions } from '../../../src/durable/ledger/query.js'
+import { newestOf, type PlacedEntry } from '../../../src/durable/ledger/store.js'
 import { ROOT } from '../../project.js'
 import { FakeDisk, Storage, seededUniform, Turns } from '../journal/fake-disk.js'
 
@@ -565,3 +566,58 @@ t.test(
     }
   },
 )
+
+const HOPPER = { by: 'hopper:1,65,-3' }
+
+t.test('machines displace only their own lines, and all lines keep their order', async (t) => {
+  const home = new Home()
+  const recorded = Array.from({ length: 3_000 }, (_, number) => {
+    const machines = [HOPPER, { by: 'sorter' }, { by: 'undo:1', undoes: { ...HOPPER, timeMs: 1 } }]
+    return line(number, number % 50 === 0 ? {} : machines[number % 3])
+  })
+  for (const run of [recorded.slice(0, 2_900), recorded.slice(2_900), []]) {
+    await home.open({ maxBytes: 64 * KIB })
+    home.ledger.machines.attach('sorter')
+    for (const [index, each] of run.entries()) {
+      home.ledger.record(each)
+      if (index % 20 === 0) await home.run(home.ledger.flush())
+    }
+    if (run.length > 0) await home.run(home.ledger.close())
+  }
+  const { machinesSinceMs = 0, playersSinceMs } = await home.run(home.ledger.reach())
+  t.equal(playersSinceMs, undefined)
+  t.ok(machinesSinceMs > 3_500 && machinesSinceMs < 3_900)
+  t.equal(await home.run(home.ledger.keptSinceMs('player:1')), undefined)
+  t.equal(await home.run(home.ledger.keptSinceMs()), machinesSinceMs)
+  const kept = recorded.filter(({ by, timeMs }) => by!.startsWith('player:') || timeMs >= machinesSinceMs)
+  t.same(await home.all(), kept)
+  t.same(await home.run(readLedger(home.disk, 'data', 1_000, {}).then(collect)), kept)
+  const paged: PlacedEntry[] = []
+  for (let page = 0; page * 37 <= kept.length; page++)
+    paged.unshift(...(await home.run(newestOf(home.ledger.backwards({}, paged[0]?.position), 37))))
+  t.same(
+    paged.map(({ entry }) => entry),
+    kept,
+  )
+})
+
+t.test("a machine's line does not outlast the files that may hold its undo", async (t) => {
+  const home = new Home()
+  await home.open({ maxBytes: 64 * KIB })
+  home.ledger.record(line(0, HOPPER))
+  for (let from = 1; from < 1_000; from += 50) await home.written(from, from + 50)
+  t.same(await home.all(HOPPER), [])
+})
+
+t.test('a block that reaches only one series is not written twice', async (t) => {
+  for (let failing = 0; failing < 10; failing++) {
+    const home = new Home()
+    await home.open()
+    let calls = 0
+    home.storage.fault = () => (calls++ === failing ? 'ENOSPC' : undefined)
+    home.ledger.record(line(0, HOPPER))
+    await home.written(1, 2)
+    home.storage.fault = () => undefined
+    t.same(await home.all(), [line(0, HOPPER), line(1)])
+  }
+})

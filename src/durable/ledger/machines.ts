@@ -1,0 +1,40 @@
+import type { LedgerEntry } from './entry.js'
+
+/** A transfer, a declared machine, or anything that is named after its position, like `hopper:12,65,-3`. */
+const MACHINE_NAME = /^(?:transfer$|(?:transfer|container|machine):)|\d,-?\d+,-?\d+\)?$/
+const PLAYER = 'player:'
+
+/** Tells the lines of machines, which come by the thousand and have a budget of their own, from all others. */
+export class Machines {
+  /** How many attached containers have each name. The last one to be detached removes it. */
+  private readonly attached = new Map<string, number>()
+
+  /** Counts an actor as a machine, whatever its name, until the returned function is called. */
+  attach(by: string): () => void {
+    const { attached } = this
+    attached.set(by, (attached.get(by) ?? 0) + 1)
+    return () => {
+      const left = (attached.get(by) ?? 0) - 1
+      if (left > 0) attached.set(by, left)
+      else attached.delete(by)
+    }
+  }
+
+  has(by: string | undefined): boolean {
+    return isMachineName(by) || (by !== undefined && this.attached.has(by) && !by.startsWith(PLAYER))
+  }
+
+  /**
+   * A reversal must last as long as its original, or a rollback would reverse that again. It therefore counts as a machine's
+   * only if the name proves that the original did too.
+   */
+  wrote(entry: LedgerEntry): boolean {
+    if (entry.type === 'gap') return false
+    const isReversal = entry.undoes !== undefined || entry.type === 'settlement'
+    return isReversal ? isMachineName((entry.undoes ?? entry).by) : this.has(entry.by)
+  }
+}
+
+function isMachineName(by: string | undefined): boolean {
+  return by !== undefined && !by.startsWith(PLAYER) && MACHINE_NAME.test(by)
+}
