@@ -51,6 +51,7 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
             />
           </label>
         ))}
+        <span class="dim">{Intl.DateTimeFormat().resolvedOptions().timeZone}</span>
         {Object.entries(PERIODS).map(([label, ms]) => (
           <button
             key={label}

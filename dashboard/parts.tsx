@@ -3,7 +3,14 @@ import { useState } from 'preact/hooks'
 import { type Polled, type Query, queryText } from './api.js'
 
 export const count = (value: string | number | bigint): string => BigInt(value).toLocaleString('en-US')
-export const time = (ms: number): string => new Date(ms).toLocaleString()
+
+/** A time in the browser's zone with its offset, in a form that `--since` reads as the same moment. */
+export function time(ms: number): string {
+  const offsetMs = -new Date(ms).getTimezoneOffset() * 60_000
+  const local = new Date(ms + offsetMs).toISOString().slice(0, 19).replace('T', ' ')
+  return `${local} ${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`
+}
+
 export const link = (query: Query): string => `#${queryText(query)}`
 
 /** Text that players have chosen. Invisible characters are spelt out, and its direction cannot affect its neighbours. */

@@ -39,6 +39,6 @@ function textLine(line: string, paint: Paint): string {
   const [word, tone] = LEVEL_WORDS[level as number] ?? ['?', 'strong']
   const details = Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
   if (error) details.push(`error=${JSON.stringify(error.message ?? error)}`)
-  const when = isoTime(time as number).slice(11, 23)
+  const when = isoTime(time as number).slice(11)
   return `${paint(when, 'dim')} ${paint(word, tone)} ${plain(String(message))} ${paint(plain(details.join(' ')), 'dim')}`.trimEnd()
 }

@@ -14,3 +14,9 @@ export function isoDateMs(text: string): number | undefined {
   const timeMs = Date.parse(text + zone)
   return Number.isNaN(timeMs) ? undefined : timeMs
 }
+
+/** How far the clocks of this machine's zone are ahead of UTC at that time, like -05:00. */
+export function zoneOffset(wallMs: number): string {
+  const minutes = -new Date(wallMs).getTimezoneOffset() || 0
+  return (minutes < 0 ? '-' : '+') + isoTime(Math.abs(minutes) * 60_000).slice(11, 16)
+}

@@ -1,9 +1,7 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError } from 'commander'
-import { SPAN_EXAMPLES, spanMs } from '../../base/util/span.js'
-import { isoDateMs } from '../../base/util/time-text.js'
-
-/** Computes a time, in milliseconds, from the current wall time. */
-type Moment = (nowMs: number) => number
+import { SPAN_EXAMPLES } from '../../base/util/span.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { describeReadings, type Moment, parseMoment } from '../moment.js'
 
 export interface LedgerFilterOptions {
   readonly item?: string
@@ -22,26 +20,30 @@ export function addLedgerFilter(command: Command): Command {
     .option('--by <who>', 'only the operations of this actor, as named by the game server')
     .option(
       '--since <time>',
-      'only what was done since: a span like 90s, 15m, 2h, 7d, or a date like 2026-11-27T18:00, in UTC unless it has a zone',
+      'only what was done since: a span like 15m, 1h30m or 1w, or a time like 18:00 or "2026-11-27 18:00", in UTC unless it has a zone',
       moment,
     )
     .option('--until <time>', 'only what was done before: a span or a date, as for --since', moment)
     .option('--exact', 'match names exactly: no other case, no variants, no `player:` before a name')
 }
 
+/** Warns of each time that the person may have meant in this machine's zone. */
 export function ledgerFilterOf(
+  { environment, stderr }: CommandContext,
   { by, exact, item, since, storage, until }: LedgerFilterOptions,
-  nowMs: number,
 ) {
-  return { item, storage, by, since_ms: since?.(nowMs), until_ms: until?.(nowMs), loose: !exact }
+  const nowMs = environment.clock.wallMs()
+  for (const [flag, typed] of Object.entries({ since, until })) {
+    const readings = typed && describeReadings(typed, nowMs)
+    if (readings) stderr.write(`warning: --${flag} ${readings}\n`)
+  }
+  return { item, storage, by, since_ms: since?.at(nowMs), until_ms: until?.at(nowMs), loose: !exact }
 }
 
 function moment(text: string): Moment {
-  const agoMs = spanMs(text)
-  if (agoMs !== undefined) return (nowMs) => nowMs - agoMs
-  const timeMs = isoDateMs(text)
-  if (timeMs !== undefined) return () => timeMs
+  const parsed = parseMoment(text)
+  if (parsed) return parsed
   throw new CommanderArgumentError(
-    `${SPAN_EXAMPLES}, or a date like 2026-11-27 or 2026-11-27T18:00:00Z expected.`,
+    `${SPAN_EXAMPLES}, a time like 18:00, or a date like 2026-11-27 or "2026-11-27 18:00 +01:00" expected.`,
   )
 }

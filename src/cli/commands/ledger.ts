@@ -80,7 +80,7 @@ Whatever an answer leaves out is named on stderr, and the exit code is 75 if a s
   )
   command.action(async (options: LedgerCommandOptions) => {
     const { all, before, limit, sum } = options
-    const query = { ...ledgerFilterOf(options, context.environment.clock.wallMs()), limit }
+    const query = { ...ledgerFilterOf(context, options), limit }
     if (sum) setExitCode(await showSums(context, options, query, sum))
     else if (all || before !== undefined)
       setExitCode(await showAllLedgers(context, options, { ...query, before }))

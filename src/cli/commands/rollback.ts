@@ -49,7 +49,7 @@ were no longer there. 75: a repeat can do more, because a server was away or ope
   )
   command.action(async (options: RollbackOptions) => {
     if (options.list) return listRollbacks(context, options)
-    const request = requestOf(options, context.environment.clock.wallMs())
+    const request = requestOf(context, options)
     setExitCode(
       await withClient(context, options, (client) => runRollback(context, client, request, options)),
     )
@@ -67,15 +67,15 @@ function refuseRepeats(command: Command): void {
 }
 
 /** @throws UsageError */
-function requestOf(options: RollbackOptions, nowMs: number) {
+function requestOf(context: CommandContext, options: RollbackOptions) {
   const { resume, undo } = options
   if (resume !== undefined || undo !== undefined) return { resume, undo }
-  const filter = { ...ledgerFilterOf(options, nowMs), by: options.import ?? options.by }
+  const filter = { ...ledgerFilterOf(context, options), by: options.import ?? options.by }
   if ((filter.by ?? filter.item ?? filter.storage) === undefined)
     throw new UsageError('say what to roll back, with --by, --import, --storage or --item')
   if (options.since === undefined && options.import === undefined)
     throw new UsageError('say how far to go back, like --since 1h')
-  if (filter.since_ms !== undefined && filter.since_ms > nowMs)
+  if (filter.since_ms !== undefined && filter.since_ms > context.environment.clock.wallMs())
     throw new UsageError(
       `--since ${isoTime(filter.since_ms)} is in the future. A time without a zone is UTC: add yours, like +01:00`,
     )

@@ -40,7 +40,7 @@ async function watch(context: CommandContext, options: WatchOptions): Promise<vo
           continue
         }
         if (item.type === 'change') await display.learn([item.item])
-        const when = isoTime(environment.clock.wallMs()).slice(11, 23)
+        const when = isoTime(environment.clock.wallMs()).slice(11)
         stdout.write(`${paint(when, 'dim')} ${describe(item, display)}\n`)
       }
     })
