@@ -71,7 +71,7 @@ t.test('ledger: of a running server, followed, and of one that has stopped', asy
       .map((line) => JSON.parse(line)),
     [{ type: 'withdraw', amount: '999', by: 'operator', outcome: 'refused', world: null, group: 0 }],
   )
-  t.match(await silo(['ledger', '--since', 'soon', ...here]), { exitCode: 64, stderr: /90s, 15m, 2h or 7d/ })
+  t.match(await silo(['ledger', '--since', 'soon', ...here]), { exitCode: 64, stderr: /1h30m, 7d or 1w/ })
   const dated = await silo(['ledger', '--since', '2020-01-31', ...here])
   t.equal(dated.stdout, shown.stdout, 'a date, too')
   t.equal((await silo(['ledger', '--since', '2999-01-31T12:00Z', ...here])).stdout, '')

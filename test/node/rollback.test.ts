@@ -1,6 +1,5 @@
 import t, { type Test } from 'tap'
 import { MAX_UNSETTLED } from '../../src/audit/core/unsettled.js'
-import { RenamedIds } from '../../src/base/model/items/item-names.js'
 import type { Ledger } from '../../src/durable/ledger/ledger.js'
 import {
   AbortedError,
@@ -16,9 +15,7 @@ import {
 } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { NodeCore } from '../../src/node/node-core.js'
-import { ItemHistory } from '../../src/node/rollback/core/item-history.js'
 import { reconciled } from '../../src/node/rollback/core/plan.js'
-import { MAX_ROLLBACK_ROWS, Planner } from '../../src/node/rollback/core/planner.js'
 import { MAX_ROLLBACKS, PlanIndex, ROLLBACK_REACH_MS } from '../../src/node/rollback/plan-index.js'
 import { type Draft, type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
@@ -670,14 +667,49 @@ t.test('the list of rollbacks is bounded, and forgets those that are a year old'
   await t.rejects(later.put('one more', state, {}), OverloadedError)
 })
 
-t.test('a plan is bounded', async (t) => {
-  const planner = new Planner(
-    { loose: false, sinceMs: 0, untilMs: 2 },
-    [],
-    new ItemHistory(new RenamedIds(), []),
+t.test('a large selection is rolled back in pieces, each of which can be undone', async (t) => {
+  const { mesh, a, b, run, rollBack, mintInChests } = await threeServers(t)
+  // These fill the first piece, and cancel out.
+  for (const chest of CHESTS.slice(0, 100)) {
+    a.storage(`a-${chest}`).deposit(DIAMOND, 1, STEVE)
+    a.storage(`a-${chest}`).withdrawNow(DIAMOND, 1, STEVE)
+  }
+  await mintInChests()
+  const sizes: number[] = []
+  for (let hasMore = true; hasMore && sizes.length < 20; ) {
+    const piece = await mesh.passUntil(new Rollbacks(sizes.length % 2 ? a : b, 80).draft(BY_STEVE, LIMIT))
+    sizes.push(changesOf(piece).length)
+    await run(piece)
+    hasMore = piece.hasMore
+  }
+  t.equal(sizes[0], 0)
+  t.ok(Math.max(...sizes) <= 80)
+  t.same(inChests(a), [10])
+  const listed = await mesh.passUntil(new Rollbacks(a).list(LIMIT))
+  t.same(
+    listed.map(({ progress }) => progress),
+    sizes.map(() => 'done'),
   )
-  const { add } = planner.server({ serverId: 'a', untilMs: 2, skipped: [] }, [])
-  const line = { type: 'deposit', outcome: 'durable', item: DIAMOND, amount: 1n, timeMs: 1 } as LedgerLine
-  for (let row = 0; row < MAX_ROLLBACK_ROWS; row++) add({ ...line, storage: `${row}` })
-  t.throws(() => add({ ...line, storage: 'one more' }), InvalidArgumentError)
+  await rollBack(a, { undo: listed[2]!.id })
+  t.equal(diamonds(a, ...CHESTS).filter((held) => held === 15).length, sizes[2])
+  await rollBack(b)
+  t.same(inChests(a), [10])
+})
+
+t.test('a plan says when it reverses half of a trade', async (t) => {
+  const { mesh, a, b, draft, rollBack } = await threeServers(t)
+  b.storage('shop').deposit('minecraft:elytra', 3, ALEX)
+  b.storage('shop').batch(
+    [
+      { item: DIAMOND, deposit: 64 },
+      { item: 'minecraft:elytra', withdraw: 1 },
+    ],
+    STEVE,
+  )
+  await mesh.pass(1_000)
+  const payment = { ...BY_STEVE, item: DIAMOND }
+  t.match((await draft(a, payment)).halves, [{ storage: 'shop', item: 'minecraft:elytra', change: -1n }])
+  t.same((await draft(a, { ...BY_STEVE, storage: 'shop' })).halves, [])
+  await rollBack(a, payment)
+  t.same((await draft(a, { ...BY_STEVE, item: 'minecraft:elytra' })).halves, [], 'the other half is reversed')
 })

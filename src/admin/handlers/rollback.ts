@@ -14,6 +14,9 @@ import { withRange } from './reports.js'
 type Routes = typeof rollbackRoutes
 type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
 
+/** They share one line of the answer. */
+const HALVES_LISTED = 50
+
 export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
   const rollbacks = new Rollbacks(node)
   /**
@@ -38,7 +41,14 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       const id = uuidV7(coreOf(node).environment)
       drafts.set(id, draft)
       try {
-        await send({ type: 'ready', draft: id, has_matched: draft.hasMatched })
+        const halves = draft.halves.slice(0, HALVES_LISTED).map(({ sinceMs: _, ...row }) => toWire(row))
+        await send({
+          type: 'ready',
+          draft: id,
+          has_matched: draft.hasMatched,
+          has_more: draft.hasMore,
+          halves,
+        })
         await whenAborted(signal)
       } finally {
         drafts.delete(id)

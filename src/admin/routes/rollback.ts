@@ -99,7 +99,14 @@ export const rollbackRoutes = {
         server_id: v.string(),
         reason: v.picklist(['save', 'withdrawal', 'duplicate']),
       }),
-      v.object({ type: v.literal('ready'), draft: v.string(), has_matched: v.boolean() }),
+      v.object({
+        type: v.literal('ready'),
+        draft: v.string(),
+        has_matched: v.boolean(),
+        has_more: v.optional(v.boolean()),
+        /** The sides of trades that stay. They are no lines of their own, which an earlier client would misread. */
+        halves: v.optional(v.array(v.object({ ...place, item: v.string(), change: quantity }))),
+      }),
     ]),
   ),
   rollback_run: stream(

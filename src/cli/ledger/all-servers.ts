@@ -99,7 +99,7 @@ export async function showSums(
 function reportSources({ stderr }: CommandContext, servers: readonly Source[]): number {
   const notices = servers.flatMap(({ kept_since_ms: keptMs, server_id, state }) => [
     ...(state === 'answered' ? [] : [`${server_id} ${SHORTFALLS[state]}`]),
-    ...(keptMs ? [`${server_id} has removed its lines before ${isoTime(keptMs)}`] : []),
+    ...(keptMs ? [`${server_id} has removed lines from before ${isoTime(keptMs)}`] : []),
   ])
   for (const notice of new Set(notices)) stderr.write(`${notice}\n`)
   const isMissing = servers.some(({ state }) => state === 'unreachable' || state === 'silent')

@@ -15,10 +15,22 @@ export type Findings = {
   overfull: Of<'overfull'>[]
   earlier: Of<'earlier'>[]
   restores: Of<'restore'>[]
+  halves: NonNullable<Of<'ready'>['halves']>
+  has_more: boolean
 }
 
 export function noFindings(): Findings {
-  return { plans: [], actors: [], skipped: [], doubts: [], overfull: [], earlier: [], restores: [] }
+  return {
+    plans: [],
+    actors: [],
+    skipped: [],
+    doubts: [],
+    overfull: [],
+    earlier: [],
+    restores: [],
+    halves: [],
+    has_more: false,
+  }
 }
 
 export function addFinding(findings: Findings, line: Exclude<Line, { type: 'ready' }>): void {

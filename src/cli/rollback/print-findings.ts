@@ -34,7 +34,7 @@ export function describeSelection({ by, item, since_ms, storage, until_ms }: Pla
 
 /** Everything that the operator should know before confirming. */
 export function printDraft(sink: TextSink, findings: Findings, display: ItemDisplay): void {
-  const { actors, earlier, overfull, plans, restores, skipped } = findings
+  const { actors, earlier, halves, overfull, plans, restores, skipped } = findings
   for (const plan of plans) {
     const title = { new: 'Rollback', resume: 'The rest of rollback', undo: 'The undo of rollback' }[
       plan.action
@@ -51,6 +51,19 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
       sink.write(`This creates ${display.amount(item, amount)} ${display.item(item)}, ${why}.\n`)
     printShortfalls(sink, plan, display, 'It cannot reverse:')
   }
+  if (halves.length > 0)
+    sink.write(
+      'This reverses only half of some trades or moves. Select by --by alone to reverse both. What stays includes:\n',
+    )
+  printRows(sink, ['storage', 'item', 'change that stays'], halves, (row) => [
+    placeName(row),
+    display.item(row.item),
+    display.change(row.item, row.change),
+  ])
+  if (findings.has_more)
+    sink.write(
+      'This is one piece of a larger rollback. The other storages follow without a further question, and each piece has its own id.\n',
+    )
   for (const { id, progress } of earlier) {
     const rest =
       progress === 'done' ? '.' : `, which ${OUTSTANDING[progress]}: silo-mesh rollback --resume ${id}`
@@ -89,7 +102,7 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
     const when = isoTime(timeMs ?? 0)
     const gap =
       cause === 'removed'
-        ? `has removed its lines before ${when}`
+        ? `has removed lines from before ${when}`
         : `has a gap in its ledger (${cause}, noticed at ${when})`
     sink.write(`warning: ${server_id} ${DOUBTS[cause] ?? `${gap}, so operations may be missing`}\n`)
   }

@@ -41,12 +41,36 @@ export async function runRollback(
   request: Request,
   options: RunOptions,
 ): Promise<number> {
+  const startedMs = context.environment.clock.wallMs()
+  let piece = await runPiece(context, client, request, options)
+  let { exitCode } = piece
+  // A range without an end would grow with every piece.
+  const rest =
+    request.resume === undefined ? { ...request, until_ms: request.until_ms ?? startedMs } : request
+  while (piece.hasMore && !options.dryRun) {
+    piece = await runPiece(context, client, rest, { ...options, yes: true, wait: 0 })
+    exitCode = Math.max(exitCode, piece.exitCode)
+  }
+  return exitCode
+}
+
+async function runPiece(
+  context: CommandContext,
+  client: Client,
+  request: Request,
+  options: RunOptions,
+): Promise<{ exitCode: number; hasMore: boolean }> {
   const { stderr, stdout } = context
   const { dryRun = false, json, timeoutMs } = options
   const startedMs = context.environment.clock.wallMs()
   using draft = await settledDraft(context, client, { ...request, timeout_ms: timeoutMs }, options.wait ?? 0)
   const { findings } = draft
-  const rows = [...findings.plans.flatMap((plan) => plan.rows), ...findings.skipped, ...findings.restores]
+  const rows = [
+    ...findings.plans.flatMap((plan) => plan.rows),
+    ...findings.skipped,
+    ...findings.restores,
+    ...findings.halves,
+  ]
   const display = await ItemDisplay.of(
     client,
     rows.map(({ item }) => item),
@@ -56,7 +80,7 @@ export async function runRollback(
   printDoubts(stderr, shown)
   const applied = !dryRun && findings.plans.length > 0
   if (applied) {
-    if (findings.plans.some((plan) => plan.rows.length > 0 || plan.action === 'undo'))
+    if (findings.has_more || findings.plans.some((plan) => plan.rows.length > 0 || plan.action === 'undo'))
       await confirm(context, 'Go ahead?', options.yes)
     findings.plans = await act(context, client, draft.id, timeoutMs)
   }
@@ -65,7 +89,7 @@ export async function runRollback(
   else stdout.write(`${whyUnchanged(draft)}\n`)
   if (isPartial(findings) && !dryRun)
     stderr.write(`To finish later: silo-mesh rollback ${plain(wordsOf(request, startedMs))}\n`)
-  return exitCodeOf(findings)
+  return { exitCode: exitCodeOf(findings), hasMore: findings.has_more }
 }
 
 function whyUnchanged({ findings, hasMatched }: Draft): string {
@@ -130,7 +154,7 @@ async function makeDraft(client: Client, request: Request): Promise<Draft> {
     if (line.type === 'ready')
       return {
         id: line.draft,
-        findings,
+        findings: { ...findings, halves: line.halves ?? [], has_more: line.has_more ?? false },
         hasMatched: line.has_matched,
         [Symbol.dispose]: () => released.abort(),
       }

@@ -3,6 +3,7 @@ import type { Limit } from '../../base/util/deadline.js'
 import { sortInSlices } from '../../base/util/slices.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
+import { Piece, type Row } from './core/piece.js'
 import {
   batchesOf,
   effectOf,
@@ -29,6 +30,10 @@ export interface RecordedPlan {
 export interface Findings {
   /** Whether any operation was selected, even if nothing remains to be done about it. */
   readonly hasMatched: boolean
+  /** Whether the selection has more storages than fit into one plan. Repeating the request plans the next piece. */
+  readonly hasMore: boolean
+  /** See `Planner.halves`. */
+  readonly halves: readonly Row[]
   readonly actors: readonly string[]
   readonly skipped: readonly SkippedRow[]
   readonly doubts: readonly Doubt[]
@@ -45,6 +50,7 @@ export class Drafting {
   /** The recorded plans, newest first. They go with the draft. */
   private readonly resumed: PlanWork[] = []
   private readonly core
+  private hasMore = false
   /** The recorded plans and the new ones. They go with the draft. */
   private readonly plans: EarlierPlan[]
   /** One for each range that was read. They go with the draft. */
@@ -56,6 +62,7 @@ export class Drafting {
     private readonly node: MeshNode,
     private readonly recorded: readonly RecordedPlan[],
     private readonly limit: Limit,
+    private readonly pieceRows: number,
   ) {
     this.core = coreOf(node)
     this.plans = recorded.map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
@@ -84,16 +91,20 @@ export class Drafting {
 
   /** Adds a plan for the selected operations, if they need one. Returns whether it has left none of them for later. */
   async select(asked: Selection, isSupplement = false): Promise<boolean> {
+    if (this.hasMore) return false
     const { core } = this
     const { clock, random } = core.environment
     const earlier = this.plans.filter(({ selection }) => selection.untilMs > asked.sinceMs)
-    const planner = new Planner(asked, earlier, itemHistoryOf(core))
+    const piece = new Piece(this.pieceRows)
+    const planner = new Planner(asked, earlier, itemHistoryOf(core), piece)
     const { covers, doubts } = await readLedgers(core, asked, planner, this.limit)
     this.planners.push(planner)
     this.doubts.push(...doubts)
-    const isWhole = planner.skippedChanges().length === 0 && !doubts.some(isLeftForLater)
+    this.hasMore = piece.endsBefore !== undefined
+    const isWhole = !this.hasMore && planner.skippedChanges().length === 0 && !doubts.some(isLeftForLater)
     const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
-    if (batches.length === 0) return isWhole
+    // Even a piece whose operations cancel out is recorded, or the next one would be the same.
+    if (batches.length === 0 && !this.hasMore) return isWhole
     const madeAtMs = Math.floor(clock.wallMs())
     const plan = {
       id: contentHash(`${core.config.serverId} ${madeAtMs} ${random.uniform()}`).slice(0, 12),
@@ -118,6 +129,8 @@ export class Drafting {
     for (const { plan } of works) yielded.delete(plan.id)
     return {
       hasMatched: planners.some(({ hasMatched }) => hasMatched),
+      hasMore: this.hasMore,
+      halves: planners.flatMap(({ halves }) => halves.changes()),
       actors: [...new Set(planners.flatMap(({ actors }) => [...actors]))],
       skipped: distinct(
         planners.flatMap((planner) => planner.skippedChanges()),

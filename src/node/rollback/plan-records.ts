@@ -2,8 +2,9 @@ import type { BatchWrite } from '../../items/storage/batch.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import type { MeshNode } from '../mesh-node.js'
 import { RecordedWrites } from '../recorded-writes.js'
+import type { Row } from './core/piece.js'
 import { type Plan, SHARED } from './core/plan.js'
-import { ROLLBACK_BY, type Row } from './core/planner.js'
+import { ROLLBACK_BY } from './core/planner.js'
 import { ROLLBACK_REACH_MS } from './plan-index.js'
 
 /** A longer text would be replaced by its hash. */

@@ -9,6 +9,7 @@ import { Room } from '../../items/storage/room.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { ItemHistory } from './core/item-history.js'
+import type { Row } from './core/piece.js'
 import {
   madeOf,
   type Obstacle,
@@ -19,7 +20,6 @@ import {
   type Step,
   stepsOf,
 } from './core/plan.js'
-import type { Row } from './core/planner.js'
 import { placeKey, type Restore, Restores } from './core/restores.js'
 import { itemHistoryOf } from './item-history-of.js'
 import { PlanRecords } from './plan-records.js'

@@ -140,6 +140,9 @@ class LedgerReading {
     const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
     if (!(await this.walk({ ...search, item, sinceMs }, ledger.add))) return undefined
     await inSlices(core.environment, ledger.undos(), ledger.addUndo)
+    const range = ledger.tradeRange()
+    const neighbours = { ...search, ...range, item: undefined, storage: undefined }
+    if (range) await this.walk(neighbours, ledger.addNeighbour)
     return ledger.cover()
   }
 

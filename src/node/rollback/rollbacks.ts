@@ -5,6 +5,7 @@ import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
+import { MAX_ROLLBACK_ROWS } from './core/piece.js'
 import { endsOf, isResumedBy, type Outcome, type PlanState, progressOf, reconciled } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
 import { Drafting, type Findings, type RecordedPlan } from './drafting.js'
@@ -37,7 +38,10 @@ export interface Draft extends Findings {
 export class Rollbacks {
   private readonly core
 
-  constructor(private readonly node: MeshNode) {
+  constructor(
+    private readonly node: MeshNode,
+    private readonly pieceRows = MAX_ROLLBACK_ROWS,
+  ) {
     this.core = coreOf(node)
   }
 
@@ -101,7 +105,7 @@ export class Rollbacks {
 
   private async gather(asked: Selection | Named, index: PlanIndex, limit: Limit): Promise<Drafting> {
     const recorded = this.plansOf(index)
-    const drafting = new Drafting(this.node, recorded, limit)
+    const drafting = new Drafting(this.node, recorded, limit, this.pieceRows)
     if ('sinceMs' in asked) {
       for (const each of recorded)
         if (isResumedBy(asked, each.plan, each.state)) await drafting.resume(each, false)

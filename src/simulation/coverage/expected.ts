@@ -253,6 +253,7 @@ export const EXPECTED = {
     H4: 'must occur',
     G1: 'must occur',
     G2: 'must occur',
+    G3: 'must occur',
     I2: 'must occur',
     I5: 'must occur',
     J1: 'must occur',

@@ -21,6 +21,7 @@ import { renameMutants } from './renames.js'
 import { replicationMutants } from './replication.js'
 import { retirementMutants } from './retirements.js'
 import { retryMutants } from './retries.js'
+import { rollbackMutants } from './rollbacks.js'
 import { saveMutants } from './saves.js'
 import { snapshotMutants } from './snapshots.js'
 import { strongMutants } from './strong.js'
@@ -55,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...chestMutants,
   ...containerMutants,
   ...ledgerMutants,
+  ...rollbackMutants,
   ...longLivesMutants,
   ...definitionMutants,
   ...checkpointMutants,

@@ -18,8 +18,8 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     durability: options.durability[server]!,
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,
-    ...(options.ledgers[server] && { ledger: {} }),
     keeper: options.keepers?.includes(server) === true,
+    ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

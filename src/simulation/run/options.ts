@@ -15,6 +15,7 @@ import { forBackends, forMoves, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
 import { forIds } from './for-ids.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
+import { forRollbacks } from './for-rollbacks.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
 import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
 import { forFreeing } from './free-sooner.js'
@@ -209,6 +210,8 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   }
   if (workload === 'chests' || workload === 'containers')
     return forStrong(withoutForgetting(options), random.fork('strong'))
+  if (workload === 'rollbacks')
+    return forRollbacks(forStrong(withoutForgetting(options), random.fork('strong')))
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (workload === 'saves' || workload === 'take-overs') return forSaves(options)

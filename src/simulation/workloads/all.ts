@@ -32,6 +32,7 @@ import { repeatedIds } from './repeated-ids.js'
 import { requests } from './requests.js'
 import { retiredIds } from './retired-ids.js'
 import { retries } from './retries.js'
+import { rollbacks } from './rollbacks.js'
 import { saves, takeOvers } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { strong } from './strong.js'
@@ -107,5 +108,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     crossings,
     backends,
     moves,
+    rollbacks,
   ].map((workload) => [workload.name, workload]),
 )

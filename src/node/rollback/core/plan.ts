@@ -1,5 +1,7 @@
+import { assertInvariant } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { EarlierPlan, Reach, Row, Selection } from './planner.js'
+import type { Row } from './piece.js'
+import type { EarlierPlan, Reach, Selection } from './planner.js'
 
 /** The most rows of a rollback that are written atomically. */
 export const MAX_ROWS_AT_ONCE = 64
@@ -13,7 +15,7 @@ export interface Plan extends Reach {
   readonly madeAtMs: number
   /** The world of each batch of rows. */
   readonly worlds: readonly string[]
-  /** Set if it has left out skipped operations, or those of a server that was away. */
+  /** Set if it has left out skipped operations, those of a server that was away, or storages that did not fit. */
   readonly isPartial?: boolean
 }
 
@@ -87,6 +89,8 @@ export function stepsOf(
 ): Step[] {
   return rows.map((row, index) => {
     const done = runs.reduce((sum, changes) => sum + changes[index]!, 0n)
+    const [least, most] = row.change < 0n ? [row.change, 0n] : [0n, row.change]
+    assertInvariant(least <= done && done <= most, 'G3', 'the runs of a rollback must stay within its plan')
     return { ...row, done, change: (isUndone ? 0n : row.change) - done }
   })
 }

@@ -1,13 +1,13 @@
 import type { Unsettled } from '../../../audit/core/unsettled.js'
-import { ConflictError, InvalidArgumentError } from '../../../base/model/errors.js'
+import { ConflictError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
 import { type LedgerLine, passes } from '../../../durable/ledger/entry.js'
 import type { ItemHistory } from './item-history.js'
+import { addRow, isInPiece, Piece, type Row } from './piece.js'
 import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
+import { Trades } from './trades.js'
 
-/** The most pairs of storage and item in one rollback. Its plan is held in memory and recorded on every server. */
-export const MAX_ROLLBACK_ROWS = 200_000
 /** How the actor of a rollback's own ledger lines begins. */
 export const ROLLBACK_BY = 'rollback:'
 
@@ -46,22 +46,13 @@ export interface Reach {
   readonly namesAsOfMs?: number
   /** The restores that had already reversed some of its lines. Those lines are free once a restore is rolled back. */
   readonly restores?: readonly Restore[]
+  /** See `Piece.endsBefore`. */
+  readonly endsBefore?: string
 }
 
 /** A recorded plan, and how much of its effect remains. */
 export interface EarlierPlan extends Reach {
   readonly effect: 'standing' | 'partly-undone' | 'undone'
-}
-
-/** A change of one item in one storage. */
-export interface Row {
-  readonly storage: string
-  readonly world: string | undefined
-  readonly item: string
-  /** Negative to take items, and positive to give them back. */
-  readonly change: bigint
-  /** The time of the first operation that it reverses. */
-  readonly sinceMs: number
 }
 
 export interface SkippedRow extends Row {
@@ -77,6 +68,9 @@ export interface LedgerIntake {
   undos(): Iterable<LedgerLine>
   addUndo(line: LedgerLine): void
   cover(): Cover
+  /** The times whose lines, of any item and storage, are passed to `addNeighbour` at the end, if any are needed. */
+  tradeRange(): Trades['range']
+  addNeighbour(line: LedgerLine): void
 }
 
 /**
@@ -88,8 +82,8 @@ export class Planner {
   readonly actors = new Set<string>()
   /** Whether the selection has matched any operation. */
   hasMatched = false
-  /** Beyond `MAX_ROLLBACK_ROWS`, the rollback is refused. They go with the draft. */
-  private readonly rows = new Map<string, Row>()
+  /** The sides of trades that stay although the plan reverses the other side. A piece's worth of them is listed. */
+  readonly halves = new Piece()
   /** What the plan leaves out. It goes with the draft. */
   private readonly skipped = new Map<string, SkippedRow>()
   /** See `Reach.yieldsTo`. They go with the draft. */
@@ -104,6 +98,7 @@ export class Planner {
     private readonly selection: Selection,
     private readonly earlier: readonly EarlierPlan[],
     readonly history: ItemHistory,
+    private readonly piece = new Piece(),
   ) {}
 
   /** Takes the lines of `restore-storage` in one server's ledger, before any ledger is begun. */
@@ -133,6 +128,9 @@ export class Planner {
     const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
     const allowedFor = new Set<string>()
     const skipped = new Set<Unsettled>()
+    const trades = new Trades()
+    // All lines of a batch have one actor, so only an item or a storage can divide it.
+    const dividesTrades = (this.selection.item ?? this.selection.storage) !== undefined
     const count = (written: LedgerLine) => {
       if (written.outcome !== 'durable' || written.by?.startsWith(ROLLBACK_BY)) return
       if (written.kind === 'provisional' && compensated.delete(written.withdrawalId)) return
@@ -164,7 +162,8 @@ export class Planner {
         skipped.add(unsettled)
         addRow(this.skipped, `${serverId}\n${reason}\n${placeKey(row)}`, { ...row, serverId, reason })
       } else {
-        addRow(this.rows, placeKey(row), row)
+        this.piece.add(row)
+        if (dividesTrades && !written.undoes) trades.add(line)
         if (allowance !== undefined) allowedFor.add(key)
         if (line.by !== undefined && this.selection.by !== undefined) this.actors.add(line.by)
       }
@@ -176,23 +175,33 @@ export class Planner {
       },
       undos: () => reversals.paired(),
       addUndo: count,
+      tradeRange: () => trades.range,
+      addNeighbour: (written) => {
+        if (written.outcome !== 'durable' || written.undoes) return
+        const line = asOriginal(written, history)
+        if (own.selects(line) || earlier.ownerOf(line, written)) return
+        if (!trades.oppositesOf(line).some((place) => this.piece.isChanged(place))) return
+        const { storage, world, item, amount, timeMs: sinceMs } = line
+        this.halves.add({ storage, world, item, sinceMs, change: line.type === 'deposit' ? amount : -amount })
+      },
       cover: () => ({ ...offered, skipped: [...skipped], takenBack: [...allowedFor] }),
     }
   }
 
   /** What a later plan needs, besides the selection and the covers, to tell which lines this one accounts for. */
   bounds() {
-    const { history, itemIds, restoresMet, selection, yieldsTo } = this
+    const { history, itemIds, piece, restoresMet, selection, yieldsTo } = this
     return {
       yieldsTo: [...yieldsTo],
       namesAsOfMs: history.asOfMs,
       restores: [...restoresMet],
+      ...(piece.endsBefore !== undefined && { endsBefore: piece.endsBefore }),
       ...(selection.item !== undefined && { itemIds: [...itemIds] }),
     }
   }
 
   changes(): Row[] {
-    return [...this.rows.values()].filter(({ change }) => change !== 0n)
+    return this.piece.changes()
   }
 
   skippedChanges(): SkippedRow[] {
@@ -224,7 +233,9 @@ class EarlierLines {
       if (!cover) continue
       const selection = plan.itemIds ? { ...plan.selection, item: undefined } : plan.selection
       this.plans.push({ plan, lines: new CoveredLines(selection, cover, history, plan) })
-      if (plan.effect !== 'undone') for (const key of cover.takenBack ?? []) this.allowedFor.add(key)
+      if (plan.effect === 'undone') continue
+      for (const key of cover.takenBack ?? [])
+        if (isInPiece(storageOfOperation(key), plan.endsBefore)) this.allowedFor.add(key)
     }
   }
 
@@ -233,6 +244,7 @@ class EarlierLines {
     const keyFor = ({ namesAsOfMs = 0 }: Reach) =>
       this.history.throughEnded(written.item, written.timeMs, namesAsOfMs)
     const matching = this.plans
+      .filter(({ plan }) => isInPiece(line.storage, plan.endsBefore))
       .filter(
         ({ lines, plan }) => lines.includes(line) && selectedItem(plan, { ...line, item: keyFor(plan) }),
       )
@@ -302,15 +314,6 @@ function asOriginal({ undoes, ...line }: LedgerLine, history: ItemHistory): Ledg
   return { ...line, by: (undoes ?? line).by, item: history.present(line.item, line.timeMs) }
 }
 
-function addRow<Kind extends Row>(rows: Map<string, Kind>, key: string, row: Kind): void {
-  const { change = 0n, sinceMs = row.sinceMs } = rows.get(key) ?? {}
-  rows.set(key, { ...row, change: change + row.change, sinceMs: Math.min(sinceMs, row.sinceMs) })
-  if (rows.size > MAX_ROLLBACK_ROWS)
-    throw new InvalidArgumentError(
-      `a rollback changes at most ${MAX_ROLLBACK_ROWS} items of storages: roll back one item or a shorter time at once`,
-    )
-}
-
 /** Takes come first, so that a move is never in both of its storages at once. */
 export function compareRows(left: Row, right: Row): number {
   const order = (one = '', other = '') => (one < other ? -1 : one > other ? 1 : 0)
@@ -329,4 +332,8 @@ function actorKey(place: Pick<LedgerLine, 'storage' | 'world' | 'item' | 'by'>):
 
 function operationKey(place: Pick<LedgerLine, 'storage' | 'world' | 'operationId'>): string {
   return `id\n${place.world ?? ''}\n${place.storage}\n${place.operationId ?? ''}`
+}
+
+function storageOfOperation(key: string): string {
+  return key.split('\n')[2]!
 }

@@ -1,0 +1,117 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { type RollbackRequest, Rollbacks } from '../../node/rollback/rollbacks.js'
+import { type Cheat, checkReversedOnce, HONEST_AMOUNT, LOOT } from '../checkers/reversed-once.js'
+import type { Server } from '../cluster/server.js'
+import { type Run, textOf } from '../run/run.js'
+import { attempt, pauseOf } from './attempt.js'
+import { hasCode } from './counters.js'
+import type { Workload } from './workload.js'
+
+const CHEATER = { by: 'player:steve' }
+const CHEATS = 40
+const COMMANDS = 12
+const PIECE_ROWS = 12
+const LIMIT = { timeoutMs: 5_000 }
+/** An operator gives up on a command after this time. */
+const PATIENCE_MS = 20_000
+const LOCK_ERRORS = new Set(['LOCK_LOST', 'LOCK_TIMEOUT'])
+/** In a healed mesh, so many commands finish every piece and every undo. */
+const LAST_ROUNDS = 20
+
+const cheatsOfRuns = new WeakMap<Run, Cheat[]>()
+
+/**
+ * A cheater deposits and withdraws, while operators on all servers roll that back with overlapping selections, repeat their
+ * commands and undo them. Some servers are killed in the middle of a run.
+ */
+export const rollbacks: Workload = {
+  name: 'rollbacks',
+  finishMs: 300_000,
+  begin(run) {
+    const { cluster, options } = run
+    const random = cluster.kernel.random.fork('workload-rollbacks')
+    cheatsOfRuns.set(run, [])
+    for (let number = 0; number < CHEATS + COMMANDS; number++) {
+      const draw = random.fork(number)
+      const server = draw.pick(cluster.servers)
+      cluster.after(draw.uniform() * options.safetyMs, () => {
+        if (number < CHEATS)
+          attempt(run, server, 'a cheat', (node) => cheat(run, node, `loot-${number}`, draw))
+        else attempt(run, server, 'a rollback', (node) => command(run, server, node, draw))
+      })
+    }
+    run.plannedEvents += CHEATS + COMMANDS
+  },
+  finish(run) {
+    const server = run.members[0]!
+    run.cluster.within(server, (node) =>
+      run.ask(server, 'the last rollback', finishAll(run, node), (error) => {
+        if (error !== undefined) run.fail('G3', `the last rollback: ${textOf(error)}`, server.number)
+      }),
+    )
+  },
+}
+
+async function cheat(run: Run, node: MeshNode, id: string, draw: SeededRandom): Promise<void> {
+  const storage = node.storage(id)
+  await storage.deposit(LOOT, HONEST_AMOUNT, { by: 'player:alex' }).durable
+  const change = draw.pick([7n, -7n])
+  const receipt =
+    change > 0n ? storage.deposit(LOOT, change, CHEATER) : storage.tryWithdraw(LOOT, -change, CHEATER)
+  if (!receipt) return
+  await receipt.durable
+  cheatsOfRuns.get(run)!.push({ storage: id, change })
+}
+
+async function command(
+  run: Run,
+  server: Server<MeshNode>,
+  node: MeshNode,
+  draw: SeededRandom,
+): Promise<void> {
+  const impatience = new AbortController()
+  void pauseOf(node, PATIENCE_MS).then(() => impatience.abort())
+  const limit = { ...LIMIT, signal: impatience.signal }
+  const operator = new Rollbacks(node, PIECE_ROWS)
+  const requests: RollbackRequest[] = [CHEATER, { ...CHEATER, item: LOOT }]
+  const listed = await operator.list(limit)
+  if (listed.length > 0) requests.push({ undo: draw.pick(listed).id }, { resume: draw.pick(listed).id })
+  const draft = await operator.draft(draw.pick(requests), limit)
+  const { generation } = server
+  const crash = () => {
+    if (server.generation !== generation || !server.node || run.nowUs >= run.options.safetyMs * 1_000) return
+    server.kill()
+    server.start()
+  }
+  try {
+    await draft.run(limit, () => draw.chance(0.25) && run.cluster.after(draw.integer(0, 60), crash))
+  } catch (error) {
+    if (!hasCode(error, LOCK_ERRORS)) throw error
+  }
+}
+
+/** A crash may lose the last lines of a ledger, so only the cheats that have one must be reversed in the end. */
+async function finishAll(run: Run, node: MeshNode): Promise<void> {
+  const cheats = cheatsOfRuns.get(run)!
+  const operator = new Rollbacks(node, PIECE_ROWS)
+  checkReversedOnce(run, node, cheats, [])
+  for (let round = 0; round < LAST_ROUNDS; round++) {
+    const open = (await operator.list(LIMIT)).filter(({ progress }) => progress !== 'done')
+    const next = open.find(({ isUndone }) => isUndone) ?? open[0]
+    const draft = await operator.draft(next ? { resume: next.id } : CHEATER, LIMIT)
+    if (draft.plans.length === 0) {
+      const { sums } = await node.ledger.sums({ ...CHEATER, groupBy: ['storage'] })
+      checkReversedOnce(
+        run,
+        node,
+        cheats,
+        sums.map(({ storage }) => storage),
+      )
+      return
+    }
+    await draft.run(LIMIT)
+    checkReversedOnce(run, node, cheats, [])
+  }
+  run.fail('G3', `${LAST_ROUNDS} commands did not finish the rollback`, undefined)
+}
