@@ -33,6 +33,7 @@ import { addTransfer } from './commands/transfer.js'
 import { addWatch } from './commands/watch.js'
 import { addCompensation, addConflict } from './commands/withdrawal-cases.js'
 import { addWorld } from './commands/world.js'
+import { guardOptions } from './dropped-options.js'
 import { UsageError } from './errors.js'
 import { EXIT_CODE_HELP, ExitCode, exitCodeOf } from './exit-codes.js'
 import { explainImport } from './missing-package.js'
@@ -61,6 +62,7 @@ export async function run(words: readonly string[], given: CommandContext): Prom
 export function createProgram(context: CommandContext, setExitCode: (code: number) => void): Command {
   const program = withCommands(context, setExitCode)
   addCompletion(program, () => withCommands(context, setExitCode))
+  guardOptions(program, context.stderr)
   return program
 }
 

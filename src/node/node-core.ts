@@ -115,7 +115,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly reachable: Coalesced
   /** It exists while the node is served to operators. */
   monitor: Monitor | undefined
-  stopping: Promise<void> | undefined
+  stopping: ReturnType<typeof shutDown> | undefined
   /** Set by `silo-mesh stop --keep-rights`, which leaves the call of `stop` to the program that owns the node. */
   keepsRightsAtStop = false
 
@@ -491,7 +491,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     await Promise.all([committer.whenLanded(), ...newest.map((group) => this.reached(group, level, options))])
   }
 
-  stop(options: ShutDownOptions = {}): Promise<void> {
+  stop(options: ShutDownOptions = {}): ReturnType<typeof shutDown> {
     this.stopping ??= shutDown(this, options)
     return this.stopping
   }

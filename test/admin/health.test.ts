@@ -35,6 +35,7 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
     raft: { leader: 'a', peers: voters('a', 'b', 'c') },
     disk: { freeBytes: 50 * GIB, totalBytes: 100 * GIB },
     loopDelayMs: 3,
+    packFaults: [],
     withdrawals: { open: 1, oldestMs: 500, conflicts: 0, compensations: 0 },
     duplicates: 0,
     warnings: [],
@@ -105,6 +106,9 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
     { disk: { freeBytes: 0.01 * GIB, totalBytes: 100 * GIB }, duplicates: 1 },
     'failure disk, warning duplicates',
   ],
+  [{ packFaults: [{ file: 'a.pack', fault: 'deleted' }] }, 'failure packs'],
+  [{ packFaults: [{ file: 'a.pack', fault: 'damaged' }] }, 'failure packs'],
+  [{ packFaults: [{ file: 'a.pack', fault: 'repaired' }] }, 'warning packs'],
   [{ loopDelayMs: 1_500 }, 'warning event_loop'],
   [{ status: { nearlyFull: [{ what: 'leases', used: 90, most: 100 }] } }, 'warning limits'],
 ]

@@ -2,6 +2,7 @@ import type { AuditEntry } from '../../audit/item-audit.js'
 import type { OverdrawnEntry, ServerAudit } from '../../audit/mesh-audit.js'
 import type { AuditProgress } from '../../audit/mesh-auditor.js'
 import { NotFoundError } from '../../base/model/errors.js'
+import { RefusedError } from '../../base/model/program-errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import type { LedgerSumOptions } from '../../node/api/ledger-view.js'
 import { coreOf } from '../../node/internals.js'
@@ -45,6 +46,9 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     leave: async () => {
       const { serverId } = node.identity
       await node.stop({ depart: true })
+      const unfinished = await coreOf(node).stopping
+      if (unfinished)
+        throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${unfinished}`)
       const { length } = node.saves.unreconciled()
       return { server_id: serverId, left: true, ...(length > 0 && { unreconciled_saves: length }) }
     },

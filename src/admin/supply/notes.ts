@@ -1,7 +1,7 @@
 import type { LedgerSource, MeshLedgerSums } from '../../audit/mesh-ledger.js'
 import { describeSpan } from '../../base/util/span.js'
 import { isAway } from '../../node/health/absences.js'
-import type { PeerFacts } from '../../node/health/health-facts.js'
+import type { HealthFacts } from '../../node/health/health-facts.js'
 import { MAX_SUPPLY_ITEMS } from '../../node/status/supply-count.js'
 import { DAY_MS, HOUR_MS, type SupplySample } from '../../node/status/supply-history.js'
 import type { Supply } from '../../node/status/supply-watch.js'
@@ -17,7 +17,7 @@ export interface Note {
 export function notesOnTotals(
   supply: Supply,
   { day, hour }: Readonly<Record<'hour' | 'day', SupplySample | undefined>>,
-  servers: readonly PeerFacts[],
+  { packFaults, servers }: HealthFacts,
 ): Note[] {
   const away = servers.filter(isAway).map(({ serverId }) => serverId)
   const elsewhere = servers.flatMap(({ worlds }) => worlds).filter((world) => !supply.worlds.includes(world))
@@ -25,6 +25,9 @@ export function notesOnTotals(
   const knownMs = day ? supply.atMs - day.atMs : DAY_MS
   return notesOf({
     'catching-up': !supply.isCaughtUp && 'This server is still catching up, so the totals may be too small.',
+    'storages-damaged':
+      packFaults.some(({ fault }) => fault === 'damaged') &&
+      'The totals lack the storages that a damaged file makes unreadable. See `silo-mesh doctor`.',
     'servers-away':
       away.length > 0 && `The totals lack the latest writes of servers that are away: ${some(away)}.`,
     'worlds-elsewhere':
@@ -60,7 +63,7 @@ export function notesOnLedgers({ gaps, servers, sums, total }: MeshLedgerSums): 
       ({ state }) => state === 'truncated',
     ),
     'ledgers-short': lack(
-      'lines that servers have already removed',
+      'lines that servers have already removed, which may be only those of machines',
       ({ keptSinceMs }) => keptSinceMs !== undefined,
     ),
     'ledger-gaps':

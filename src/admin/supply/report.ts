@@ -74,7 +74,7 @@ export async function reportSupply(served: ServedNode, query: HandlerInput<typeo
     dayMs: day && Math.round(supply.atMs - day.atMs),
     matching,
     items: best.map(describe),
-    notes: [...notesOnTotals(supply, { hour, day }, monitor.facts().servers), ...(deposits?.notes ?? [])],
+    notes: [...notesOnTotals(supply, { hour, day }, monitor.facts()), ...(deposits?.notes ?? [])],
   }
 }
 

@@ -102,7 +102,7 @@ export class DurableState {
   readonly requests: RequestLog = new RequestLog(this)
   ledger: Ledger | undefined // Undefined if the node keeps no ledger.
   private journal: Journal | undefined
-  private readonly dormancy: Dormancy | undefined // Undefined for a memory-only server.
+  readonly dormancy: Dormancy | undefined // Undefined for a memory-only server.
   private current: Incarnation | undefined
   private place: DirectoryPlace | undefined
   private earlier: EarlierWriters | undefined

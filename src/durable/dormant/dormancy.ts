@@ -28,11 +28,19 @@ interface Schedule {
   scrub: { readonly pack: Pack; readonly slices: Iterator<number, undefined> } | undefined
 }
 
+/** 'deleted' and 'repaired' end when the pack has been rewritten. With 'damaged', some storages cannot be read. */
+export interface PackFault {
+  readonly file: string
+  readonly fault: 'deleted' | 'repaired' | 'damaged'
+}
+
 /** Decides when storages fall asleep and when they are packed. Its owner follows each packing with a snapshot. */
 export class Dormancy {
   readonly shelf: PackShelf
   /** One for each partition, which goes with the partition. */
   private readonly schedules = new WeakMap<Partition, Schedule>()
+  /** The packs that only an open handle keeps readable. Each goes when it is replaced. */
+  private readonly deleted = new WeakSet<object>()
   private readonly stopped = new AbortController()
   private steppedAtMs: number
   /** After a failure, nothing is tried again before this time. */
@@ -60,6 +68,28 @@ export class Dormancy {
       }
     }
     run().catch((error: unknown) => logger.error({ error }, 'storages no longer fall asleep'))
+  }
+
+  /** Looks for packs that somebody has deleted, which makes their rewriting due. @throws DiskError */
+  async findDeleted(): Promise<void> {
+    const { directory, environment } = this.options
+    const files = this.hosted.flatMap((partition) => this.shelf.fileOf(partition) ?? [])
+    if (files.length === 0) return
+    const paths = (await environment.disk.list(directory)).map((name) => `${directory}/${name}`)
+    for (const file of files) if (!paths.includes(file.path)) this.deleted.add(file)
+  }
+
+  faults(): PackFault[] {
+    return this.hosted.flatMap((partition) => this.faultOf(partition) ?? [])
+  }
+
+  private faultOf(partition: Partition): PackFault | undefined {
+    const file = this.shelf.fileOf(partition)
+    const { layers, pack } = partition.sleepers.cells
+    if (!file) return undefined
+    if (layers.isDamaged) return { file: file.path, fault: 'damaged' }
+    if (this.deleted.has(file)) return { file: file.path, fault: 'deleted' }
+    return pack?.health === 'repaired' ? { file: file.path, fault: 'repaired' } : undefined
   }
 
   /** Abandons a packing that is under way. */
@@ -145,7 +175,7 @@ export class Dormancy {
     const { isLoading, packed } = this.scheduleOf(partition)
     const { pack, tailCells } = cells
     if (!this.options.isEnabled || cells.layers.isDamaged || this.shelf.isInDoubt) return false
-    if (isCrowded || pack?.health === 'repaired') return true
+    if (isCrowded || this.faultOf(partition)) return true
     // Packs that grow by half each time keep the cost of a long load proportional to its size.
     if (isLoading)
       return tailCells >= Math.min(MAX_TAIL_CELLS, Math.max(DORMANCY.longTailCells, (pack?.cells ?? 0) / 2))

@@ -39,7 +39,7 @@ const about = (topic: string, problem: Problem): Problem => ({ ...problem, topic
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
-  `Start ${server.serverId} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`.`
+  `Start ${server.serverId} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {
@@ -71,6 +71,26 @@ export const CHECKS = {
         'the disk reported an error, so writes are refused',
         'Check the disk, and restart the server.',
       )
+  },
+
+  *packs({ packFaults }) {
+    for (const { fault, file } of packFaults) {
+      if (fault === 'deleted')
+        yield failure(
+          `${file} has been deleted, and this server cannot start without it`,
+          'Do not stop the server. It still has the file open, and is writing a new one. If this finding stays, check its log and run `silo-mesh storage export`.',
+        )
+      else if (fault === 'damaged')
+        yield failure(
+          `some storages cannot be read on this server, because ${file} is damaged`,
+          'Let the peers catch up, and see STORAGE_DAMAGED in docs/operations/troubleshooting.md. Keep your older backups.',
+        )
+      else
+        yield warning(
+          `${file} is damaged, but nothing is lost`,
+          'The server is rewriting it. Check the disk.',
+        )
+    }
   },
 
   *identity({ status, writesRefused }) {

@@ -1,3 +1,4 @@
+import type { PackFault } from '../../durable/dormant/dormancy.js'
 import type { SaveBacklog } from '../../items/saves/save-schedule.js'
 import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { DiskSpace } from '../../platform/disk-space.js'
@@ -32,6 +33,7 @@ export interface HealthFacts {
   /** The members of the mesh, this one included. Those that have left for good are not listed. */
   readonly servers: readonly PeerFacts[]
   readonly raft: RaftView | undefined
+  readonly packFaults: readonly PackFault[]
   readonly disk: DiskSpace | undefined
   /** The longest recent delay of the event loop. */
   readonly loopDelayMs: number

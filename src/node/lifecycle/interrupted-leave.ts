@@ -56,7 +56,7 @@ export interface InterruptedLeaveParts {
   readonly registry: Registry
   readonly retirements: Retirements
   readonly returned: ReturnedServer
-  readonly stopping: Promise<void> | undefined
+  readonly stopping: Promise<unknown> | undefined
 }
 
 /**

@@ -23,6 +23,8 @@ const HELD_MS = 10_000
 /** How long a leaving server waits to be removed from the voters. */
 const UNCOUNTED_MS = 10_000
 const LOOK_EVERY_MS = 20
+const LEAVE_AGAIN =
+  'Keep its data directory, start it again, and repeat `silo-mesh leave` once its peers answer'
 
 /** The parts of a node that are involved in leaving the mesh. */
 export interface LeavingParts {
@@ -111,41 +113,30 @@ function isHeld({ durableState, gossip, links, view }: LeavingParts): boolean {
  * itself, and the others then fold its writes as they would a retired server's
  * (docs/internals/garbage-collection.md). If the fence cannot be committed, the member cell still shows the
  * departure, and an operator can retire the server.
+ * Returns what is unfinished, with its remedy, or undefined if the server has left.
  */
-export async function leaveMesh(core: LeavingParts): Promise<void> {
+export async function leaveMesh(core: LeavingParts): Promise<string | undefined> {
   const { config, durableState, environment, registry } = core
-  const { clock, scheduler } = environment
-  const until = async (isDone: () => boolean, forMs: number) => {
-    const untilMs = clock.monotonicMs() + forMs
-    while (!isDone() && clock.monotonicMs() < untilMs) await pause(scheduler, LOOK_EVERY_MS)
-    return isDone()
-  }
   const { replica } = durableState.incarnation
-  await durableState.committer.whenIdle()
-  if (!(await until(() => isHeld(core), HELD_MS)))
-    config.logger.warn({}, 'this server is leaving, but no other server is known to hold all of its writes')
+  const unheld = await awaitHolder(core)
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
-  if (!(await until(() => givesUpVote(core), UNCOUNTED_MS))) {
-    config.logger.warn(
-      {},
-      'this server stops, but it still has a vote: start it again, and leave when the strong group has a leader',
-    )
-    return
-  }
-  if (isBeingRetired(core)) {
-    config.logger.warn({}, 'this server is leaving while an operator is retiring it')
-    return
-  }
+  if (!(await until(environment, () => givesUpVote(core), UNCOUNTED_MS)))
+    return `it still has a vote${unheld ? ', and may still hold rights' : ''}. ${LEAVE_AGAIN}`
+  // A fence would shut out the writes that only this server has.
+  if (unheld && !isHeld(core)) return unheld
+  if (isBeingRetired(core))
+    return 'an operator is retiring it. `silo-mesh status` on another server shows when that is over'
   const { serverId } = config
   const before = core.retirements.get(serverId)?.last ?? ''
   const entry = { last: replica, by: serverId, phase: 'fenced', before, shares: [] } as const
   const key = RETIREMENT_PREFIX + serverId
   const operand = registry.parts.store.get(key)?.modRevision ?? 0
   const { dataDir: directory } = config
+  const unrecorded = `its departure may not be recorded. If another server still lists it, run \`silo-mesh members retire ${serverId}\` there`
   try {
     if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
-    await registry.parts.store.transact(
+    const { succeeded } = await registry.parts.store.transact(
       {
         comparisons: [{ key, target: 'mod-revision', operator: '=', operand }],
         success: [
@@ -158,17 +149,32 @@ export async function leaveMesh(core: LeavingParts): Promise<void> {
     )
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
+    return succeeded ? undefined : unrecorded
   } catch (error) {
     if (!(error instanceof SiloMeshError)) throw error
-    config.logger.warn(
-      { error },
-      'this server is leaving, but the strong group did not record its departure: run `silo-mesh retire` for it on another server',
-    )
     // The request certainly failed, so remove the marker. Otherwise the next start would need a majority before it
     // accepted writes.
     if (directory !== undefined && error instanceof NoQuorumError)
       await forgetLeaving(environment.disk, directory, config.logger)
+    return `${unrecorded} (${error.message})`
   }
+}
+
+/** Waits until other servers hold all writes, which include the handed rights. Returns the problem if they do not. */
+export async function awaitHolder(core: LeavingParts): Promise<string | undefined> {
+  await core.durableState.committer.whenIdle()
+  if (await until(core.environment, () => isHeld(core), HELD_MS)) return undefined
+  return `no other server is known to hold all of its writes and rights. ${LEAVE_AGAIN}`
+}
+
+async function until(
+  { clock, scheduler }: Environment,
+  isDone: () => boolean,
+  forMs: number,
+): Promise<boolean> {
+  const untilMs = clock.monotonicMs() + forMs
+  while (!isDone() && clock.monotonicMs() < untilMs) await pause(scheduler, LOOK_EVERY_MS)
+  return isDone()
 }
 
 /**

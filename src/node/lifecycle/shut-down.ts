@@ -19,7 +19,7 @@ import type { EventParts } from '../assembly/create-events.js'
 import type { GarbageCollector } from '../assembly/create-garbage-collector.js'
 import type { NodeTrust } from '../assembly/node-trust.js'
 import type { NodeEmitter } from '../node-events.js'
-import { type LeavingParts, leaveMesh } from './leaving.js'
+import { awaitHolder, type LeavingParts, leaveMesh } from './leaving.js'
 import type { Readiness } from './readiness.js'
 import type { ReturnedServer } from './returned-server.js'
 
@@ -58,8 +58,8 @@ export interface ShutDownOptions {
   readonly keepRights?: boolean
 }
 
-/** Stops the parts of a node in order, each before the parts that it depends on. */
-export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<void> {
+/** Stops the parts of a node in order, each before the parts that it depends on. Returns why it has not left the mesh, unless it has. */
+export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<string | undefined> {
   const { depart = false, keepRights = core.keepsRightsAtStop } = options
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
@@ -88,12 +88,15 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     if (!isLeaving && !keepRights && mayGrant && core.keepers.canReceive) await core.keepers.handOverAtStop()
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
+  let unfinished: string | undefined
   if (leavesGroup) {
     await handOver()
-    await leaveMesh(core)
+    unfinished = await leaveMesh(core)
   }
   await core.strong.stop()
   if (!leavesGroup) await handOver()
+  if (depart && !leavesGroup) unfinished = await awaitHolder(core)
+  if (unfinished) core.config.logger.warn({}, `this server stops without having left the mesh: ${unfinished}`)
   gossip.announceLeave()
   // Let writes become durable and replicate before the links close. `close` reports a disk that refuses them.
   await durableState.committer.whenIdle()
@@ -109,6 +112,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
   core.emitter.emit('stopped')
   if (failure) throw failure
+  return depart ? unfinished : 'it was already stopping. Start it again, and repeat `silo-mesh leave`'
 }
 
 /** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */

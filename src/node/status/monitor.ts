@@ -77,11 +77,8 @@ export class Monitor {
         conflicts: core.settlements.conflicts().length,
         compensations: core.settlements.compensations().length,
       },
-      warnings: [
-        ...core.config.warnings,
-        ...core.backends.flatMap(({ warnings }) => warnings),
-        ...packWarnings(core),
-      ],
+      warnings: [...core.config.warnings, ...core.backends.flatMap(({ warnings }) => warnings)],
+      packFaults: core.durableState.dormancy?.faults() ?? [],
       saves: this.core.saveBacklog(),
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
@@ -145,6 +142,7 @@ export class Monitor {
     const unreachable = others.flatMap((member) => (this.canReach(member) ? [] : [member.serverId]))
     this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
     this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
+    await this.core.durableState.dormancy?.findDeleted()
     const startMs = environment.clock.monotonicMs()
     this.census = await takeCensus(this.core, new Set(unreachable), this.stopped.signal)
     this.censusMs = environment.clock.monotonicMs() - startMs
@@ -158,8 +156,4 @@ export class Monitor {
     const reply = await auditor.inquiries.ask(server, { type: 'clock' }, limit)
     return reply ? [[server, Math.round(reply.wallMs - (sentMs + environment.clock.wallMs()) / 2)]] : []
   }
-}
-
-function packWarnings(core: NodeCore): string[] {
-  return [...core.partitions()].flatMap(({ sleepers }) => sleepers.cells.layers.damage?.message ?? [])
 }

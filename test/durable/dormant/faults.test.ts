@@ -191,3 +191,20 @@ t.test('a pack that is missing, or whose index is damaged, stops the start', asy
     })
   }
 })
+
+t.test('a pack that is deleted under a running server is reported and rewritten', async (t) => {
+  const mesh = sleepyMesh(t)
+  const node = await mesh.start('a')
+  stock(node)
+  await untilAsleep(mesh, node)
+  const { durableState, environment } = coreOf(node)
+  const dormancy = durableState.dormancy!
+  const file = `/data/${packsOf(node)[0]}`
+  await mesh.passUntil(environment.disk.remove(file))
+  t.same(await mesh.passUntil(dormancy.findDeleted().then(() => dormancy.faults())), [
+    { file, fault: 'deleted' },
+  ])
+  await passUntil(mesh, () => dormancy.faults().length === 0 && !durableState.isSnapshotting)
+  mesh.crash('a')
+  t.same(contents(await mesh.start('a')), stocked())
+})
