@@ -4,7 +4,7 @@ import { MixedUnits } from './items.js'
 import { fitsRing, MeshMap } from './mesh-map.js'
 import { count, Pager, pageOf, Table, usePages } from './parts.js'
 import { RateChart } from './rate-chart.js'
-import { isTroubled, toneOf } from './server-state.js'
+import { isTroubled, statusOf, toneOf } from './server-state.js'
 
 type Overview = Given<'overview'>
 
@@ -54,7 +54,9 @@ export function OverviewView({
             ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
             [
               'Status',
-              (server) => <span class={toneOf(server)}>{server.self ? 'this server' : server.status}</span>,
+              (server) => (
+                <span class={toneOf(server)}>{server.self ? 'this server' : statusOf(server)}</span>
+              ),
             ],
             [
               'Lag',

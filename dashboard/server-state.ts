@@ -23,7 +23,7 @@ export function notesOn(server: Server, leader: string | null): string {
   const { self, server_id, status } = server
   const notes = [
     server_id === leader && 'leader',
-    self ? 'this server' : status !== 'alive' && status,
+    self ? 'this server' : status !== 'alive' && statusOf(server),
     secondsBehind(server) > 0 && `${secondsBehind(server)} s behind`,
   ]
   return notes.filter(Boolean).join(', ')
@@ -42,3 +42,6 @@ export function linksAmong(servers: readonly Server[]): Link[] {
     }),
   )
 }
+
+/** Servers that have left for good are not listed, so 'left' means a clean stop. */
+export const statusOf = ({ status }: Server): string => (status === 'left' ? 'stopped' : status)

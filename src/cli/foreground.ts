@@ -82,9 +82,9 @@ async function startNode(
   founded(node)
     .then(() => consumeFounding(disk, dataDir))
     .then(
-      () => options.logger?.info({ groupId: node.raft.view()?.groupId }, 'founded the strong group'),
+      () => options.logger?.info({ groupId: node.raft.view()?.groupId }, 'founded the Raft group'),
       (error: unknown) =>
-        options.logger?.warn({ error }, 'the marker file for founding the strong group could not be removed'),
+        options.logger?.warn({ error }, 'the marker file for founding the Raft group could not be removed'),
     )
   return node
 }

@@ -9,8 +9,7 @@ import type { MeshNode } from '../node/mesh-node.js'
  */
 export const FOUNDING_NAME = 'founding'
 const MAX_FOUNDING_BYTES = 4096
-const TEXT =
-  'The next start of this server founds the strong group of its mesh, once. Leave this file alone.\n'
+const TEXT = 'The next start of this server founds the Raft group of its mesh, once. Leave this file alone.\n'
 
 export async function markFounding(disk: Disk, dataDir: string): Promise<void> {
   await writeTextFile(disk, { directory: dataDir, name: FOUNDING_NAME }, TEXT)

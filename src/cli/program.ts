@@ -36,6 +36,7 @@ import { addWorld } from './commands/world.js'
 import { guardOptions } from './dropped-options.js'
 import { UsageError } from './errors.js'
 import { EXIT_CODE_HELP, ExitCode, exitCodeOf } from './exit-codes.js'
+import { groupCommands } from './help-groups.js'
 import { explainImport } from './missing-package.js'
 
 /** Runs one command line (without the two words of the program itself) and gives its exit code. */
@@ -62,6 +63,7 @@ export async function run(words: readonly string[], given: CommandContext): Prom
 export function createProgram(context: CommandContext, setExitCode: (code: number) => void): Command {
   const program = withCommands(context, setExitCode)
   addCompletion(program, () => withCommands(context, setExitCode))
+  groupCommands(program)
   guardOptions(program, context.stderr)
   return program
 }

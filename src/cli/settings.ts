@@ -1,6 +1,6 @@
 import * as v from 'valibot'
-import { closestName } from '../admin/similar.js'
 import { ConfigError } from '../base/model/errors.js'
+import { closestName } from '../base/util/similar.js'
 import type { Table } from '../node/config/option-table.js'
 import { snakeCase } from '../node/config/option-table.js'
 import type { CommandContext } from '../terminal/context.js'

@@ -229,7 +229,7 @@ export function acceptDeprecatedOptions(
   const isImplied = Boolean(found) && dataDir === undefined && !ephemeral
   if (isImplied)
     warnings.push(
-      'found without a dataDir is deprecated, because the strong group is forgotten at the next start: give a dataDir, or accept that with ephemeral: true',
+      'found without a dataDir is deprecated, because the Raft group is forgotten at the next start: give a dataDir, or accept that with ephemeral: true',
     )
   if (listen && advertise === undefined && isEveryInterface(listen.host))
     warnings.push(

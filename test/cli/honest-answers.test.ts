@@ -1,6 +1,8 @@
 import t from 'tap'
 import { reportHandlers } from '../../src/admin/handlers/reports.js'
 import { createProgram } from '../../src/cli/program.js'
+import { LEDGER_OPTIONS } from '../../src/node/config/node-options.js'
+import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
 import { processContext } from '../../src/terminal/context.js'
 import { twoServers } from '../items/saves/player.js'
@@ -45,4 +47,9 @@ t.test('a leave whose peer falls silent is an error, and can be repeated', async
   t.equal(await mesh.passUntil(coreOf(again).stop({ depart: true })), undefined)
   await mesh.pass(5_000)
   t.equal(hub.storage('vault').takeable('dirt'), 3n)
+})
+
+t.test('help begins with the daily commands, and a mistyped option gets a suggestion', async (t) => {
+  t.match((await silo(['--help'])).stdout, /\n\nEvery day:\n {2}status .*\nServers:.*\nOther commands:/s)
+  t.throws(() => readOptions(LEDGER_OPTIONS, { maxByte: 1 }), /maxByte: .*did you mean maxBytes\?/)
 })

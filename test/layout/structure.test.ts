@@ -142,7 +142,7 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   '@nats-io/transport-node': /^backends\/nats\//,
   '@valibot/to-json-schema': /^(admin\/|cli\/|game-api\/openapi\.ts$)/,
   'prom-client': /^admin\/http\//,
-  'fastest-levenshtein': /^admin\//,
+  'fastest-levenshtein': /^base\/util\/similar/,
   'jsonc-parser': /^cli\//,
   'csv-parse/sync': /^cli\/inventory\//,
   'csv-stringify/sync': /^cli\/inventory\//,

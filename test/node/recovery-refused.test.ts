@@ -25,7 +25,7 @@ t.test('a group that has ended for another one is not recovered', async (t) => {
   t.throws(
     () => enter('accept-data-loss'),
     new ConfigError(
-      'recoverRaft: the strong group of this server has ended, and other goes on; start it without recoverRaft',
+      'recoverRaft: the Raft group of this server has ended, and other goes on; start it without recoverRaft',
     ),
   )
   t.doesNotThrow(() => enter(), 'it starts, and leaves the group')

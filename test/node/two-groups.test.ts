@@ -31,7 +31,7 @@ t.test('two founded groups meet: one ends, its entries are kept, its members joi
   await until(() =>
     [a, b, c].every((node) => groupOf(node) === groupId && node.raft.view()?.leader !== undefined),
   )
-  t.ok(errors.some((text) => text.includes('two strong groups')))
+  t.ok(errors.some((text) => text.includes('two Raft groups')))
   while ((await c.anchors.get(kept.id)) === undefined) await new Promise((resolve) => setTimeout(resolve, 10))
   t.equal(await c.anchors.get(lost.id), undefined)
   await t.rejects(c.anchors.create(at(1), LONG), { code: 'CONFLICT' })
@@ -126,7 +126,7 @@ t.test('a group without its majority is reported, and ends nothing; its members 
   await a.stop()
   const c = await mesh.start('c', { found: 'without-asking', raft, peers: [b.address] })
   await until(() => [b, c].every((node) => node.status().strongProblem !== undefined))
-  t.match(b.status().strongProblem, /two strong groups/)
+  t.match(b.status().strongProblem, /two Raft groups/)
   const { otherGroups, outcome } = await c.audit.mesh({ timeoutMs: 5_000 })
   t.equal(outcome, 'mismatch')
   t.same(otherGroups, [{ serverId: 'b', groupId: groupOf(b) }])

@@ -79,7 +79,7 @@ export function structureHandlers(
     },
     raft_confirm: async () => {
       const view = node.raft.view()
-      if (view === undefined) throw new NotFoundError('this server takes no part in a strong group')
+      if (view === undefined) throw new NotFoundError('this server takes no part in a Raft group')
       node.raft.confirm()
       return toWire({ ...view, confirmed: true, awaited: [] })
     },
@@ -114,10 +114,10 @@ export function describeRun(node: MeshNode, transfer: Transfer) {
 
 function requireVoter(node: MeshNode, server: string): void {
   const view = node.raft.view()
-  if (view === undefined) throw new NoQuorumError('this server takes no part in the strong group yet')
+  if (view === undefined) throw new NoQuorumError('this server takes no part in the Raft group yet')
   const voters = view.peers.flatMap(({ serverId, voter }) => (voter ? [serverId] : []))
   if (!voters.includes(server))
-    throw new NotFoundError(`${server} is not a voter in the strong group; voters: ${voters.join(', ')}`)
+    throw new NotFoundError(`${server} is not a voter in the Raft group; voters: ${voters.join(', ')}`)
 }
 
 /** Resolves when that server leads. @throws OutcomeUnknownError */

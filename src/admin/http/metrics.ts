@@ -116,11 +116,11 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
     ({ duplicates }) => duplicates,
   ),
   raft_leader: single(
-    'Whether this server leads the strong group.',
+    'Whether this server leads the Raft group.',
     ({ raft }) => raft && raft.role === 'leader',
   ),
-  raft_term: single('Term of the strong group.', ({ raft }) => raft?.term),
-  raft_commit_index: single('Last committed entry of the strong group.', ({ raft }) => raft?.commitIndex),
+  raft_term: single('Term of the Raft group.', ({ raft }) => raft?.term),
+  raft_commit_index: single('Last committed entry of the Raft group.', ({ raft }) => raft?.commitIndex),
   backend_up: {
     help: 'Whether the backend answers.',
     labels: ['backend'],

@@ -180,10 +180,10 @@ export const structureRoutes = {
     { merged: v.boolean(), timeout_ms: timeoutMs },
     v.object({ merged: v.boolean() }),
   ),
-  raft: call('GET /v1/raft', 'Show the strong group as this server sees it', {}, v.nullable(raft)),
+  raft: call('GET /v1/raft', 'Show the Raft group as this server sees it', {}, v.nullable(raft)),
   raft_ended: stream(
     'GET /v1/raft/ended',
-    'List the strong groups that ended because another one went on, with the files that hold their entries',
+    'List the Raft groups that ended because another one went on, with the files that hold their entries',
     {},
     v.object({
       group_id: v.string(),

@@ -626,7 +626,7 @@ export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
   revoked: `this token was revoked. ${ASK_AGAIN}`,
   'name-in-use':
     'the name belongs to a server with another key. Take another name. If this server has lost its disk, run `silo-mesh release` with its name on another server, and repeat',
-  'no-quorum': 'no majority of the strong group answers. Repeat later with the same token and directory',
+  'no-quorum': 'no majority of the Raft group answers. Repeat later with the same token and directory',
   busy: 'the mesh is busy with other tokens, or with a rotation. Repeat with the same token and directory',
   unreachable: 'no server that the token names answers. Check the network, and repeat',
   'other-mesh': `the server that answers has no key that the token names, so it may belong to another mesh. ${ASK_AGAIN}`,

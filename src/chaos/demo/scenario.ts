@@ -48,7 +48,7 @@ export async function playDemo(
     await disturb(chaos.killBackend(), `${server} is killed with SIGKILL`, `${server} is started again`)
   }
 
-  const target = backend ? 'a game server' : 'the leader of the strong group'
+  const target = backend ? 'a game server' : 'the leader of the Raft group'
   const { victim, restart } = await progress.step(
     `${target} is killed with SIGKILL; the others play on`,
     async () => {

@@ -29,7 +29,7 @@ export class MeshChaos implements Chaos {
 
   async leader(): Promise<string> {
     let leader: string | undefined
-    await this.stage.until('a leader of the strong group', async () => {
+    await this.stage.until('a leader of the Raft group', async () => {
       const { awake } = this.stage
       const states = await Promise.all(awake.map((server) => server.call('state', undefined)))
       const newest = states.reduce((best, state) => (state.term > best.term ? state : best))

@@ -4,7 +4,7 @@ const KILLS = 3
 
 export const leaderKills: Scenario = {
   name: 'leader-kills',
-  title: 'the leader of the strong group is killed, again and again',
+  title: 'the leader of the Raft group is killed, again and again',
   needs: 'links',
   async run(chaos) {
     await chaos.play(0.1)

@@ -42,7 +42,7 @@ export function addAnchor(program: Command, context: CommandContext): void {
     .command('show')
     .description('Show one anchor')
     .argument('<id>')
-    .option('--linearizable', 'read linearizably; fails without a majority of the strong group')
+    .option('--linearizable', 'read linearizably; fails without a majority of the Raft group')
   addTimeout(addClientOptions(show)).action(
     (id: string, options: TimedOptions & { linearizable?: boolean }) => showAnchor(context, id, options),
   )

@@ -89,7 +89,7 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
   )
   for (const server of servers) for (const line of explain(server, display)) stdout.write(`${line}\n`)
   for (const { server_id, group_id } of other_groups)
-    stdout.write(`${server_id} belongs to another strong group, ${group_id}: see \`silo-mesh status\`\n`)
+    stdout.write(`${server_id} belongs to another Raft group, ${group_id}: see \`silo-mesh status\`\n`)
   for (const duplicate of duplicates) stdout.write(`${describeDuplicate(duplicate, display)}\n`)
   if (in_transit !== '0') stdout.write(`${in_transit} items are in transit between worlds\n`)
   const tone = { balanced: 'good', mismatch: 'bad', incomplete: 'doubtful' } as const

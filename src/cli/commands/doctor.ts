@@ -57,7 +57,8 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []
   const rows = peers.map(({ clock_offset_ms: offset, lag, server_id, status, version }) => [
     server_id,
-    status,
+    // Servers that have left for good are not listed.
+    status === 'left' ? 'stopped' : status,
     lag ? `${lag.writes} writes, ${(lag.ms / 1000).toFixed(1)} s` : 'unknown',
     offset === null ? 'unknown' : `${offset > 0 ? '+' : ''}${offset} ms`,
     version,

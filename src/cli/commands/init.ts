@@ -119,7 +119,7 @@ function report(
   key     ${secretFile}  (the secret of the mesh: keep it, show it to nobody)
 
 Next:
-  silo-mesh up --data-dir ${dataDir}        run this server${strongKeys === 'mesh' ? '; its first start founds the strong group' : ''}
+  silo-mesh up --data-dir ${dataDir}        run this server${strongKeys === 'mesh' ? '; its first start founds the Raft group' : ''}
   silo-mesh invite --data-dir ${dataDir}    while it runs: a token for the next server
 `,
   )

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { describeSpan } from '../../base/util/span.js'
+import { REASONS } from '../../mesh/gossip/core/membership.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable, type Tone } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
@@ -105,7 +106,7 @@ async function members(context: CommandContext, options: CommonOptions): Promise
   const paint = painter(stdout, variables)
   const rows = all.map(({ server_id, status, self, linked, address, worlds, version, role, ...member }) => [
     server_id,
-    self ? paint('this server', 'strong') : paint(status, TONES[status] ?? 'dim'),
+    self ? paint('this server', 'strong') : paint(wordFor(status, member.reason), TONES[status] ?? 'dim'),
     self ? '' : linked ? 'yes' : 'no',
     address === '' ? '(only dials)' : address,
     worlds.join(', '),
@@ -124,4 +125,9 @@ async function members(context: CommandContext, options: CommonOptions): Promise
     const last = silent_ms === null ? '' : ` (last heartbeat ${describeSpan(silent_ms)} ago)`
     stdout.write(`${server_id}: ${reason}${last}\n`)
   }
+}
+
+/** The status 'left' also covers a server that has only stopped, and is still a member. */
+function wordFor(status: string, reason: string): string {
+  return status === 'left' && reason.startsWith(REASONS.left) ? 'stopped' : status
 }

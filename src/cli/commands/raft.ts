@@ -21,7 +21,7 @@ interface RecoverOptions extends CommonOptions {
   readonly acceptDataLoss?: boolean
 }
 
-const LOSS = `The other voters of the strong group are given up. Whatever only they had is lost: anchors, transfers and locks
+const LOSS = `The other voters of the Raft group are given up. Whatever only they had is lost: anchors, transfers and locks
 that were created, changed or deleted without reaching this server. Item quantities are not touched. Do this on
 one server only, the one with the highest applied index, and only when a majority of the voters is gone for good;
 otherwise two groups go on side by side, and one of them loses when they meet. If no server is in a group any
@@ -66,7 +66,7 @@ async function showPeers(context: CommandContext, options: CommonOptions): Promi
   }
   if (view === null || view.group_id === '') {
     stderr.write(
-      'this server is in no strong group yet: the founder (`silo-mesh init`) takes it in once they are linked\n',
+      'this server is in no Raft group yet: the founder (`silo-mesh init`) takes it in once they are linked\n',
     )
     return
   }
@@ -112,7 +112,7 @@ async function showEnded(context: CommandContext, options: CommonOptions): Promi
 async function confirmMember(context: CommandContext, options: CommonOptions): Promise<void> {
   const view = await ask(context, options, 'raft_confirm', {})
   if (options.json) printJson(context.stdout, view)
-  else context.stdout.write('this server takes part in the strong group as a confirmed member\n')
+  else context.stdout.write('this server takes part in the Raft group as a confirmed member\n')
 }
 
 async function handOver(context: CommandContext, server: string, options: TimedOptions): Promise<void> {
@@ -125,7 +125,7 @@ async function handOver(context: CommandContext, server: string, options: TimedO
     timeoutMs,
   )
   if (options.json) printJson(context.stdout, view)
-  else context.stdout.write(`${view.leader} leads the strong group, term ${view.term}\n`)
+  else context.stdout.write(`${view.leader} leads the Raft group, term ${view.term}\n`)
 }
 
 async function recoverGroup(context: CommandContext, options: RecoverOptions): Promise<void> {

@@ -196,7 +196,7 @@ async function showStorage(
   )
   printTable(
     context.stdout,
-    ['item', 'quantity', 'attainable'],
+    ['item', 'quantity', 'available now'],
     items.map(({ attainable, item, quantity }) => [
       definitionHash(item) === undefined ? textOf(item) : display.item(item),
       display.amount(item, quantity),

@@ -1,5 +1,5 @@
 import { CsvError, type Options, parse } from 'csv-parse/sync'
-import { isSimilar } from '../../admin/similar.js'
+import { isSimilar } from '../../base/util/similar.js'
 import { UsageError } from '../errors.js'
 import { unescaped } from './altered-cells.js'
 

@@ -130,7 +130,7 @@ export class StrongHome {
     if (place === MESH_PLACE) {
       if (config.dataDir !== undefined || config.ephemeral) return
       throw new ConflictError(
-        'this server would found the strong group, and has no dataDir: move on a server with one',
+        'this server would found the Raft group, and has no dataDir: move on a server with one',
       )
     }
     const { backend, secondBackend } = links.relayStatus

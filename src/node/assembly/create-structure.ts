@@ -260,14 +260,14 @@ export function checkGroupEntry(
   }
   if (recoverRaft && raftDisk.belongsTo === '') {
     throw new ConfigError(
-      'recoverRaft: this server belongs to no strong group that could be recovered. Try another server, or `silo-mesh backup restore --whole-mesh`',
+      'recoverRaft: this server belongs to no Raft group that could be recovered. Try another server, or `silo-mesh backup restore --whole-mesh`',
     )
   }
   const goesOn = recoverRaft && committedState(raftDisk).get(GROUP_ENDED_KEY)
   if (goesOn) {
     const other = Buffer.from(goesOn.value).toString()
     throw new ConfigError(
-      `recoverRaft: the strong group of this server has ended, and ${other} goes on; start it without recoverRaft`,
+      `recoverRaft: the Raft group of this server has ended, and ${other} goes on; start it without recoverRaft`,
     )
   }
   raftDisk.past.begin(isFirstStart)

@@ -380,19 +380,19 @@ export const NODE_OPTIONS = {
     schema: v.union([v.boolean(), v.literal('without-asking')]),
     default: false,
     meaning:
-      "true on the one server that founds the mesh's strong group, once no peer knows of one; 'without-asking': at once",
+      "true on the one server that founds the mesh's Raft group, once no peer knows of one; 'without-asking': at once",
   },
   ephemeral: {
     schema: v.boolean(),
     default: false,
-    meaning: 'true on a founder without dataDir: its strong group may end with it',
+    meaning: 'true on a founder without dataDir: its Raft group may end with it',
   },
   recoverRaft: {
     schema: v.literal('accept-data-loss'),
     meaning:
-      'forces the strong group to continue without its other voters, which are lost for good; writes that only they had are lost',
+      'forces the Raft group to continue without its other voters, which are lost for good; writes that only they had are lost',
   },
-  raft: { fields: RAFT_OPTIONS, always: true, meaning: 'the strong group: timings and size' },
+  raft: { fields: RAFT_OPTIONS, always: true, meaning: 'the Raft group: timings and size' },
   resolver: {
     schema: v.custom<ConflictResolver>(
       (value) => hasMethods(value, ['resolve']),

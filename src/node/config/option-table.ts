@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
+import { closestName } from '../../base/util/similar.js'
 
 /** The fields common to every row of an option table. */
 interface OptionText {
@@ -100,10 +101,17 @@ function makeSchema(table: Table): v.GenericSchema {
   })
   const names = Object.keys(table)
   return v.pipe(
-    v.strictObject(Object.fromEntries(entries)),
+    v.strictObject(Object.fromEntries(entries), ({ expected, input, message }) =>
+      expected === 'never' ? describeUnknown(String(input), names) : message,
+    ),
     // Give the result every key, even those whose value is undefined.
     v.transform((output) => Object.fromEntries(names.map((name) => [name, output[name]]))),
   )
+}
+
+function describeUnknown(typed: string, names: readonly string[]): string {
+  const meant = closestName(typed, names)
+  return `there is no such option; ${meant ? `did you mean ${meant}?` : `the options are ${names.join(', ')}`}`
 }
 
 function groupSchema({ fields, instance }: GroupRow): v.GenericSchema {

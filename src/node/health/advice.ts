@@ -44,7 +44,7 @@ function adviseMembers({ raft, servers }: HealthFacts): Advice | undefined {
   const danger = spare === 0 ? 'cannot lose another voter' : 'has no majority'
   return {
     topic: 'members',
-    message: `with ${names(stopped)} stopped, the strong group ${danger}`,
+    message: `with ${names(stopped)} stopped, the Raft group ${danger}`,
     remedy:
       "Set `role: 'member'` on servers that are often off or are thrown away, so that they have no vote.",
   }

@@ -141,7 +141,7 @@ export const CHECKS = {
   *strong_group({ raft, servers, status }) {
     if (status.strongStopped !== undefined)
       yield failure(
-        `this server's member of the strong group has stopped: ${status.strongStopped}`,
+        `this server's member of the Raft group has stopped: ${status.strongStopped}`,
         'Keep the log, restart the server, and report it.',
       )
     else if (status.strongProblem !== undefined)
@@ -161,11 +161,11 @@ export const CHECKS = {
       )
       yield lost.length > 0 && 2 * lost.length >= voters.length
         ? failure(
-            `the strong group cannot elect a leader, because ${names(lost)} lost their votes in a restore or with a disk`,
+            `the Raft group cannot elect a leader, because ${names(lost)} lost their votes in a restore or with a disk`,
             'Stop one server that still has the group, run `silo-mesh raft recover --accept-data-loss` on it alone, and start it again.',
           )
         : warning(
-            'the strong group has no leader',
+            'the Raft group has no leader',
             'An election takes a few seconds once a majority is linked. `silo-mesh raft peers` shows who is missing.',
           )
     }

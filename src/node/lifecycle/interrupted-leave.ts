@@ -73,7 +73,7 @@ export class InterruptedLeave {
   constructor(private readonly core: InterruptedLeaveParts) {
     this.replica = core.durableState.incarnation.replica
     this.error = new NotRunningError(
-      'this server stopped in the middle of `leave`. It takes no writes until the strong group says whether it is still a member. ' +
+      'this server stopped in the middle of `leave`. It takes no writes until the Raft group says whether it is still a member. ' +
         `If that group is lost, delete ${core.config.dataDir}/${LEAVING_FILE} and start again`,
     )
   }

@@ -50,7 +50,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   // Without a strong group, the departure is recorded only in the server's member cell.
   if (durableState.raftDisk.belongsTo === '') return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
-    const advice = 'no majority of the strong group answers. Wait for it, or stop this server instead'
+    const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
   // A name's entry holds only one retirement. A second would end the first and drop cells that nobody has folded.
@@ -87,7 +87,7 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
   if (others.length === 0 && !learners.some(mayVote))
     throw new DepartureRefusedError(
       'last-voter',
-      'it is the only member of the strong group, so anchors, transfers and locks would be lost. Wait until another one has joined',
+      'it is the only member of the Raft group, so anchors, transfers and locks would be lost. Wait until another one has joined',
     )
   // Only the leader knows who answers.
   const answers = new Set(raft.members.flatMap(({ active, node }) => (active ? [node] : [])))
@@ -95,7 +95,7 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
   if (raft.role === 'leader' && others.length > 0 && 2 * present.length <= others.length)
     throw new DepartureRefusedError(
       'no-quorum',
-      'without it the strong group has no majority. Wait for its other voters, or retire those that are gone for good',
+      'without it the Raft group has no majority. Wait for its other voters, or retire those that are gone for good',
     )
 }
 

@@ -41,7 +41,7 @@ export function nearlyFull({ links, members, partitions, strong }: Collections):
     const { voters, learners } = strong.raft.configuration
     const { maxKeys, maxLeases, maxStoreBytes } = STATE_MACHINE_LIMITS
     all.push({
-      what: 'members of the strong group',
+      what: 'members of the Raft group',
       used: voters.length + learners.length,
       most: MAX_MEMBERS,
     })

@@ -51,7 +51,7 @@ export class GroupEnd {
     const { groupId } = disk.group
     logger.error(
       { groupId, otherGroupId, by },
-      'this strong group has ended because another group in the mesh prevailed',
+      'this Raft group has ended because another group in the mesh prevailed',
     )
     onEnded()
     const group = { groupId, otherGroupId, endedAtMs: Math.floor(environment.clock.wallMs()) }
@@ -95,13 +95,13 @@ export class GroupEnd {
         const { file } = await exports.add(group, entries)
         logger.warn(
           { ...group, file, entries: entries.length },
-          'the entries of the ended strong group are kept',
+          'the entries of the ended Raft group are kept',
         )
         return
       } catch (error) {
         logger.error(
           { ...group, error },
-          'the entries of the ended strong group could not be written: trying again',
+          'the entries of the ended Raft group could not be written: trying again',
         )
         await pause(environment.scheduler, EXPORT_RETRY_MS)
       }

@@ -192,9 +192,9 @@ export class GroupGuard {
   /** A human-readable description of what is wrong with the strong group, or undefined. */
   get problem(): string | undefined {
     const groupId = this.options.disk.belongsTo
-    if (this.founding && groupId === '') return `no strong group is founded yet: ${this.whyNotFounded()}`
+    if (this.founding && groupId === '') return `no Raft group is founded yet: ${this.whyNotFounded()}`
     if (this.end.isLeaving)
-      return `its strong group ${groupId} has ended because another group in the mesh prevailed`
+      return `its Raft group ${groupId} has ended because another group in the mesh prevailed`
     const own = this.advertisement()
     const elsewhere = [...this.advertisements].flatMap(([server, advertisement]) =>
       isElsewhere(own, advertisement) ? [server] : [],
@@ -202,11 +202,11 @@ export class GroupGuard {
     if (elsewhere.length > 0)
       return `this mesh has two strong homes: the strong keys of ${elsewhere.join(', ')} are in a different store. Unless a move is under way, ${SAME_HOME}`
     if (groupId === '' && this.options.disk.past.mayHaveBelonged)
-      return 'this server is in no strong group any more, so it has no anchors, capacities, transfers or locks'
+      return 'this server is in no Raft group any more, so it has no anchors, capacities, transfers or locks'
     const { others } = this
     if (others.length === 0) return undefined
     const servers = others.map((other) => `${other.serverId} (${other.groupId})`).join(', ')
-    return `this mesh has two strong groups: this server belongs to ${groupId}, and not ${servers}`
+    return `this mesh has two Raft groups: this server belongs to ${groupId}, and not ${servers}`
   }
 
   /** Linked servers that belong to another strong group of this mesh: an error, which lasts a few seconds. */
@@ -288,7 +288,7 @@ export class GroupGuard {
     const groupId = this.options.disk.belongsTo
     if (this.met?.groupId !== groupId) {
       this.met = { groupId, sinceMs: nowMs }
-      logger.error({ groupId, others }, 'this mesh has two strong groups: one of them ends now')
+      logger.error({ groupId, others }, 'this mesh has two Raft groups: one of them ends now')
     }
     if (nowMs - this.met.sinceMs < PATIENCE_MS) return
     const own = this.advertisement()
@@ -355,7 +355,7 @@ export class GroupGuard {
     if (founding.isReady !== wasReady) advertisementChanged()
     if (this.hasWarned || founding.isReady || nowMs - this.askingSinceMs < WARN_AFTER_MS) return
     this.hasWarned = true
-    logger.warn({ reason: this.whyNotFounded() }, 'the strong group is not founded yet')
+    logger.warn({ reason: this.whyNotFounded() }, 'the Raft group is not founded yet')
   }
 
   private unheard(): string[] {

@@ -79,7 +79,7 @@ export class NodeLease {
 
   /** Loses the lease, because the group that granted it has given way to one that does not know it. */
   groupEnded(): void {
-    if (this.held) this.lose(this.held, 'the strong group has ended')
+    if (this.held) this.lose(this.held, 'the Raft group has ended')
   }
 
   /** Revokes the lease, which deletes its keys at once. Idempotent. Never rejects. */

@@ -92,7 +92,7 @@ export class StrongClient {
   /** Fails all pending requests, so that none is retried against the group that prevailed. */
   groupEnded(): void {
     for (const pending of [...this.commands.values()]) {
-      const error = pending.sent ? new OutcomeUnknownError('the strong group has ended') : groupHasEnded()
+      const error = pending.sent ? new OutcomeUnknownError('the Raft group has ended') : groupHasEnded()
       pending.finish({ error })
     }
     for (const barrier of [...this.barriers]) barrier.finish(groupHasEnded())
@@ -335,7 +335,7 @@ export class StrongClient {
 
 function groupHasEnded(): Error {
   return new NoQuorumError(
-    'the strong group of this server has ended, and it is joining the one that prevailed; nothing was done',
+    'the Raft group of this server has ended, and it is joining the one that prevailed; nothing was done',
   )
 }
 

@@ -55,7 +55,7 @@ export function renderPage(history: History, { verdict, checks, tally }: Verdict
 <i style="background:var(--unknown)"></i>unknown <i style="background:var(--shade)"></i>fault, or side A of a split
 <i style="background:var(--side)"></i>side B
 <i style="background:var(--down)"></i>cannot work <i style="background:var(--mark)"></i>all mended, all equal
-<i style="background:var(--leader)"></i>leads the strong group
+<i style="background:var(--leader)"></i>leads the Raft group
 </span>
 </nav>
 <h2>Operations a second, by server</h2>
