@@ -8,6 +8,7 @@ import { inventoryHandlers } from './handlers/inventory.js'
 import { itemHandlers } from './handlers/items.js'
 import { reportHandlers } from './handlers/reports.js'
 import { rollbackHandlers } from './handlers/rollback.js'
+import { saveHandlers } from './handlers/saves.js'
 import { structureHandlers } from './handlers/structure.js'
 import { supplyHandlers } from './handlers/supply.js'
 import { trustHandlers } from './handlers/trust.js'
@@ -34,5 +35,6 @@ export function nodeHandlers(
     ...inventoryHandlers(node),
     ...supplyHandlers(served),
     ...rollbackHandlers(node),
+    ...saveHandlers(node.saves),
   }
 }

@@ -6,6 +6,7 @@ import { inventoryRoutes } from './routes/inventory.js'
 import { itemRoutes } from './routes/items.js'
 import { reportRoutes } from './routes/reports.js'
 import { rollbackRoutes } from './routes/rollback.js'
+import { saveRoutes } from './routes/saves.js'
 import { structureRoutes } from './routes/structure.js'
 import { supplyRoutes } from './routes/supply.js'
 import { trustRoutes } from './routes/trust.js'
@@ -24,6 +25,7 @@ export const routes = {
   ...inventoryRoutes,
   ...supplyRoutes,
   ...rollbackRoutes,
+  ...saveRoutes,
 }
 
 export type Routes = typeof routes

@@ -3,7 +3,7 @@ import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { isAway } from '../../node/health/absences.js'
-import { advise } from '../../node/health/advice.js'
+import { advise, RESTORED_SAVES } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
 import { judgeMesh, type MeshFinding } from '../../node/health/mesh-health.js'
 import { type Finding, type Health, judge } from '../../node/health/verdict.js'
@@ -26,7 +26,8 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       // A disk that fails is a finding, which must still be reported.
       const { ledger } = coreOf(node).durableState
       const history = ledger ? await ledger.reach().then(toWire, () => undefined) : null
-      return { ...describeHealth(facts, health), ...(history !== undefined && { history }) }
+      const advice = [...advise(facts), ...(node.saves.acceptances.awaitsDecision ? [RESTORED_SAVES] : [])]
+      return { ...describeHealth(facts, health), advice, ...(history !== undefined && { history }) }
     },
     overview: async () => {
       const facts = monitor.facts()

@@ -819,7 +819,7 @@ export class SaveOwnerRetiredError extends SiloMeshError {
 
   constructor(save: { readonly scope: string; readonly serverId: string; readonly mark: string }) {
     super(
-      `the save of ${save.scope} cannot be reconciled, because server ${save.serverId} is retired; open it with { accept: error.mark } to load it as it is`,
+      `the save of ${save.scope} cannot be reconciled, because server ${save.serverId} is retired; open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept\``,
     )
     this.serverId = save.serverId
     this.mark = save.mark
@@ -840,7 +840,7 @@ export class SaveUnverifiableError extends SiloMeshError {
     detail: string,
   ) {
     super(
-      `server ${save.serverId} cannot reconcile the save of ${save.scope} (${detail}); open it with { accept: error.mark } to load it as it is`,
+      `server ${save.serverId} cannot reconcile the save of ${save.scope} (${detail}); open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept\``,
     )
     this.serverId = save.serverId
     this.mark = save.mark

@@ -2,6 +2,7 @@ import { NoQuorumError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { MAX_RETIRED_AT_ONCE } from '../../mesh/membership/retire.js'
+import { RESTORED_SAVES } from '../../node/health/advice.js'
 import { coreOf } from '../../node/internals.js'
 import { emptyDirectory } from '../../platform/temporary-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -132,6 +133,7 @@ async function confirmLoss(
     stderr.write(
       `The backups of ${plain(keep.join(', '))} add the deposits and withdrawals that they hold. Anchors, capacities and transfers come from this backup alone.\n`,
     )
+  stderr.write(`Note that ${RESTORED_SAVES.message}. Once the server runs, ${RESTORED_SAVES.remedy}\n`)
   await confirm(context, 'Are all servers of this mesh gone for good?', yes)
   return names
 }

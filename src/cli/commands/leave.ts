@@ -4,13 +4,14 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { confirm } from '../confirm.js'
 import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
+import { addSaveDecisions } from './save-decisions.js'
 
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
 the error says what is missing.`
 
 const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
-left or is retired, the game has to accept such a save as it is, and items may be doubled or lost. Let the game open and close
+left or is retired, such a save has to be accepted as it is, and items may be doubled or lost. Let the game open and close
 each of them first. Sessions that are open now are closed when the server stops or leaves.`
 
 /** The most saves that the warning of `leave` names. */
@@ -29,7 +30,9 @@ export function addLeave(program: Command, context: CommandContext): void {
     .option('-y, --yes', 'in a terminal, do not ask about saves that need this server')
     .addHelpText('after', `\n${LEAVING}`)
     .action((options: LeaveOptions) => leave(context, options))
-  addClientOptions(program.command('saves').description('List the saves that only this server can reconcile'))
+  const saves = program.command('saves').description('List the saves that only this server can reconcile')
+  addSaveDecisions(saves, context)
+  addClientOptions(saves)
     .addHelpText('after', `\n${SAVES}`)
     .action((options: CommonOptions) => listSaves(context, options))
 }

@@ -89,6 +89,10 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
     isoTime(row.since_ms),
     SKIPPED[row.reason],
   ])
+  if (skipped.some(({ reason }) => reason === 'save'))
+    sink.write(
+      'If the player will not return, run `silo-mesh saves settle --player <id>` on that server, and repeat this command. `silo-mesh saves` lists the ids.\n',
+    )
 }
 
 export function printDoubts(sink: TextSink, { doubts }: Findings): void {

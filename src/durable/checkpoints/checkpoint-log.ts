@@ -20,6 +20,7 @@ import { type CheckpointScope, scopeKeys } from './scope.js'
 import { type OperationTraits, ScopeFence } from './scope-fence.js'
 import {
   encodeMarks,
+  finalBelowOf,
   MAX_MARKS,
   type Mark,
   type MarkKind,
@@ -179,6 +180,16 @@ export class CheckpointLog {
     return found
   }
 
+  /** Whether an operator has made the operation final. */
+  isFinal({ number, scopes }: ScopedOperation): boolean {
+    return scopes.some((scope) => number < finalBelowOf(this.scopes.get(scope)?.marks ?? []))
+  }
+
+  /** The record that makes all operations of a scope so far final. Its marks stay, since any of them may be the stored one. */
+  settling(scope: string): ScopeMarks {
+    return { scope, marks: this.scopes.get(scope)!.marks.map((mark) => ({ ...mark, finalBelow: this.next })) }
+  }
+
   /** The deposits among the operations that may yet be undone. The caller must not keep the result. */
   undoableDeposits(): UndoableDeposits {
     if (this.deposits) return this.deposits
@@ -188,7 +199,11 @@ export class CheckpointLog {
   }
 
   private countDeposits(scope: string, { marks, operations }: Followed): void {
-    this.deposits?.replace(scope, marks.at(-1)?.kind === 'sealed' ? [] : operations.values())
+    const from = marks.at(-1)?.kind === 'sealed' ? Number.POSITIVE_INFINITY : finalBelowOf(marks)
+    this.deposits?.replace(
+      scope,
+      [...operations.values()].filter(({ operation }) => operation.number >= from),
+    )
   }
 
   /**
@@ -363,13 +378,13 @@ export class CheckpointLog {
     if (isPruned)
       this.prune(followed, (operation) => operation.number >= from && !(isSealed && isSpent(operation)))
     followed.marks = marks
-    if (isPruned) this.countDeposits(scope, followed)
+    if (isPruned || finalBelowOf(marks) > 0) this.countDeposits(scope, followed)
     this.scopes.delete(scope)
     this.released.delete(scope)
     if (marks.length === 0) return
     this.scopes.set(scope, followed)
     if (!marks.some(({ isKept }) => isKept)) this.released.add(scope)
-    this.next = Math.max(this.next, ...marks.map(({ at }) => at))
+    this.next = Math.max(this.next, finalBelowOf(marks), ...marks.map(({ at }) => at))
   }
 
   /**

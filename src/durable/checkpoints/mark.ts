@@ -1,5 +1,6 @@
 import { CheckpointForeignError, InvalidArgumentError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
+import { contentHash } from '../../base/util/content-hash.js'
 import { MAX_SCOPE_LENGTH, scopeKey, scopeOfKey } from './scope.js'
 
 /** The maximum length of a mark, in UTF-16 code units. */
@@ -61,4 +62,17 @@ function isScope(key: string): boolean {
   } catch {
     return false
   }
+}
+
+/**
+ * After a restore of the whole mesh, the random bytes of each mark begin with this hash of that restore. The time in a mark
+ * cannot show which came first, because the restore sets the running time back.
+ */
+export function restoreTag(restore: string): Buffer {
+  return Buffer.from(contentHash(restore), 'hex').subarray(0, MARK_RANDOM_BYTES / 2)
+}
+
+export function predatesRestore({ text }: MarkFacts, restore: string): boolean {
+  const [, , , random] = text.split(':')
+  return !random!.startsWith(restoreTag(restore).toString('hex'))
 }

@@ -37,6 +37,8 @@ export interface Mark {
   readonly isKept: boolean
   readonly kind: MarkKind
   readonly stage?: RemoteStage | undefined
+  /** The scope's operations below this number are never undone, because an operator has settled its save. */
+  readonly finalBelow?: number
   /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
   readonly isOfThisRun?: boolean
 }
@@ -49,6 +51,10 @@ export interface ScopeMarks {
   readonly marks: readonly Mark[]
 }
 
+export function finalBelowOf(marks: readonly Mark[]): number {
+  return marks.reduce((most, { finalBelow = 0 }) => Math.max(most, finalBelow), 0)
+}
+
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
   const rows = marks.map(({ at, isKept, kind, madeMs, stage, text }) => [
     text,
@@ -58,15 +64,18 @@ export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
     KINDS.indexOf(kind),
     ...(stage ? [STAGES.indexOf(stage)] : []),
   ])
-  return encodeMessage([MessageType.checkpoints, scope, rows])
+  const finalBelow = finalBelowOf(marks)
+  return encodeMessage([MessageType.checkpoints, scope, rows, ...(finalBelow > 0 ? [finalBelow] : [])])
 }
 
 /** @throws FrameError */
 export function marksFromTuple(tuple: WireTuple): ScopeMarks {
   const fields = expectTuple(tuple, 3, 'checkpoints')
+  const marks = expectArray(fields[2], MAX_MARKS, 'checkpoints.marks').map(markFromWire)
+  const finalBelow = expectUint(fields[3] ?? 0, 'checkpoints.final_below')
   return {
     scope: expectString(fields[1], MAX_SCOPE_LENGTH, 'checkpoints.scope'),
-    marks: expectArray(fields[2], MAX_MARKS, 'checkpoints.marks').map(markFromWire),
+    marks: finalBelow > 0 ? marks.map((mark) => ({ ...mark, finalBelow })) : marks,
   }
 }
 

@@ -26,6 +26,8 @@ export interface UndoParts {
 /** The parts of a node that checkpoints depend on. */
 export interface CheckpointParts extends UndoParts {
   readonly serverId: string
+  /** Names the latest restore of the whole mesh, if there has been one. */
+  readonly latestRestore: () => string | undefined
   readonly runningTime: RunningTime
   readonly partition: (name: string) => Partition | undefined
   /** Whether the startup check has finished, in which peers would reveal that this server has lost writes. */

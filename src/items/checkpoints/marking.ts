@@ -1,6 +1,6 @@
 import type { JournalPosition } from '../../base/model/brand.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
-import { MARK_RANDOM_BYTES, type MarkFacts, markText } from '../../durable/checkpoints/mark.js'
+import { MARK_RANDOM_BYTES, type MarkFacts, markText, restoreTag } from '../../durable/checkpoints/mark.js'
 import type { MarkKind, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 
@@ -22,6 +22,8 @@ export function beginMark(
   host.requireWritable()
   const madeMs = log.madeMs(scope, runningTime.nowMs())
   const random = host.environment.random.bytes(MARK_RANDOM_BYTES)
+  const restore = parts.latestRestore()
+  if (restore !== undefined) random.set(restoreTag(restore))
   const facts = { text: markText(serverId, { scope, madeMs }, random), scope, madeMs }
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()

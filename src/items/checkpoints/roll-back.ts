@@ -48,7 +48,7 @@ export async function rollBack(
   await releaseIds(parts, decided.compensated)
   const undoable = decided.undoable.flatMap((operation) => {
     const home = partition(operation.partition)
-    return home ? [{ operation, partition: home }] : []
+    return home && !log.isFinal(operation) ? [{ operation, partition: home }] : []
   })
   await new Undo(parts).run(undoable, untilMs)
   // An earlier attempt may have left reversals that are not durable yet, so the wait covers every write so far.

@@ -284,7 +284,7 @@ export class RemoteSessions {
     const resumed = await this.resume(facts, undefined, untilMs, opening).catch(ignoreUnverifiable)
     if (resumed) return resumed
     const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
-    if (!accept)
+    if (!accept && !this.parts.acceptances.use(facts))
       throw new SaveUnverifiableError(save, 'a checkpoint is valid only on its own server, and for a time')
     this.parts.logger.warn(save, 'a save was accepted without reconciliation; items may be doubled or lost')
     return { how: 'loaded', corrections: [] }

@@ -145,7 +145,8 @@ export class SaveLoader {
     if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, owner)
     const isLate = this.nowMs() >= this.untilMs
     const isOwnerSilent = this.silence !== undefined && patienceMs() < 1
-    switch (judgeWait(obstacle, { isLate, isOwnerSilent, mayTakeOver, isAccepted: accept === mark.text })) {
+    const isAccepted = accept === mark.text || this.parts.acceptances.covers(mark.checkpoint)
+    switch (judgeWait(obstacle, { isLate, isOwnerSilent, mayTakeOver, isAccepted })) {
       case 'give-up':
         throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail)
       case 'accept':
@@ -164,7 +165,7 @@ export class SaveLoader {
   private requireAccepted(handover: FinishedHandover): void {
     if (handover.state === 'reconciled') return
     const facts = this.factsOf(handover.mark)
-    if (this.options.accept !== facts.mark)
+    if (this.options.accept !== facts.mark && !this.parts.acceptances.use(handover.mark.checkpoint))
       throw handover.state === 'owner-retired'
         ? new SaveOwnerRetiredError(facts)
         : new SaveUnverifiableError(facts, handover.detail)

@@ -5,6 +5,7 @@ import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
 import type { Storage } from '../storage/storage.js'
+import type { Acceptances } from './acceptances.js'
 import type { Standing } from './core/handover.js'
 import type { FreedIds } from './freed-ids.js'
 import type { StoreTurns } from './store-turns.js'
@@ -29,6 +30,7 @@ export interface SaveParts extends CheckpointParts {
   readonly acknowledge: (withdrawalId: string) => boolean
   /** The present key and the full text of an item that may have been renamed. */
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
+  readonly acceptances: Acceptances
   readonly freedIds: FreedIds
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */

@@ -13,6 +13,7 @@ import type { SaveParts } from './save-parts.js'
 import type { SaveBacklog, SaveLag } from './save-schedule.js'
 import { SaveSession } from './save-session.js'
 import { SessionDriver } from './session-driver.js'
+import { settleSave } from './settle.js'
 
 /** The most sessions on one server, which is half the number of scopes that the undo log retains. */
 export const MAX_SESSIONS = 65_536
@@ -124,6 +125,16 @@ export class Saves {
       oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
       worst: oldestOf(failing) ?? oldestOf(lags),
     }
+  }
+
+  /** @internal */
+  get acceptances(): SaveParts['acceptances'] {
+    return this.#parts.acceptances
+  }
+
+  /** @internal See `settleSave`. */
+  settle(scope: CheckpointScope): Promise<number> {
+    return settleSave(this.#parts, this.#owner, scopeKey(scope))
   }
 
   /** @internal The server is about to leave for good. */

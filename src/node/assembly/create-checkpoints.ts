@@ -5,6 +5,7 @@ import { Pacer } from '../../base/util/pacer.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
+import { Acceptances } from '../../items/saves/acceptances.js'
 import { FreedIds } from '../../items/saves/freed-ids.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
@@ -53,6 +54,7 @@ function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointPart
     settings,
     recorder,
     host: core,
+    latestRestore: () => core.retirements.restores()[0],
     log: durableState.checkpoints,
     runningTime: durableState.runningTime,
     partition: (name) => core.partition(name),
@@ -100,6 +102,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepare(item).text : item }
     },
+    acceptances: new Acceptances(registry.parts.store, environment.clock, parts.latestRestore),
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),

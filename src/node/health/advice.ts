@@ -1,11 +1,19 @@
 import { isAway } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
-/** A change of configuration that would make the next absence cheaper. It has no part in the verdict. */
+/** A decision or a change of configuration that would spare trouble later. It has no part in the verdict. */
 export interface Advice {
-  readonly topic: 'keepers' | 'members'
+  readonly topic: 'keepers' | 'members' | 'saves'
   readonly message: string
   readonly remedy: string
+}
+
+export const RESTORED_SAVES: Advice = {
+  topic: 'saves',
+  message: 'after a restore of the whole mesh, saves that were not closed cleanly before it may be refused',
+  remedy:
+    '`silo-mesh saves accept --before-restore` lets them load as they are. If a save is newer than the backup, even a closed one, ' +
+    'what its player took in between is doubled and what they put in is lost. For an older save it is the reverse.',
 }
 
 export function advise(facts: HealthFacts): Advice[] {

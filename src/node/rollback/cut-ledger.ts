@@ -52,7 +52,8 @@ export async function cutLedger(core: NodeCore, filter: LedgerFilter): Promise<L
     if (state === 'reversing')
       add({ reason: 'duplicate', storage, world, item: '', by: undefined, operationId, sinceMs: 0 })
   await inSlices(core.environment, core.durableState.checkpoints.unsealed(), (operation) => {
-    if (operation.isCompensation || isUndone(operation)) return
+    if (operation.isCompensation || isUndone(operation) || core.durableState.checkpoints.isFinal(operation))
+      return
     const { by, changes, madeAtMs: sinceMs, partition } = operation
     const world = worldOfPartition(partition)
     for (const { item, storage } of changes)

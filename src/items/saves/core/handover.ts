@@ -119,7 +119,7 @@ export interface Waiting {
   /** Whether the owner has answered nothing for `takeOverAfterMs`. */
   readonly isOwnerSilent: boolean
   readonly mayTakeOver: boolean
-  /** Whether the game has named this save in `accept`. */
+  /** Whether the game has named this save in `accept`, or an operator has accepted it. */
   readonly isAccepted: boolean
 }
 

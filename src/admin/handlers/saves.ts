@@ -1,0 +1,19 @@
+import type { Saves } from '../../items/saves/saves.js'
+import type { Handlers } from '../handler.js'
+import type { saveRoutes } from '../routes/saves.js'
+
+const scopeOf = (kind: 'player' | 'world', id: string) => (kind === 'player' ? { player: id } : { world: id })
+
+export function saveHandlers(saves: Saves): Handlers<typeof saveRoutes> {
+  return {
+    save_accept: async ({ id, kind, timeout_ms: timeoutMs }) => {
+      await saves.acceptances.accept(scopeOf(kind, id), { timeoutMs })
+      return { accepted: true }
+    },
+    saves_accept_restored: async ({ timeout_ms: timeoutMs }) => {
+      await saves.acceptances.acceptBeforeRestore({ timeoutMs })
+      return { accepted: true }
+    },
+    save_settle: async ({ id, kind }) => ({ moves: await saves.settle(scopeOf(kind, id)) }),
+  }
+}
