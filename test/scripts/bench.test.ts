@@ -7,6 +7,8 @@ import { Contender } from '../../scripts/bench/contender.js'
 import { encodeCommand } from '../../scripts/bench/redis-client.js'
 import { type RedisReply, ReplyParser } from '../../scripts/bench/redis-replies.js'
 import { median, percentile, shuffled } from '../../scripts/bench/statistics.js'
+import { Game } from '../../scripts/bench/week/game.js'
+import { Servers } from '../../scripts/bench/week/servers.js'
 
 t.test('percentiles are nearest ranks, medians split the samples', async (t) => {
   const samples = Array.from({ length: 1000 }, (_, position) => 1000 - position)
@@ -139,4 +141,30 @@ t.test('the short form of the benchmark of a million storages goes through every
   // Without a redis-server, its figures are null.
   for (const [name, value] of Object.entries(figures))
     t.ok(Number.isFinite(value) || /redis/.test(name), name)
+})
+
+t.test("the week's count finds items that are doubled, lost or out of reach", async (t) => {
+  const servers = new Servers(1, false, { permanent: ['s1', 's2'], members: [] })
+  await using mesh = servers.mesh
+  for (const name of ['s1', 's2']) await servers.start(name)
+  const game = new Game(servers)
+  game.register('steve', { 'game:coal': 10, 'game:gold': 10 })
+  game.stock('s2', 'shop', 'game:ware', 7)
+  game.visited.add('shop')
+  const { items } = await mesh.passUntil(game.logIn('steve', 's1'))
+  Object.assign(items, { 'game:coal': 13, 'game:gold': 8 })
+  await mesh.pass(2_000)
+  servers.crash('s2')
+  t.same(await game.count(), { items: 27, doubled: 3, lost: 2, owed: 0, stuck: 7 })
+})
+
+t.test('the week plays the row that it is asked for', async (t) => {
+  const program = fileURLToPath(import.meta.resolve('../../scripts/bench.js'))
+  const week = (flags: string) =>
+    promisify(execFile)(process.execPath, [program, 'week', ...flags.split(' ')])
+  const { stdout } = await week('--json --rows matches_end --seeds 1 --options with')
+  const figures = JSON.parse(stdout).rows.matches_end.with
+  t.ok(figures.takes > 100 && figures.takes_short_percent <= 1, stdout)
+  t.has(figures, { logins_refused_percent: 0, locks_refused_percent: 0, doubled: 0, lost: 0 })
+  await t.rejects(week('--rows weekend'), { code: 64 })
 })
