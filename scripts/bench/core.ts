@@ -55,7 +55,7 @@ function logIn({ node, saves }: Server, player: string, inventory: Stacks): Prom
   )
 }
 
-/** The median of each call, and of the save that follows a tick with moves. */
+/** The median of each call in bursts of sixty, and of the save that follows a burst. */
 async function moves(server: Server): Promise<Figures> {
   const players = []
   for (const [name, boxes] of [
@@ -77,14 +77,16 @@ async function moves(server: Server): Promise<Figures> {
       }
       const vault = session.storage(name)
       const [one, other] = [plainItem(0), plainItem(1)]
-      await time('insert', () => vault.insert(one, 1))
-      await time('trade', () =>
-        vault.trade([
-          { item: other, insert: 1 },
-          { item: one, take: 1 },
-        ]),
-      )
-      await time('take', () => vault.take(other, 1))
+      for (const _lap of range(20)) {
+        await time('insert', () => vault.insert(one, 1))
+        await time('trade', () =>
+          vault.trade([
+            { item: other, insert: 1 },
+            { item: one, take: 1 },
+          ]),
+        )
+        await time('take', () => vault.take(other, 1))
+      }
       await time('save', () => session.save())
     }
   }

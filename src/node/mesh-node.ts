@@ -357,7 +357,11 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       // Without sessions nothing is awaited here, so the node refuses writes from this turn on.
       const closing = this.saves.closeForStop(saveTimeoutMs)
       if (closing) await closing
-      if (options.depart && !this.#core.stopping) this.saves.warnOfUnreconciled()
+      if (options.depart && !this.#core.stopping) {
+        const undoing = this.saves.undoCarried()
+        if (undoing) await undoing
+        this.saves.warnOfUnreconciled()
+      }
       await this.#core.stop(options)
     } finally {
       this.#storages.end()

@@ -110,6 +110,11 @@ export class AttachedContainer implements Disposable {
     )
   }
 
+  /** Has the outputs offer every kind again. Call it when a machine's recipe or filter has changed, and its contents have not. */
+  wake(): void {
+    for (const { work } of this.#running.values()) work?.searchAgain()
+  }
+
   /** Pauses the container's transfers. No further move begins after this call. Idempotent. */
   detach(): void {
     for (const { work } of this.#running.values()) work?.stop()

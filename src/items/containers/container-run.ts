@@ -67,8 +67,9 @@ export class ContainerRun {
     this.stopped.abort()
   }
 
-  /** Has an output search the storage again, for a caller that cannot wait until a deposit has been reported. */
+  /** Has an output search the storage again, for a caller that cannot wait until a deposit or new space has been noticed. */
   searchAgain(): void {
+    this.refused.offerAll()
     this.candidates.walk()
   }
 

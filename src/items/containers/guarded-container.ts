@@ -3,7 +3,17 @@ import { isThenable } from '../../base/util/host-callback.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { Amount } from '../storage/amounts.js'
 import type { Container } from './container.js'
-import { ContainerCounter, forOneMove, type ItemReader, type KindChange, type Tally } from './tally.js'
+import {
+  ContainerCounter,
+  forOneMove,
+  type ItemReader,
+  type KindChange,
+  type Tally,
+  UNNAMED,
+} from './tally.js'
+
+/** Bounds a reversal whose own calls keep changing other items. */
+const CALLS_PER_DIFFERENCE = 4
 
 export type Method = 'extract' | 'insert'
 
@@ -42,6 +52,9 @@ export interface Attempt extends Omit<Moved, 'amount'> {
  * cannot be reversed becomes a debt, and is named in the error.
  */
 export class GuardedContainer {
+  /** The item of the latest call that changed the stacks which cannot be parsed, and so what those stacks are. */
+  private unnamedAs: PreparedItem | undefined
+
   /**
    * With an `audit`, the container is counted after every call. Without one, a possible answer is believed, because such a
    * machine may produce or consume items within the call.
@@ -88,10 +101,10 @@ export class GuardedContainer {
 
   /**
    * Makes one call, for a caller that books or reverses it.
-   * @throws TypeError before the call, if the container's count of the item is not exact
+   * @throws TypeError before the call, if an audited container's count of the item is not exact
    */
   attempt(move: Move, before: Tally): Attempt {
-    before.requireExact(move.item.key)
+    if (this.audit) before.requireExact(move.item.key)
     return this.call(move, before)
   }
 
@@ -100,27 +113,31 @@ export class GuardedContainer {
    * by the difference and not by the moves, because a game may have stamped what arrived, or taken the wrong stack.
    */
   reverse(before: Tally, after: Tally, moved: readonly PreparedItem[], error: unknown): Tally {
-    let now = after
-    for (const { gain, item } of changesOf(before, now, moved))
-      if (gain > 0n) now = this.call({ method: 'extract', item, most: forOneMove(gain) }, now).after
+    let [goal, now] = [before, after]
+    const differences = () => changesOf(goal, now, moved, this.unnamedAs)
+    const isMoved = ({ item }: KindChange) => moved.some(({ id }) => id === item.id)
+    // Removals make space, and the moved items may bring others along, as a gun does its ammunition.
+    const rank = (change: KindChange) => (change.gain > 0n ? 0 : 2) + (isMoved(change) ? 0 : 1)
+    const nameOf = ({ gain, key }: KindChange) => `${gain > 0n} ${key}`
+    const tried = new Set<string>()
+    for (let calls = CALLS_PER_DIFFERENCE * differences().length; calls > 0; calls--) {
+      const [next] = differences()
+        .filter((change) => change.key !== UNNAMED && !tried.has(nameOf(change)))
+        .sort((one, other) => rank(one) - rank(other))
+      if (!next) break
+      tried.add(nameOf(next))
+      const { gain, item } = next
+      const method = gain > 0n ? 'extract' : 'insert'
+      const called = this.call({ method, item, most: forOneMove(gain > 0n ? gain : -gain) }, now)
+      if (method === 'insert' && called.amount)
+        goal = restamped(goal, item, called.amount, changesOf(now, called.after, [item], item))
+      now = called.after
+    }
 
-    const owed: { text: string; amount: bigint }[] = []
-    const owe = (item: PreparedItem, amount: bigint) => {
-      if (amount === 0n) return
-      this.audit?.stranded(item, amount)
-      owed.push(jsonSafe({ text: item.text, amount }))
-    }
-    for (const { gain, item } of changesOf(before, now, moved)) {
-      if (gain > 0n) {
-        owe(item, -gain)
-        continue
-      }
-      const returned = this.call({ method: 'insert', item, most: forOneMove(-gain) }, now)
-      owe(item, -gain - BigInt(returned.amount ?? 0))
-      if (returned.amount === undefined)
-        for (const stray of changesOf(now, returned.after, [item])) owe(stray.item, -stray.gain)
-      now = returned.after
-    }
+    const owed = differences().map(({ gain, item }) => {
+      this.audit?.stranded(item, -gain)
+      return jsonSafe({ text: item.text, amount: -gain })
+    })
     if (owed.length > 0) nameOwed(error, owed)
     return now
   }
@@ -147,7 +164,11 @@ export class GuardedContainer {
 
     // A method that fails may still have changed some slots, so the difference counts and not the answer.
     const after = this.recount(item, () => expected(answer ?? 0))
-    const gains = gainsOf(move, changesOf(before, after, [item]))
+    const gains = gainsOf(move, changesOf(before, after, [item], item))
+    if (after.unnamed.count !== before.unnamed.count) this.unnamedAs = item
+    // Only a session can keep a debt, so a machine without one is never left with a reversal that may fail.
+    if (!this.audit)
+      return { amount: forOneMove(method === 'insert' ? gains.ofId : gains.ofKind), error, after }
     if (answer !== undefined && bearsOut(method, gains, BigInt(answer))) return { amount: answer, after }
     const [from, to] = [before, after].map((tally) => tally.kinds.get(item.key)?.count ?? 0n)
     error ??= new TypeError(
@@ -173,12 +194,27 @@ export class GuardedContainer {
 }
 
 /** Leaves out other items whose data alone has changed, such as a torch that burns down between two counts. */
-function changesOf(before: Tally, after: Tally, moved: readonly PreparedItem[]): KindChange[] {
-  const changes = after.since(before, moved.at(-1))
+function changesOf(
+  before: Tally,
+  after: Tally,
+  moved: readonly PreparedItem[],
+  unnamedAs: PreparedItem | undefined,
+): KindChange[] {
+  const changes = after.since(before, unnamedAs)
   if (changes.length < 2) return changes
   const gains = new Map<string, bigint>()
   for (const { gain, item } of changes) gains.set(item.id, (gains.get(item.id) ?? 0n) + gain)
   return changes.filter(({ item }) => gains.get(item.id) !== 0n || moved.some(({ id }) => id === item.id))
+}
+
+/** An item that is given back counts as returned in whatever form the game has stored it. */
+function restamped(goal: Tally, item: PreparedItem, amount: number, changes: readonly KindChange[]): Tally {
+  const ofKind = changes.filter(({ key }) => key === item.key)
+  const ofId = changes.filter((change) => change.item.id === item.id)
+  const form = [ofKind, ofId, changes].find(
+    (some) => some.reduce((sum, { gain }) => sum + gain, 0n) === BigInt(amount),
+  )
+  return form ? goal.plus(item, -amount).after(form) : goal
 }
 
 /** How far a call has changed the container in the direction of its move. */
@@ -211,9 +247,10 @@ function gainsOf({ item, method }: Move, changes: readonly KindChange[]): Gains 
 /** Other items may change along with a move that is borne out, as when a quest rewards it. That is the game's affair. */
 function bearsOut(method: Method, { ofAll, ofId, ofKind }: Gains, answer: bigint): boolean {
   if (ofId === answer) return method === 'insert' || ofKind >= answer
-  if (ofId > answer || answer === 0n) return false
+  if (answer === 0n) return false
+  if (method === 'extract') return ofKind === answer && ofId < answer
   // The total vouches for a game that knows the item under another id.
-  return ofKind === answer || (method === 'insert' && ofAll === answer)
+  return ofKind === answer || (ofId < answer && ofAll === answer)
 }
 
 /** The error may be the game's own, which keeps its identity. */

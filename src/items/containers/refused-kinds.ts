@@ -43,6 +43,10 @@ export class RefusedKinds {
     this.kinds.delete(key)
   }
 
+  offerAll(): void {
+    for (const key of this.kinds.keys()) this.offer(key)
+  }
+
   /** Makes candidates of the kinds that may fit now. */
   review(container: GuardedContainer, contents: Tally): void {
     const changes = contents.since(this.refusedWith ?? contents)

@@ -7,6 +7,9 @@ const MOST_AT_ONCE = BigInt(Number.MAX_SAFE_INTEGER)
 /** How many more parsed texts than stacks a counter remembers. */
 const SPARE_TEXTS = 16
 
+/** The key of a change among the stacks whose item cannot be parsed. */
+export const UNNAMED = ''
+
 /** How a node reads the entries of a container. */
 export interface ItemReader {
   /** @throws InvalidArgumentError, DefinitionMissingError */
@@ -53,16 +56,26 @@ export class Tally {
   }
 
   /** The tally that a move leads to if the container does exactly as it says. */
-  plus(item: PreparedItem, change: number): Tally {
+  plus(item: PreparedItem, change: number | bigint): Tally {
     const { count = 0n, flaw } = this.kinds.get(item.key) ?? {}
     return this.with({ item, count: count + BigInt(change), flaw })
+  }
+
+  after(changes: readonly KindChange[]): Tally {
+    return changes.reduce<Tally>(
+      (tally, { gain, item, key }) =>
+        key === UNNAMED
+          ? new Tally(tally.kinds, { ...tally.unnamed, count: tally.unnamed.count + gain })
+          : tally.plus(item, gain),
+      this,
+    )
   }
 
   with(kind: Kind): Tally {
     return new Tally(new Map(this.kinds).set(kind.item.key, kind), this.unnamed)
   }
 
-  /** The kinds whose count differs from an earlier tally. Unnamed items appear as `unnamedAs`, under an empty key. */
+  /** The kinds whose count differs from an earlier tally. Unnamed items appear as `unnamedAs`. */
   since(before: Tally, unnamedAs?: PreparedItem): KindChange[] {
     const changes: KindChange[] = []
     for (const [key, { count, item }] of this.kinds) {
@@ -74,7 +87,7 @@ export class Tally {
     for (const [key, { count, item }] of before.kinds)
       if (count && !this.kinds.has(key)) changes.push({ key, item, gain: -count })
     const gain = this.unnamed.count - before.unnamed.count
-    if (unnamedAs && gain !== 0n) changes.push({ key: '', item: unnamedAs, gain })
+    if (unnamedAs && gain !== 0n) changes.push({ key: UNNAMED, item: unnamedAs, gain })
     return changes
   }
 }

@@ -102,6 +102,9 @@ export class InheritedMarks {
     while (isPending(handover)) {
       const before: string | undefined = handover.obstacle?.reason
       handover = await this.channel.advance(handover, { signal })
+      // The save may come from a mesh that no longer exists, where there is no server to retire.
+      if (isPending(handover) && handover.obstacle?.reason === 'unknown' && this.isAccepted(mark))
+        handover = { state: 'unverifiable', mark, detail: handover.obstacle.detail }
       if (isPending(handover) && handover.obstacle) {
         pauseMs = handover.obstacle.reason === before ? Math.min(2 * pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS
         await pause(this.parts.host.environment.scheduler, pauseMs, signal)
@@ -111,6 +114,10 @@ export class InheritedMarks {
     this.carried = this.carried.filter((other) => other !== mark)
     this.unsaved = [...this.unsaved, handover]
     this.session.correctLate(correctionsOf(handover))
+  }
+
+  private isAccepted({ checkpoint, text }: SaveMark): boolean {
+    return this.options.accept === text || this.parts.acceptances.use(checkpoint)
   }
 
   private announce(outcome: FinishedHandover): void {

@@ -127,7 +127,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
   /**
-   * Is called for each save that fails after the login. The session stays open, and is saved again once the store is back or
+   * Is called when a save fails after the login, at most twice a second.
+   * The session stays open, and is saved again once the store is back or
    * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
    */
   readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined

@@ -4,6 +4,7 @@ import {
   CheckpointUnknownError,
   SiloMeshError,
 } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
@@ -21,6 +22,7 @@ import type { SaveParts } from './save-parts.js'
 
 /** How long a reconciliation waits for rights before it turns the rest into corrections. A player is waiting. */
 export const BORROW_TIMEOUT_MS = 3_000
+const POLL_MS = 10
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
 const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] }
@@ -50,6 +52,8 @@ export class SaveOwner {
   private readonly settled = new WeakMap<Mark, readonly SaveCorrection[]>()
   /** The servers that have fenced a scope while this was its newest mark. They go with the mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
+  /** The marks that sessions have found carried by another save. Each goes with the newest mark of its scope. */
+  private readonly carried = new WeakMap<Mark, SaveMark>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -58,6 +62,27 @@ export class SaveOwner {
 
   isReconciling(scope: string): boolean {
     return this.running.has(scope)
+  }
+
+  noteCarried(mark: SaveMark): void {
+    const newest = this.parts.log.newestMark(mark.checkpoint.scope)
+    if (newest) this.carried.set(newest, mark)
+  }
+
+  /**
+   * Undoes the operations since the marks that are known to be carried, for a server that leaves for good and so cannot
+   * wait to be asked. Returns undefined if there are none.
+   */
+  undoCarried(): Promise<void> | undefined {
+    const { host, log, serverId } = this.parts
+    const { clock, scheduler } = host.environment
+    const marks = log.unreconciled().flatMap((scope) => this.carried.get(log.newestMark(scope)!) ?? [])
+    for (const mark of marks) this.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
+    const finish = async () => {
+      const untilMs = clock.monotonicMs() + 2 * BORROW_TIMEOUT_MS
+      while (this.running.size > 0 && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
+    }
+    return marks.length > 0 ? finish() : undefined
   }
 
   /** Handles a request of `asker`, which is this server itself when a save returns to it. */
@@ -158,7 +183,8 @@ export class SaveOwner {
     if (mark.kind !== 'sealed') {
       // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
       for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
-      const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
+      // A server that has waited for its peers in vain has nobody to borrow from.
+      const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? BORROW_TIMEOUT_MS : 0)
       const { operations, outcomeOf } = await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
       // A correction restores the items, but names no operation, so the game may repeat these too.
       await releaseIds(

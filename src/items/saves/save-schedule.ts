@@ -45,6 +45,7 @@ export class SaveSchedule {
   private uncapturedSinceMs: number | undefined
   private timers: Timer[] = []
   private hasAlerted = false
+  private pendingReport: Timer | undefined
   /** Whether a change that has to be saved promptly is waiting for a snapshot, or is in one that is not stored yet. */
   private urgent: 'none' | 'uncaptured' | 'captured' = 'none'
   private isSavingPromptly = false
@@ -99,9 +100,19 @@ export class SaveSchedule {
     const { scope, unsavedMs } = this.lag
     const failures = (this.failure?.count ?? 0) + 1
     this.failure = { cause: error, count: failures }
-    if (onSaveFailed)
+    if (!onSaveFailed) return
+    const report = () => {
+      this.cancelReport()
       callHost(onSaveFailed, [{ error, failures, unsavedMs, isLast }], (thrown) =>
         this.parts.logger.warn({ scope, error: thrown }, 'onSaveFailed() has failed'),
+      )
+    }
+    if (isLast) report()
+    // A game that saves again from the callback would otherwise spin for as long as its saves fail.
+    else
+      this.pendingReport ??= this.parts.host.environment.scheduler.after(
+        failures === 1 ? 0 : RETRY_MS,
+        report,
       )
   }
 
@@ -116,7 +127,13 @@ export class SaveSchedule {
     return this.failure ? `saving fails with ${String(this.failure.cause)}` : 'the store has not answered'
   }
 
+  private cancelReport(): void {
+    this.pendingReport?.cancel()
+    this.pendingReport = undefined
+  }
+
   private recovered(): void {
+    this.cancelReport()
     this.failure = undefined
     this.hasAlerted = false
   }

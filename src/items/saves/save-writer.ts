@@ -3,7 +3,7 @@ import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { commitMark } from '../checkpoints/marking.js'
 import type { FinishedHandover } from './core/handover.js'
 import { takeOverFactsOf } from './core/save-envelope.js'
-import { parseSaveMark, type SaveMark } from './core/save-mark.js'
+import type { SaveMark } from './core/save-mark.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './core/stored-save.js'
 import type { GameCallbacks } from './game-callbacks.js'
 import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
@@ -182,7 +182,7 @@ export class SaveWriter {
   judge(stored: StoredSave<unknown> | undefined): StoreVerdict {
     const { id, key } = this.session
     const known = { session: id, loaded: this.loaded, sent: this.attempt?.save.mark }
-    return judgeStored(known, parseSaveMark(stored?.mark), takeOverFactsOf(stored?.state, key).carried)
+    return judgeStored(known, stored?.mark, takeOverFactsOf(stored?.state, key).carried)
   }
 
   private nowMs(): number {

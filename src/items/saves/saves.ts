@@ -137,6 +137,11 @@ export class Saves {
     return settleSave(this.#parts, this.#owner, scopeKey(scope))
   }
 
+  /** @internal See `SaveOwner.undoCarried`. */
+  undoCarried(): Promise<void> | undefined {
+    return this.#owner.undoCarried()
+  }
+
   /** @internal The server is about to leave for good. */
   warnOfUnreconciled(): void {
     const keys = this.#parts.log.unreconciled()
@@ -248,6 +253,7 @@ export class Saves {
       stopped: this.#stopped.signal,
       ended: () => this.#sessions.delete(key),
       overwritten: (mark) => this.#abandon(mark),
+      takenOver: (mark) => this.#owner.noteCarried(mark),
     })
     this.#sessions.set(key, driver)
     try {

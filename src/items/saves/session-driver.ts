@@ -53,6 +53,8 @@ export interface SessionEvents {
   ended(): void
   /** Another session has overwritten the save, so no save contains the operations since `lastSaved`. */
   overwritten(lastSaved: SaveMark): void
+  /** Another session has taken the save over, and carries this mark. */
+  takenOver(carried: SaveMark): void
 }
 
 interface Capture extends CapturedSave {
@@ -361,7 +363,14 @@ export class SessionDriver
     this.ending.abort(reason)
   }
 
-  replaced({ by, kind }: Replacement): Error {
+  replaced(replacement: Replacement): Error {
+    if (replacement.kind === 'moved') {
+      const error = this.closedError('another server has carried the save over to another store')
+      this.end(error)
+      return error
+    }
+    if (replacement.kind === 'taken-over') this.events.takenOver(replacement.carried)
+    const { by, kind } = replacement
     const { loaded, saved } = this.writer
     const facts = { scope: this.key, serverId: by.owner }
     if (this.state === 'claiming' && kind === 'overwritten' && by.owner === loaded?.owner) {

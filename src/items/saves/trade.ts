@@ -133,6 +133,11 @@ export class Trade {
     return this.plan().commit(options)
   }
 
+  private removedInAll(storage: string, { key }: PreparedItem): number {
+    const steps = this.removals.filter((step) => step.storage === storage && step.item.key === key)
+    return steps.reduce((sum, { amount }) => sum + amount, 0)
+  }
+
   /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */
   private plan(): ItemTransaction {
     const transaction = this.home.transaction()
@@ -150,7 +155,7 @@ export class Trade {
         : new TradeRefusedError(
             'storage-lacks',
             item.key,
-            `${storage} has fewer than ${amount} ${item.key}`,
+            `${storage} has fewer than ${this.removedInAll(storage, item)} ${item.key}`,
             { storage },
           )
     }

@@ -133,8 +133,10 @@ export const CHECKS = {
       .find((remedy) => remedy !== undefined)
     yield failure(
       `no majority: ${size - absent.length} of ${size} ${voters ? 'voters' : 'servers'} can be reached, so ${refused.join(' and ')}`,
-      `${explained ?? `Bring back ${names(absent)}.`} Local deposits and withdrawals continue meanwhile.` +
-        (explained ? '' : ' If they are gone for good, see `silo-mesh raft recover --help`.'),
+      `${explained ?? `Bring back ${names(absent)}.`} Deposits continue meanwhile. So do withdrawals, except of older items on a server that has restarted alone.` +
+        (explained
+          ? ''
+          : ` If they are gone for good, see ${voters ? '`silo-mesh raft recover --help`' : '`silo-mesh members retire --help`'}.`),
     )
   },
 

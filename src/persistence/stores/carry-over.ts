@@ -1,10 +1,8 @@
 import { SaveDamagedError } from '../../base/model/errors.js'
+import { MOVED } from '../../items/saves/core/save-mark.js'
 import type { SaveStore, StoredSave } from '../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import type { SaveSlot } from './save-slot.js'
-
-/** No version accepts a mark with this prefix, and an operator can remove it again. */
-const MOVED = 'moved:'
 
 interface FormerSave {
   readonly store: SaveStore<unknown>

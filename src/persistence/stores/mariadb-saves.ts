@@ -22,9 +22,13 @@ const PACKET_OVERHEAD_BYTES = 4_096
 export interface MariadbSavesPool {
   /** Borrows a connection. */
   getConnection(): Promise<{
+    /** Runs a prepared statement. */
     execute(statement: { sql: string }, values: Buffer[]): Promise<[unknown, unknown]>
+    /** Commits, for a pool without autocommit. */
     commit(): Promise<void>
+    /** Ends the transaction of a statement that has failed. */
     rollback(): Promise<void>
+    /** Returns the connection to its pool. */
     release(): void
   }>
 }

@@ -18,7 +18,7 @@ for (const predicts of [true, false])
         node.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'output' }),
       )
       for (let kind = 0; kind < 2_000; kind++) node.storage('base').deposit(`item_${kind}`, 64)
-      const fuel = 'minecraft:item_1500'
+      let fuel = 'minecraft:item_1500'
       const hopper = Object.assign(new Bag(), { capacity: 5, items: { [fuel]: 5 } })
       let [calls, onlyFuel] = [0, true]
       const space = ({ text }: { text: string }) => {
@@ -47,6 +47,11 @@ for (const predicts of [true, false])
       ;[hopper.capacity, onlyFuel] = [8, false]
       await mesh.pass(1_000)
       t.equal(hopper.spaceFor(), 0, 'so is space that appears without a change of the contents')
+      await mesh.pass(10_000)
+      ;[hopper.capacity, onlyFuel, fuel] = [9, true, 'minecraft:item_1400']
+      attached.wake()
+      await mesh.pass(4_000)
+      t.equal(hopper.spaceFor(), 0, 'wake() searches all 2,000 kinds for a new recipe')
     },
   )
 

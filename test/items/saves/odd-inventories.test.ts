@@ -8,8 +8,10 @@ import {
   memorySaves,
   type PreparedItem,
 } from '../../../src/index.js'
+import { GuardedContainer } from '../../../src/items/containers/guarded-container.js'
 import { ContainerCounter } from '../../../src/items/containers/tally.js'
 import { TestMesh } from '../../../src/testing.js'
+import { Bag } from './carrier.js'
 
 const [CASH, PISTOL, ORE] = ['minecraft:cash', 'minecraft:pistol', 'minecraft:ore']
 const IDS = [CASH, PISTOL, ORE]
@@ -274,4 +276,60 @@ t.test('a text is parsed once, and forgotten when its item has gone', async (t) 
     counter.count()
   }
   t.equal(parsed, 2 + 1_001)
+})
+
+t.test('the guard copes with calls that change further items', async (t) => {
+  const [pistol, ore] = [node.item(PISTOL), node.item(ORE)]
+  const reader = { prepare: node.item.bind(node), itemScales: new Map() }
+  const owed: string[] = []
+  const guard = (bag: Bag) =>
+    new GuardedContainer(bag, reader, {
+      during: (run) => run(),
+      stranded: ({ text }, amount) => owed.push(`${amount} ${text}`),
+    })
+
+  for (const roundsThatLeave of [0, 12]) {
+    const bag: Bag = Object.assign(new Bag(), { items: { [ORE]: 12, [PISTOL]: 1 } })
+    const change = (item: PreparedItem, amount: number, rounds: number) => {
+      if (item.key === PISTOL) bag.add(ore, rounds)
+      return Math.abs(bag.add(item, amount))
+    }
+    bag.insert = (item, most) => change(item, most, 12)
+    bag.extract = (item, most) => change(item, -most, -roundsThatLeave)
+    const guarded = guard(bag)
+    const before = guarded.count()
+    guarded.reverse(
+      before,
+      guarded.attempt({ method: 'extract', item: pistol, most: 1 }, before).after,
+      [pistol],
+      undefined,
+    )
+    t.same(
+      [bag.items, owed],
+      [{ [ORE]: 12, [PISTOL]: 1 }, []],
+      'a gun that returns loaded brings no more rounds',
+    )
+  }
+
+  const bag: Bag = Object.assign(new Bag(), { items: { [ORE]: 3 } })
+  const guarded = guard(bag)
+  const before = guarded.count()
+  const takePistol = { method: 'insert', item: pistol, most: 1 } as const
+  bag.insert = (_item, most) => bag.add({ text: 'pistol{owner:Ann Lee}' }, most)
+  guarded.reverse(before, guarded.attempt(takePistol, before).after, [pistol, ore], undefined)
+  t.same([bag.items[ORE], owed], [3, [`-1 ${PISTOL}`]], 'an unreadable arrival is owed as what it was')
+  bag.insert = (item, most) => bag.add({ text: `${PISTOL}{quest:1}` }, 1) && bag.add(item, most)
+  t.equal(guarded.attempt(takePistol, guarded.count()).amount, 1, 'a reward is not charged to the storage')
+
+  const furnace: Bag = Object.assign(new Bag(), { items: { [ORE]: 0.5, coal: 5 }, extract: () => 0 })
+  furnace.insert = (item, most) => {
+    furnace.add(item, most)
+    furnace.add({ text: 'coal' }, -1)
+    throw new Error('a listener has failed')
+  }
+  const machine = new GuardedContainer(furnace, reader)
+  t.equal(
+    machine.exchange({ method: 'insert', item: ore, most: 10 }, machine.count(), () => undefined).amount,
+    10,
+  )
 })

@@ -324,3 +324,54 @@ t.test('ifOffline ends no session and takes nothing over, but reconciles after a
   t.same((await login(hub)).session.awaitedServers, ['game'], 'also while the tool waits')
   await waiting
 })
+
+t.test(
+  'an owner that leaves for good while the player is offline undoes back to the carried mark',
+  async (t) => {
+    await using world = await network()
+    const { game, hub, login, mesh } = world
+    await world.unsavedInsertion()
+    mesh.cut('hub', 'game')
+    await mesh.passUntil((await login(hub)).session.close())
+    mesh.heal()
+    await mesh.pass(10_000)
+    await mesh.passUntil(game.stop({ depart: true }))
+    await mesh.pass(3_000)
+    t.same([(await login(hub)).diamonds(), inVault(hub)], [64, 0])
+  },
+)
+
+t.test('a session ends when its save has moved to another store, and leaves the label alone', async (t) => {
+  await using world = await network()
+  const { session } = await world.login(world.game)
+  const moved = { ...world.row.stored!, mark: `moved:${world.row.stored!.mark}` }
+  world.row.stored = moved
+  await t.rejects(world.mesh.passUntil(session.save()), { code: 'SCOPE_CLOSED' })
+  t.equal(world.row.stored, moved)
+})
+
+t.test('a lone server loads its own save without waiting for rights', async (t) => {
+  await using world = await network()
+  await world.unsavedInsertion()
+  for (const server of ['hub', 'game']) world.mesh.crash(server)
+  const game = await world.mesh.start('game')
+  const bag = new Bag()
+  const options = { ...world.optionsFor(bag), comparesAndSwaps: true, takeOverAfterMs: 2_000 }
+  await world.mesh.passUntil(game.saves.open(STEVE, options), { timeoutMs: 3_000 })
+  t.same([bag.items[DIAMOND], inVault(game)], [34, 30])
+})
+
+t.test('the mark of an unknown server is carried until it is accepted', async (t) => {
+  await using world = await network()
+  const { game, hub, login, mesh, row } = world
+  const { session } = await login(game)
+  const parsed = parseSaveMark(row.stored!.mark)!
+  await mesh.passUntil(session.close())
+  const text = parsed.checkpoint.text.replace(':game:', ':stranger:')
+  const mark = makeSaveMark({ ...parsed, checkpoint: { ...parsed.checkpoint, text } }).text
+  row.stored = { ...row.stored!, mark }
+  t.same((await login(hub)).session.awaitedServers, ['stranger'])
+  await login(hub, { accept: mark })
+  await mesh.pass(1_000)
+  t.equal(row.stored.state.siloMeshSave, 1)
+})

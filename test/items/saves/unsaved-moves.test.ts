@@ -72,3 +72,15 @@ t.test('a state that is repaired in the callback is still saved at the logout', 
   await world.mesh.passUntil(session.close())
   t.same([world.row.stored?.state.state, inVault(world.game)], [{ [DIAMOND]: 60, buff: -1 }, 4])
 })
+
+t.test('a game that saves again from the callback does not spin', async (t) => {
+  await using world = await carrierOnTwoServers()
+  let [buff, calls] = [0, 0]
+  const again = (): unknown => ++calls < 100 && session.save().catch(() => undefined)
+  const { session } = await world.login(world.game, { snapshot: () => ({ buff }), onSaveFailed: again })
+  buff = Number.NaN
+  again()
+  await world.mesh.pass(1_900)
+  t.equal(calls, 5)
+  buff = 0
+})

@@ -5,6 +5,8 @@ import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../../durable/che
 export const SESSION_ID_BYTES = 6
 /** The maximum length of the mark that a session writes into a save, in UTF-16 code units. */
 export const MAX_SAVE_MARK_LENGTH = MAX_MARK_LENGTH + 40
+/** Precedes the mark of a save that was carried over to another store. No version loads it, and an operator can remove it. */
+export const MOVED = 'moved:'
 const CHECKSUM_LENGTH = 8
 /**
  * Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`, and `save2:` with a position in place of the
@@ -88,7 +90,7 @@ export function markOfStored(stored: unknown, scope: string): SaveMark | undefin
       scope,
       'its mark was made by node.checkpoints (reconcile it there first, then let read() return mark: null)',
     )
-  if (String(text).startsWith('moved:'))
+  if (String(text).startsWith(MOVED))
     throw new SaveDamagedError(
       scope,
       'it has been carried over to another store, which this server must use too',

@@ -1,4 +1,4 @@
-import { isOfSession, type SaveMark } from './save-mark.js'
+import { isOfSession, MOVED, parseSaveMark, type SaveMark } from './save-mark.js'
 
 /** What a session knows when it reads its store before a write. */
 export interface WriterKnowledge {
@@ -10,24 +10,29 @@ export interface WriterKnowledge {
 }
 
 /** Another session has replaced the save, with the mark `by`. */
-export interface Replacement {
-  /** 'taken-over': that save carries a mark of this session, whose server will be asked to reconcile it. */
-  readonly kind: 'taken-over' | 'overwritten'
-  readonly by: SaveMark
-}
+export type Replacement =
+  | { readonly kind: 'overwritten'; readonly by: SaveMark }
+  /** That save carries a mark of this session, whose server will be asked to reconcile it. */
+  | { readonly kind: 'taken-over'; readonly by: SaveMark; readonly carried: SaveMark }
+  /** The other session has loaded the save, and keeps it in another store. */
+  | { readonly kind: 'moved' }
 
 export type StoreVerdict = Replacement | { readonly kind: 'landed' } | { readonly kind: 'unchanged' }
 
 /** Tells a session from the stored mark, and from the marks which that save carries, what became of its own saves. */
 export function judgeStored(
   { loaded, sent, session }: WriterKnowledge,
-  stored: SaveMark | undefined,
+  storedText: unknown,
   carried: readonly SaveMark[],
 ): StoreVerdict {
+  if (String(storedText).startsWith(MOVED))
+    return { kind: sent?.isClean && storedText === MOVED + sent.text ? 'landed' : 'moved' }
+  const stored = parseSaveMark(storedText)
   if (sent && stored?.text === sent.text) return { kind: 'landed' }
   if (!stored || isOfSession(stored, session) || stored.text === loaded?.text) return { kind: 'unchanged' }
   // A carried mark stays until its owner has answered a fence, which it does only after this session has ended.
-  if (carried.some((mark) => isOfSession(mark, session))) return { kind: 'taken-over', by: stored }
+  const own = carried.find((mark) => isOfSession(mark, session))
+  if (own) return { kind: 'taken-over', by: stored, carried: own }
   // Other servers open a clean save without asking. A save of theirs is then the proof that ours was stored.
   return sent?.isClean ? { kind: 'landed' } : { kind: 'overwritten', by: stored }
 }
