@@ -62,7 +62,7 @@ export const PACKAGE = ['package/', 'released/']
 export const CORE = [
   'base/',
   'state/',
-  'structure/',
+  'consensus/',
   'durable/',
   'mesh/',
   'items/',
@@ -95,7 +95,7 @@ export const SHARED_WITH = {
   terminal: 'base',
   audit: 'items',
   virtual: 'base',
-  testing: 'persistence',
+  testing: 'game-files',
 }
 
 /** These folders take longest and start first, after OWN_PROCESS, so that no core is left idle at the end. */
@@ -107,7 +107,7 @@ export const FIRST = [
   'node',
   'mesh',
   'state',
-  'structure',
+  'consensus',
   'items',
   'docs',
   'durable',

@@ -46,6 +46,7 @@ export type { NodeEvents } from './node/node-events.js'
 // Storages: deposits, reads, batches and consistency levels
 
 export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
+export type { NewStorageCapacity, StorageCapacity } from './consensus/registry/capacity.js'
 export type { ReadOptions } from './items/levels/fresh-reads.js'
 export type { ReachOptions } from './items/levels/levels.js'
 export type { CheckOperationOptions } from './items/retries/check-operation.js'
@@ -68,7 +69,6 @@ export type { Duplicates } from './node/api/duplicates.js'
 export type { CounterShareJson, CrdtCounterJson } from './state/counter/counter-json.js'
 export { CrdtCounter } from './state/counter/crdt-counter.js'
 export type { Quantity } from './state/model/rights.js'
-export type { NewStorageCapacity, StorageCapacity } from './structure/registry/capacity.js'
 
 // Withdrawals and their conflicts
 
@@ -117,8 +117,8 @@ export {
 } from './base/model/items/item-value.js'
 export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
 export type { ItemNotation, StackOptions } from './base/model/items/saved-stack.js'
+export type { ItemRename, RenameOptions } from './consensus/registry/renames.js'
 export type { Renames } from './node/api/renames.js'
-export type { ItemRename, RenameOptions } from './structure/registry/renames.js'
 
 // Errors
 
@@ -211,6 +211,45 @@ export {
 export type { Lock, LockOptions } from './base/model/lock.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'
+export type { StrongOptions } from './consensus/group/strong-store.js'
+export { type Anchor, type AnchorContent, decodeAnchor } from './consensus/registry/anchor.js'
+export type { NearestOptions, WorldBox } from './consensus/registry/anchor-search.js'
+export type {
+  AnchorChanges,
+  AnchorDeletionOptions,
+  AnchorFilter,
+  Anchors,
+  NewAnchor,
+  VersionOptions,
+} from './consensus/registry/anchors.js'
+export type { StrongReadOptions } from './consensus/registry/attempts.js'
+export type { ContainerTransfer, ContainerTransferContent } from './consensus/registry/container-transfer.js'
+export type {
+  ContainerPlace,
+  ContainerTransferChanges,
+  ContainerTransferFilter,
+  ContainerTransfers,
+  NewContainerTransfer,
+} from './consensus/registry/container-transfers.js'
+export type { Entity } from './consensus/registry/entity.js'
+export type { EntityChange } from './consensus/registry/feed.js'
+export type { ItemPattern } from './consensus/registry/item-patterns.js'
+export type { Metadata } from './consensus/registry/metadata.js'
+export type { Page, PageOptions } from './consensus/registry/pages.js'
+export type {
+  NewStorageDefinition,
+  StorageChanges,
+  StorageDefinition,
+  StorageDefinitions,
+} from './consensus/registry/storages.js'
+export { decodeTransfer, type Transfer, type TransferContent } from './consensus/registry/transfer.js'
+export type { OwnedTransfer } from './consensus/registry/transfer-ownership.js'
+export type {
+  NewTransfer,
+  TransferChanges,
+  TransferFilter,
+  Transfers,
+} from './consensus/registry/transfers.js'
 // Worlds, anchors, transfers and locks
 export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
 export type { Container, ContainerStack } from './items/containers/container.js'
@@ -224,49 +263,38 @@ export type { LockGroup } from './node/api/locks.js'
 export type { StateGroup, StateOptions } from './node/api/state.js'
 export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
-export type { StrongOptions } from './structure/group/strong-store.js'
-export { type Anchor, type AnchorContent, decodeAnchor } from './structure/registry/anchor.js'
-export type { NearestOptions, WorldBox } from './structure/registry/anchor-search.js'
-export type {
-  AnchorChanges,
-  AnchorDeletionOptions,
-  AnchorFilter,
-  Anchors,
-  NewAnchor,
-  VersionOptions,
-} from './structure/registry/anchors.js'
-export type { StrongReadOptions } from './structure/registry/attempts.js'
-export type { ContainerTransfer, ContainerTransferContent } from './structure/registry/container-transfer.js'
-export type {
-  ContainerPlace,
-  ContainerTransferChanges,
-  ContainerTransferFilter,
-  ContainerTransfers,
-  NewContainerTransfer,
-} from './structure/registry/container-transfers.js'
-export type { Entity } from './structure/registry/entity.js'
-export type { EntityChange } from './structure/registry/feed.js'
-export type { ItemPattern } from './structure/registry/item-patterns.js'
-export type { Metadata } from './structure/registry/metadata.js'
-export type { Page, PageOptions } from './structure/registry/pages.js'
-export type {
-  NewStorageDefinition,
-  StorageChanges,
-  StorageDefinition,
-  StorageDefinitions,
-} from './structure/registry/storages.js'
-export { decodeTransfer, type Transfer, type TransferContent } from './structure/registry/transfer.js'
-export type { OwnedTransfer } from './structure/registry/transfer-ownership.js'
-export type {
-  NewTransfer,
-  TransferChanges,
-  TransferFilter,
-  Transfers,
-} from './structure/registry/transfers.js'
 
 // Game saves: checkpoints and persistence
 
 export type { CheckpointScope } from './durable/checkpoints/scope.js'
+export type { RegistryChange, RegistryDelegate } from './game-files/registries/registry-delegate.js'
+export {
+  SyncAwareAnchorRegistry,
+  type SyncAwareRegistry,
+  SyncAwareStorageRegistry,
+  SyncAwareTransferRegistry,
+} from './game-files/registries/sync-aware-registry.js'
+export { saveFile } from './game-files/save-file.js'
+export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './game-files/saved-state.js'
+export { type StateFileOptions, stateFile } from './game-files/state-file.js'
+export { folderSaves } from './game-files/stores/folder-saves.js'
+export { type MariadbSavesPool, mariadbSaves } from './game-files/stores/mariadb-saves.js'
+export { memorySaves } from './game-files/stores/memory-saves.js'
+export { type PostgresSavesPool, postgresSaves } from './game-files/stores/postgres-saves.js'
+export type {
+  AnyStateStore,
+  SaveStoreOptions,
+  SaveStores,
+  SwappingStore,
+} from './game-files/stores/save-stores.js'
+export {
+  type MergedState,
+  type StateConflict,
+  type StateConflictContext,
+  type StateResolver,
+  SyncAwarePersistence,
+  type SyncAwarePersistenceOptions,
+} from './game-files/sync-aware-persistence.js'
 export type {
   Checkpoint,
   Checkpoints,
@@ -300,34 +328,6 @@ export type { SaveSession } from './items/saves/save-session.js'
 export type { Saves, UnreconciledSave } from './items/saves/saves.js'
 export type { SessionStorage, SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'
 export type { TradeStep } from './items/saves/trade.js'
-export type { RegistryChange, RegistryDelegate } from './persistence/registries/registry-delegate.js'
-export {
-  SyncAwareAnchorRegistry,
-  type SyncAwareRegistry,
-  SyncAwareStorageRegistry,
-  SyncAwareTransferRegistry,
-} from './persistence/registries/sync-aware-registry.js'
-export { saveFile } from './persistence/save-file.js'
-export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './persistence/saved-state.js'
-export { type StateFileOptions, stateFile } from './persistence/state-file.js'
-export { folderSaves } from './persistence/stores/folder-saves.js'
-export { type MariadbSavesPool, mariadbSaves } from './persistence/stores/mariadb-saves.js'
-export { memorySaves } from './persistence/stores/memory-saves.js'
-export { type PostgresSavesPool, postgresSaves } from './persistence/stores/postgres-saves.js'
-export type {
-  AnyStateStore,
-  SaveStoreOptions,
-  SaveStores,
-  SwappingStore,
-} from './persistence/stores/save-stores.js'
-export {
-  type MergedState,
-  type StateConflict,
-  type StateConflictContext,
-  type StateResolver,
-  SyncAwarePersistence,
-  type SyncAwarePersistenceOptions,
-} from './persistence/sync-aware-persistence.js'
 
 // The backend-independent SyncProvider
 
@@ -358,6 +358,7 @@ export type {
 } from './audit/mesh-audit.js'
 export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
 export type { LedgerSource, MeshLedger, MeshLedgerEntry, MeshLedgerSums } from './audit/mesh-ledger.js'
+export type { EndedGroup } from './consensus/group/ended-groups.js'
 export type { LedgerEntry, LedgerGap, LedgerGroup, LedgerLine, LedgerSum } from './durable/ledger/entry.js'
 export type { LedgerOptions } from './durable/ledger/query.js'
 export type { ServerStatus } from './mesh/gossip/core/membership.js'
@@ -377,7 +378,6 @@ export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-ho
 export type { MemberStatus } from './node/status/member-status.js'
 export type { Fullness } from './node/status/nearly-full.js'
 export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
-export type { EndedGroup } from './structure/group/ended-groups.js'
 
 // Backends, and the ports for writing your own
 

@@ -1,6 +1,6 @@
+import type { StrongStore } from '../../src/consensus/group/strong-store.js'
 import { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import type { StrongStore } from '../../src/structure/group/strong-store.js'
 import { serveParent } from './child.js'
 import { type LoadResult, load } from './load.js'
 import { monotonicMs } from './statistics.js'

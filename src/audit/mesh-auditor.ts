@@ -16,9 +16,9 @@ import { answerFromTuple, answerToTuple, askFromTuple, askToTuple } from './core
 import { concludeAudit } from './core/report.js'
 import { AuditSessions } from './core/sessions.js'
 import { Survey } from './core/survey.js'
-import { Inquiries, type InquiriesOptions } from './inquiries.js'
 import { type AuditEntry, auditItems } from './item-audit.js'
 import { describeAudit, type MeshAudit, type OtherGroupMember } from './mesh-audit.js'
+import { ReportRequests, type ReportRequestsOptions } from './report-requests.js'
 
 /** Options of `node.audit.mesh()`. */
 export interface MeshAuditOptions {
@@ -40,7 +40,8 @@ export interface AuditProgress {
   readonly total: number
 }
 
-export interface MeshAuditorOptions extends Pick<InquiriesOptions, 'cutLedger' | 'findings' | 'writeSums'> {
+export interface MeshAuditorOptions
+  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'writeSums'> {
   readonly environment: Environment
   readonly serverId: string
   readonly durableState: DurableState
@@ -80,7 +81,7 @@ interface Audit {
 
 /** Drives the audits that this server is asked for, and one of its own at a time. */
 export class MeshAuditor {
-  readonly inquiries: Inquiries
+  readonly reportRequests: ReportRequests
   private readonly sessions: AuditSessions
   private audit: Audit | undefined
   private lastId = 0
@@ -99,7 +100,7 @@ export class MeshAuditor {
       undecided: (partition, entry) => settlements.of(partition).undecided(entry),
     }
     this.sessions = new AuditSessions(this.sources)
-    this.inquiries = new Inquiries({
+    this.reportRequests = new ReportRequests({
       environment: options.environment,
       ledger: () => durableState.ledger,
       writeSums: options.writeSums,
@@ -152,7 +153,7 @@ export class MeshAuditor {
 
   /** @throws FrameError */
   receive(server: string, type: number, tuple: WireTuple): void {
-    if (this.stopped || this.inquiries.receive(server, type, tuple)) return
+    if (this.stopped || this.reportRequests.receive(server, type, tuple)) return
     if (type === MessageType.auditAnswer) {
       const asked = this.audit?.servers.get(server)
       const answer = answerFromTuple(tuple)
@@ -177,7 +178,7 @@ export class MeshAuditor {
     this.audit?.finish(new NotRunningError('the node stopped'))
     this.expiry?.cancel()
     this.sessions.close()
-    this.inquiries.stop()
+    this.reportRequests.stop()
   }
 
   private begin(finish: Audit['finish']): Audit {

@@ -3,9 +3,9 @@ import { CONSISTENCY_LEVELS } from '../base/model/consistency.js'
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { MAX_STORAGE_ID_LENGTH, MAX_WORLD_ID_LENGTH } from '../base/model/names.js'
 import { MAX_COORDINATE } from '../base/model/world-position.js'
+import { MAX_ITEM_PATTERNS, MAX_ITEM_PATTERNS_LENGTH } from '../consensus/registry/item-patterns.js'
 import { MAX_SCOPES_OF_OPERATION } from '../durable/checkpoints/scope.js'
 import { MAX_ACTOR_LENGTH } from '../durable/ledger/entry.js'
-import { MAX_ITEM_PATTERNS, MAX_ITEM_PATTERNS_LENGTH } from '../structure/registry/item-patterns.js'
 
 /** The longest time for which a game may let an operation or a poll wait, in milliseconds. */
 export const MAX_GAME_WAIT_MS = 60_000

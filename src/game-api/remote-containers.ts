@@ -1,5 +1,6 @@
 import { DefinitionMissingError, InvalidArgumentError, NotFoundError } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
+import type { ContainerTransfer } from '../consensus/registry/container-transfer.js'
 import type { Container } from '../items/containers/container.js'
 import { ContainerRun, type RunState } from '../items/containers/container-run.js'
 import { GuardedContainer } from '../items/containers/guarded-container.js'
@@ -7,7 +8,6 @@ import type { Storage } from '../items/storage/storage.js'
 import type { OperationOptions } from '../items/withdrawals/withdraw-options.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { NodeCore } from '../node/node-core.js'
-import type { ContainerTransfer } from '../structure/registry/container-transfer.js'
 
 /** The most container transfers that the game API keeps running. The one that has rested longest is forgotten. */
 export const MAX_REMOTE_TRANSFERS = 65_536

@@ -5,12 +5,13 @@ import type { NodeCore } from './node-core.js'
 
 /** Searches the ledger of one server, which may be this one. @throws DiskError from this server's ledger */
 export async function askLedger(
-  { auditor: { inquiries }, config, gossip }: NodeCore,
+  { auditor: { reportRequests }, config, gossip }: NodeCore,
   serverId: string,
   search: LedgerSearch,
   limit: Limit,
 ): Promise<ServerLedger> {
-  if (serverId === config.serverId) return readReply(serverId, search, await inquiries.searchHere(search))
+  if (serverId === config.serverId)
+    return readReply(serverId, search, await reportRequests.searchHere(search))
   if (!gossip.linkTo(serverId)) return { serverId, state: 'unreachable', entries: [] }
-  return readReply(serverId, search, await inquiries.ask(serverId, { type: 'ledger', ...search }, limit))
+  return readReply(serverId, search, await reportRequests.ask(serverId, { type: 'ledger', ...search }, limit))
 }

@@ -9,6 +9,10 @@ import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
 import { nextTurn } from '../base/util/next-turn.js'
 import { uuidV7 } from '../base/util/uuid.js'
+import type { GroupGuard } from '../consensus/group/group-guard.js'
+import type { StrongGroup } from '../consensus/group/strong-group.js'
+import { HOME_CELL, type StoreMigrator } from '../consensus/home/store-migrator.js'
+import type { Registry } from '../consensus/registry/registry.js'
 import type { EncodedDelta } from '../durable/commit/committer.js'
 import type { DurableState, DurableStateOwner } from '../durable/commit/durable-state.js'
 import type { Incarnation } from '../durable/commit/journal-records.js'
@@ -41,10 +45,6 @@ import { Overlay } from '../mesh/overlay/overlay.js'
 import { CellKind } from '../state/model/cell.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
-import type { GroupGuard } from '../structure/group/group-guard.js'
-import type { StrongGroup } from '../structure/group/strong-group.js'
-import { HOME_CELL, type StoreMigrator } from '../structure/home/store-migrator.js'
-import type { Registry } from '../structure/registry/registry.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
 import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
@@ -533,7 +533,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   membersChanged(): void {
     this.reachable.ask()
     this.overlay.membersChanged()
-    this.gossip.inquiries.membersChanged()
+    this.gossip.peerQueries.membersChanged()
     this.startupCheck.membersChanged()
   }
 

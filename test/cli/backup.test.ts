@@ -4,7 +4,7 @@ import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { haveDiverged, restoreFeatures } from '../../src/mesh/link/restores.js'
 import { flipMiddleByte } from '../../src/platform/temporary-directory.js'
-import { RAFT } from '../node/mesh.js'
+import { RAFT } from '../node/loopback-mesh.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { contentsOf, eventually, type Served, serve, servedAlone, servedThree } from './served.js'
 

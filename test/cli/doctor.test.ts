@@ -5,7 +5,7 @@ import { routes } from '../../src/admin/routes.js'
 import { serveAdmin } from '../../src/admin.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { TestMesh } from '../node/mesh.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { silo } from './harness.js'
 import { eventually, type Served, servedAlone, servedThree } from './served.js'
 
@@ -97,7 +97,7 @@ t.test('the HTTP port gives no data without the token, and changes nothing with 
 })
 
 t.test('an embedded node is served until it stops, and can be served again at once', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { found: true })
   const words = ['--data-dir', `${mesh.directory}/a`]
   await t.rejects(serveAdmin(node, { http: '9464' }), { code: 'CONFIG_INVALID' })

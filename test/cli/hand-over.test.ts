@@ -1,11 +1,11 @@
 import t from 'tap'
 import { serveAdmin } from '../../src/admin.js'
-import { TestMesh, until } from '../node/mesh.js'
+import { LoopbackMesh, until } from '../node/loopback-mesh.js'
 import { silo } from './harness.js'
 import { eventually, serve } from './served.js'
 
 t.test('an operator hands rights to a keeper, and stops a server that keeps its own', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { lobby, mine } = await mesh.linked({ lobby: { keeper: true }, mine: {} })
   const keeper = await serve(lobby)
   const deposit = () => mine.storage('vault').deposit('dirt', 3)

@@ -7,7 +7,7 @@ import { contentHash } from '../../src/base/util/content-hash.js'
 import { type NumberRules, readQuantity } from '../../src/cli/inventory/quantity-text.js'
 import { PartitionImport } from '../../src/node/imports.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { TestMesh } from '../node/mesh.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { ROOT } from '../project.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
@@ -221,7 +221,7 @@ t.test('an import is remembered by other servers, and for much longer than opera
     monotonicMs: () => real.clock.monotonicMs() + skippedMs,
   }
   const options = { environment: { ...real, clock }, operationRetentionMs: 60_000, retentionMs: 500 }
-  const alone = await serve(await new TestMesh(t).start('alone', options))
+  const alone = await serve(await new LoopbackMesh(t).start('alone', options))
   const vault = alone.node.storage('vault')
   await vault.deposit('dirt', 1, { operationId: 'ordinary' }).durable
   t.match(await alone.json(['storage', 'import', path]), { rows_added: 1 })

@@ -6,7 +6,7 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { Login, SaveFile } from '../items/saves/player.js'
-import { RAFT, TestMesh, until } from '../node/mesh.js'
+import { LoopbackMesh, RAFT, until } from '../node/loopback-mesh.js'
 import { silo } from './harness.js'
 
 const environment = createRealEnvironment()
@@ -19,7 +19,7 @@ async function served(t: Test, node: MeshNode, dataDir: string): Promise<void> {
 }
 
 t.test('an operator retires a lost server, and takes another one out', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const raft = RAFT
   const { a, b, c } = await mesh.linked({ a: { found: true, raft }, b: { raft }, c: { raft } })
   await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)

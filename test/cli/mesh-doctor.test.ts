@@ -5,7 +5,7 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import { redeemInvite } from '../../src/index.js'
 import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
 import { coreOf } from '../../src/node/internals.js'
-import { RAFT, TestMesh } from '../node/mesh.js'
+import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
 import { eventually, type Served, serve, servedThree } from './served.js'
@@ -97,7 +97,7 @@ t.test('the items of a retired server are reported as locked until they have pas
 })
 
 t.test('a server that joins inherits the settings, and one that differs is named', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const settings = { itemNamespace: 'mygame', itemScales: { coins: 2 }, tiersAbove: 8 }
   const a = await serve(await mesh.start('a', { found: true, raft: RAFT, ...settings }))
   const invite = async () => (await a.node.invites.create({ timeoutMs: 60_000 })).token

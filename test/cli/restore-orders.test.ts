@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
-import { RAFT } from '../node/mesh.js'
+import { RAFT } from '../node/loopback-mesh.js'
 import { temporaryDirectory } from './harness.js'
 import { eventually, type Served, serve, servedThree } from './served.js'
 

@@ -2,7 +2,7 @@ import type { Test } from 'tap'
 import { type AdminServer, serveAdmin } from '../../src/admin.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { RAFT, TestMesh, until } from '../node/mesh.js'
+import { LoopbackMesh, RAFT, until } from '../node/loopback-mesh.js'
 import { type Ran, type RunOptions, silo } from './harness.js'
 
 /** An embedded node that operators can reach. */
@@ -28,7 +28,7 @@ export async function serve(node: MeshNode): Promise<Served> {
 }
 
 export async function servedAlone(t: Test, options: Partial<MeshNodeOptions> = {}): Promise<Served> {
-  const node = await new TestMesh(t).start('a', { found: true, raft: RAFT, ledger: {}, ...options })
+  const node = await new LoopbackMesh(t).start('a', { found: true, raft: RAFT, ledger: {}, ...options })
   await until(() => node.raft.view()?.role === 'leader')
   return serve(node)
 }
@@ -37,8 +37,8 @@ export async function servedAlone(t: Test, options: Partial<MeshNodeOptions> = {
 export async function servedThree(
   t: Test,
   options: (name: string) => Partial<MeshNodeOptions> = () => ({}),
-): Promise<{ a: Served; b: Served; c: Served; mesh: TestMesh }> {
-  const mesh = new TestMesh(t)
+): Promise<{ a: Served; b: Served; c: Served; mesh: LoopbackMesh }> {
+  const mesh = new LoopbackMesh(t)
   const of = (name: string) => ({ raft: { ...RAFT, electionMs: 600 }, ledger: {}, ...options(name) })
   const { a, b, c } = await mesh.linked({ a: { found: true, ...of('a') }, b: of('b'), c: of('c') })
   await eventually(() =>

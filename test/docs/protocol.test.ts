@@ -7,6 +7,7 @@ import { encodeMessage } from '../../src/base/codec/encode.js'
 import { MessageType } from '../../src/base/codec/message-type.js'
 import { decodeTuple } from '../../src/base/codec/safe-cbor.js'
 import type { WireTuple, WireValue } from '../../src/base/codec/wire-value.js'
+import { STATE_MACHINE_LIMITS } from '../../src/consensus/kv/limits.js'
 import { decodeLine, encodeLines } from '../../src/durable/ledger/lines.js'
 import {
   positionsFromTuple,
@@ -20,7 +21,6 @@ import { helloProof, type Role } from '../../src/mesh/link/proof.js'
 import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
 import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
 import { Partition } from '../../src/state/partition/partition.js'
-import { STATE_MACHINE_LIMITS } from '../../src/structure/kv/limits.js'
 import { ROOT } from '../project.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -53,7 +53,7 @@ t.test('the reasons of refusals', async (t) => {
 })
 
 t.test('the types of Raft messages', async (t) => {
-  const list = /const TYPES = \[(.*?)\]/s.exec(read('src/structure/raft/message-codec.ts'))![1]!
+  const list = /const TYPES = \[(.*?)\]/s.exec(read('src/consensus/raft/message-codec.ts'))![1]!
   const types = [...list.matchAll(/'([a-z-]+)'/g)].map(([, type]) => type!)
   const section = PROTOCOL.slice(PROTOCOL.indexOf('## 10. Raft'), PROTOCOL.indexOf('## 11.'))
   const shown = [...section.matchAll(/^\| (\d+) \| ([a-z-]+) \|/gm)]
@@ -75,12 +75,12 @@ t.test('lists by position: refusals, change kinds, results', async (t) => {
         .matchAll(/^\s*'([a-z-]+)'/gm),
     ].map(([, word]) => word!)
   const refusals = [
-    ...words('src/structure/raft/refusals.ts', 'REQUEST_REFUSALS'),
-    ...words('src/structure/raft/refusals.ts', 'CHANGE_REFUSALS'),
+    ...words('src/consensus/raft/refusals.ts', 'REQUEST_REFUSALS'),
+    ...words('src/consensus/raft/refusals.ts', 'CHANGE_REFUSALS'),
   ]
   const flat = PROTOCOL.replace(/\s+/g, ' ')
   t.ok(flat.includes(refusals.join(', ')), refusals.join(', '))
-  const results = words('src/structure/kv/results.ts', 'COMMAND_REFUSALS')
+  const results = words('src/consensus/kv/results.ts', 'COMMAND_REFUSALS')
   t.ok(flat.includes(results.join(', ')), results.join(', '))
 })
 

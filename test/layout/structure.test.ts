@@ -14,26 +14,26 @@ const SOURCES = sources()
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   base: [],
   state: ['base'],
-  structure: ['base'],
-  durable: ['base', 'state', 'structure'],
-  mesh: ['base', 'state', 'structure', 'durable'],
-  items: ['base', 'state', 'structure', 'durable', 'mesh'],
+  consensus: ['base'],
+  durable: ['base', 'state', 'consensus'],
+  mesh: ['base', 'state', 'consensus', 'durable'],
+  items: ['base', 'state', 'consensus', 'durable', 'mesh'],
   audit: ['base', 'state', 'durable', 'mesh', 'items'],
   platform: ['base'],
   virtual: ['base'],
-  backends: ['base', 'state', 'structure', 'mesh'],
-  node: ['base', 'state', 'structure', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
-  persistence: ['base', 'structure', 'items', 'platform', 'node'],
+  backends: ['base', 'state', 'consensus', 'mesh'],
+  node: ['base', 'state', 'consensus', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
+  'game-files': ['base', 'consensus', 'items', 'platform', 'node'],
   testing: ['base', 'items', 'platform', 'virtual', 'node'],
-  admin: ['base', 'structure', 'items', 'audit', 'platform', 'node'],
-  'game-api': ['base', 'state', 'structure', 'durable', 'items', 'node'],
+  admin: ['base', 'consensus', 'items', 'audit', 'platform', 'node'],
+  'game-api': ['base', 'state', 'consensus', 'durable', 'items', 'node'],
   terminal: ['base', 'platform'],
   chaos: ['base', 'items', 'audit', 'platform', 'node', 'admin', 'terminal'],
   cli: ['base', 'durable', 'mesh', 'platform', 'node', 'admin', 'game-api', 'terminal', 'chaos'],
   simulation: [
     'base',
     'state',
-    'structure',
+    'consensus',
     'durable',
     'mesh',
     'items',
@@ -50,7 +50,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
  * base/util that hold no port. `base/ports` is what drivers are given, so a pure path does not even import that.
  */
 const PURE =
-  /^(base\/(model|codec)\/|state\/|structure\/(raft|kv)\/|durable\/(ledger\/entry|checkpoints\/(mark|scope))\.ts|(.+\/)?core\/)/
+  /^(base\/(model|codec)\/|state\/|consensus\/(raft|kv)\/|durable\/(ledger\/entry|checkpoints\/(mark|scope))\.ts|(.+\/)?core\/)/
 
 /** Built-in modules are effects unless named here; src/platform may use any. */
 const BUILT_INS: Readonly<
@@ -68,7 +68,7 @@ const BUILT_INS: Readonly<
     why: 'functions of their arguments',
   },
   'node:path': {
-    where: /^(cli|chaos|game-api|persistence)\//,
+    where: /^(cli|chaos|game-api|game-files)\//,
     names: /./,
     why: 'functions of their arguments',
   },
@@ -115,7 +115,7 @@ const BUILT_INS: Readonly<
     why: 'a table, and the listener for games',
   },
   'node:async_hooks': {
-    where: /^structure\/group\/locks\.ts$/,
+    where: /^consensus\/group\/locks\.ts$/,
     names: /^AsyncLocalStorage$/,
     why: 'sees a lock taken inside itself; the same in every run',
   },
@@ -130,7 +130,7 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   valibot: /^(node|admin|cli|game-api)\//,
   'cbor-x': /^base\/codec\//,
   // v5 hashes; v7 gets its time and its random bytes.
-  uuid: /^(structure\/registry\/sync-events|base\/util\/uuid)\.ts$/,
+  uuid: /^(consensus\/registry\/sync-events|base\/util\/uuid)\.ts$/,
   fastify: /^admin\//,
   // An optional peer dependency: loaded when a server connects.
   ioredis: /^backends\/redis\//,
@@ -346,7 +346,7 @@ t.test('every invariant that the code names is explained in docs/internals/invar
 function invariantsIn({ tree, path }: Source): string[] {
   const ids: string[] = []
   visit(tree, (node) => {
-    if (path === 'structure/raft/invariants.ts' && ts.isStringLiteral(node)) ids.push(node.text)
+    if (path === 'consensus/raft/invariants.ts' && ts.isStringLiteral(node)) ids.push(node.text)
     if (!ts.isCallExpression(node) && !ts.isNewExpression(node)) return
     if (!ts.isIdentifier(node.expression) || path === 'base/model/errors.ts') return
     const place = { assertInvariant: 1, InvariantViolation: 0 }[node.expression.text]

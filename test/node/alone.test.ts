@@ -1,5 +1,5 @@
 import t from 'tap'
-import { converged, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, until } from './loopback-mesh.js'
 
 const DEPOSITS = 200
 const ITEMS = ['minecraft:diamond', 'minecraft:dirt']
@@ -7,7 +7,7 @@ const ITEMS = ['minecraft:diamond', 'minecraft:dirt']
 t.test(
   'a restarted server that is alone keeps one change for each item, however many it takes',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const a = await mesh.start('a')
     const b = await mesh.start('b', { peers: [a.address] })
     await b.storage('vault').deposit(ITEMS[0]!, 1).reached('STRONG')

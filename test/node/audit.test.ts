@@ -2,7 +2,7 @@ import t from 'tap'
 import { type AuditEntry, type MeshNode, OverloadedError } from '../../src/index.js'
 import type { GossipDriver } from '../../src/mesh/gossip/gossip-driver.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
-import { converged, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, until } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 
@@ -19,7 +19,7 @@ async function entryOf(node: MeshNode): Promise<AuditEntry> {
 }
 
 t.test('an audit shows where items went, and rights always sum up to the quantity', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: {}, b: {} })
   t.same(await entriesOf(a), [])
   await a.storage('vault').deposit(ITEM, 100).reached('STRONG')
@@ -66,7 +66,7 @@ t.test('an audit shows where items went, and rights always sum up to the quantit
 })
 
 t.test('an audit of the mesh is balanced while all write, and names who cannot be reached', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const worlds = ['nether']
   const { a, b, c } = await mesh.linked({ a: { worlds }, b: { worlds }, c: {} })
   a.storage('vault', { world: 'nether' }).deposit(ITEM, 5)
@@ -126,7 +126,7 @@ t.test('an audit of the mesh is balanced while all write, and names who cannot b
 t.test(
   'what was changed behind the back of a server is found; one that does not answer holds nobody up',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const { a, b } = await mesh.linked({ a: {}, b: {} })
     for (let item = 0; item < 2_000; item++) a.storage('vault').deposit(`test:item_${item}`, 5)
     await a.flush('STRONG')

@@ -1,7 +1,7 @@
 import t from 'tap'
+import { put, remove } from '../../src/consensus/registry/values.js'
 import type { CapacityExcess, MeshNode, NewStorageCapacity } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { put, remove } from '../../src/structure/registry/values.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 async function vaultOf(mesh: TestMesh, capacity: NewStorageCapacity) {

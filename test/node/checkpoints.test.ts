@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { CheckpointOperation, MeshNode, Reconciliation, Storage } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
-import { TestMesh as RealMesh } from './mesh.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const EMERALD = 'minecraft:emerald'
@@ -406,7 +406,7 @@ t.test('while a scope is reconciled it takes no other mark', async (t) => {
 })
 
 t.test('after a backup was put back, nobody knows what followed its checkpoints', async (t) => {
-  const mesh = new RealMesh(t)
+  const mesh = new LoopbackMesh(t)
   const b = await mesh.start('b')
   const options = { peers: [b.address] }
   let a = await mesh.start('a', options)

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { matchesItem, patternsToWire } from '../../src/consensus/registry/item-patterns.js'
 import type { ItemPage, ItemQuery } from '../../src/index.js'
-import { matchesItem, patternsToWire } from '../../src/structure/registry/item-patterns.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const idsOf = ({ entries }: ItemPage) => entries.map(({ item }) => item.replace(/^minecraft:|[{#].*/g, ''))

@@ -6,7 +6,7 @@ import { JournalFailedError, MeshNode } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../src/platform/run-file.js'
-import { converged, RAFT, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const PATIENT = { timeoutMs: 120_000 }
 const DIAMOND = 'minecraft:diamond'
@@ -14,7 +14,7 @@ const diamonds = (node: MeshNode) => node.storage('vault').quantity(DIAMOND)
 
 /** Servers a and b with ten diamonds, which b has deposited. */
 async function mesh(t: Test) {
-  const servers = new TestMesh(t)
+  const servers = new LoopbackMesh(t)
   const a = await servers.start('a')
   const b = await servers.start('b', { peers: [a.address] })
   await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG', PATIENT)
@@ -166,7 +166,7 @@ t.test('an operator says that the original is gone: the copy takes over its item
 t.test(
   'a clone that nothing shows to be one: one of the two takes a new incarnation once both have written',
   async (t) => {
-    const servers = new TestMesh(t)
+    const servers = new LoopbackMesh(t)
     const place = { machine: '', node: '1', born: '' }
     const environment = createRealEnvironment()
     environment.disk.placeOf = async () => place
@@ -246,7 +246,7 @@ t.test('a checkpoint of the running process survives its new incarnation', async
 })
 
 t.test('a new incarnation does not report the anchors as deleted while it catches up', async (t) => {
-  const servers = new TestMesh(t)
+  const servers = new LoopbackMesh(t)
   const a = await servers.start('a', { found: true, raft: RAFT })
   const options = { peers: [a.address], raft: RAFT }
   const b = await servers.start('b', options)

@@ -1,9 +1,9 @@
 import t from 'tap'
 import { CrdtCounter } from '../../src/index.js'
-import { TestMesh, until } from './mesh.js'
+import { LoopbackMesh, until } from './loopback-mesh.js'
 
 t.test('the counter of an item is what the servers have put in and taken out', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: {}, b: {} })
   const [atA, atB] = [a.storage('vault'), b.storage('vault')]
   t.equal(atA.counter('diamond').value, 0n)

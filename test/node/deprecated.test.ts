@@ -1,10 +1,10 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { canonicalItemKey, ItemDouble, ItemNumber, parseItemKey } from '../../src/index.js'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 t.test('five groups are also the methods that they replaced', async (t) => {
-  const node = await new TestMesh(t).start('a', { found: true, raft: RAFT, ledger: {} })
+  const node = await new LoopbackMesh(t).start('a', { found: true, raft: RAFT, ledger: {} })
   await node.storage('vault').deposit('minecraft:diamond', 3, { by: 'alex' }).durable
   await until(() => node.raft()?.leader === 'a')
   t.equal(node.raft()!.groupId, node.raft.view()!.groupId)
@@ -19,7 +19,7 @@ t.test('five groups are also the methods that they replaced', async (t) => {
 })
 
 t.test('the methods that moved into groups do what they did', async (t) => {
-  const [a, b] = await new TestMesh(t).voters()
+  const [a, b] = await new LoopbackMesh(t).voters()
   await a.setState('motd', Uint8Array.of(7)).reached('STRONG', { timeoutMs: 30_000 })
   t.equal(b.getState('motd')?.[0], 7)
   t.equal(await a.executeAtomic('lot', (lock) => lock.fencingToken > 0n, { timeoutMs: 30_000 }), true)
@@ -36,7 +36,7 @@ t.test('the methods that moved into groups do what they did', async (t) => {
 })
 
 t.test('a founder without a disk starts with a warning, unless it says that it is ephemeral', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
   await mesh.startInMemory('a', { found: true, ephemeral: true, logger })

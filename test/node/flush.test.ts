@@ -1,12 +1,12 @@
 import t from 'tap'
 import { cutLinks } from '../../src/node/internals.js'
-import { TestMesh } from './mesh.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 /** Writes stop after this many commits, so that a flush which waits for a pause fails instead of hanging. */
 const MOST_COMMITS = 50
 
 t.test('a flush does not wait for writes that are made after it', async (t) => {
-  const node = await new TestMesh(t).start('a')
+  const node = await new LoopbackMesh(t).start('a')
   await node.ready
   const vault = node.storage('vault')
   let commits = 0
@@ -34,7 +34,7 @@ t.test('a flush does not wait for writes that are made after it', async (t) => {
 })
 
 t.test('a flush waits for a write at whichever stage of its commit it is', async (t) => {
-  const node = await new TestMesh(t).start('a')
+  const node = await new LoopbackMesh(t).start('a')
   await node.ready
   for (let turns = 0; turns < 5; turns++) {
     const order: string[] = []
@@ -49,7 +49,7 @@ t.test('a flush waits for a write at whichever stage of its commit it is', async
 })
 
 t.test('a flush at a level covers writes that are in the journal already', async (t) => {
-  const { a, b } = await new TestMesh(t).linked({ a: {}, b: {} })
+  const { a, b } = await new LoopbackMesh(t).linked({ a: {}, b: {} })
   cutLinks(a, ['b'])
   await a.storage('vault').deposit('minecraft:dirt', 1).durable
   await t.rejects(a.flush('STRONG', { timeoutMs: 50 }), { code: 'LEVEL_NOT_REACHED' })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { freePort } from '../../src/platform/free-port.js'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -14,7 +14,7 @@ const areOne = (...nodes: MeshNode[]) =>
 t.test(
   'a founder that has lost its directory, but not its key, joins the group it had founded',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const founder = { found: true, raft, listen: { host: '127.0.0.1', port: await freePort() } }
     const { a, b, c } = await mesh.linked({ a: founder, b: { raft }, c: { raft } })
     await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
@@ -32,7 +32,7 @@ t.test(
 )
 
 t.test('a founder that keeps nothing asks its peers, and votes in no group that has disks', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   await t.rejects(mesh.start('a', { found: true, ephemeral: true }), { code: 'CONFIG_INVALID' })
   const founder = { found: true, ephemeral: true, raft }
   const a = await mesh.startInMemory('a', founder)
@@ -53,7 +53,7 @@ t.test('a founder that keeps nothing asks its peers, and votes in no group that 
 })
 
 t.test('a founder waits for peers that have not said whether there is a group', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const port = await freePort()
   const a = await mesh.start('a', { found: true, raft, peers: [`ws://127.0.0.1:${port}`] })
   await t.rejects(a.anchors.create(at(1), { timeoutMs: 500 }), { code: 'NO_QUORUM' })

@@ -1,10 +1,10 @@
 import t from 'tap'
 import type { Environment } from '../../src/base/ports/environment.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { TestMesh, until } from './mesh.js'
+import { LoopbackMesh, until } from './loopback-mesh.js'
 
 t.test('a memory-only server that stops hands its rights to one that stays', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const vault = a.storage('vault')
   for (let round = 1; round <= 3; round++) {
@@ -18,7 +18,7 @@ t.test('a memory-only server that stops hands its rights to one that stays', asy
 })
 
 t.test('it also does so when the other one has yet to say that it is a member', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a', { environment: slowDisk(200) })
   const mini = await mesh.startInMemory('mini', { peers: [a.address] })
   await mini.ready
@@ -30,7 +30,7 @@ t.test('it also does so when the other one has yet to say that it is a member', 
 t.test(
   'it waits until it may number its writes, which takes a while when its clock is not set',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const { a, away } = await mesh.linked({ a: {}, away: {} })
     await away.stop()
     const real = createRealEnvironment()
@@ -47,7 +47,7 @@ t.test('one that reaches nobody says that its writes are lost', async (t) => {
   const warnings: unknown[] = []
   const log = () => undefined
   const logger = { debug: log, info: log, warn: (...words: unknown[]) => warnings.push(words), error: log }
-  const mini = await new TestMesh(t).startInMemory('mini', { peers: ['ws://127.0.0.1:1'], logger })
+  const mini = await new LoopbackMesh(t).startInMemory('mini', { peers: ['ws://127.0.0.1:1'], logger })
   mini.storage('vault').deposit('minecraft:dirt', 10)
   await mini.stop()
   t.match(JSON.stringify(warnings), /"entries":1\b[^\]]*stops with writes that it could not send/)
@@ -78,7 +78,7 @@ function slowDisk(appendMs: number): Environment {
 t.test(
   'a server with a disk that departs hands its rights over, one that only stops keeps them',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const { a, b } = await mesh.linked({ a: {}, b: {} })
     const vault = a.storage('vault')
     b.storage('vault').deposit('minecraft:dirt', 10)

@@ -1,8 +1,8 @@
 import t from 'tap'
-import { TestMesh } from './mesh.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 t.test('ids without a namespace belong to that of the node, wherever an item is named', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a', { itemNamespace: 'rust', ledger: {} })
   const vault = node.storage('vault')
   vault.deposit('stone', 5)

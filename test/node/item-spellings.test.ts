@@ -2,8 +2,8 @@ import t, { type Test } from 'tap'
 import { FormerSpellings } from '../../src/base/model/items/former-notation.js'
 import { RenamedIds } from '../../src/base/model/items/item-names.js'
 import { hashOfDefinition } from '../../src/base/model/items/large-item.js'
+import { matchesItem } from '../../src/consensus/registry/item-patterns.js'
 import { itemFromJson, type MeshNode, PreparedItem, type Storage } from '../../src/index.js'
-import { matchesItem } from '../../src/structure/registry/item-patterns.js'
 import { TestMesh } from '../../src/testing.js'
 
 const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }

@@ -15,7 +15,7 @@ import {
 } from '../../src/index.js'
 import { LedgerRecorder, MAX_LINES_UNDER_WAY } from '../../src/items/storage/ledger-recorder.js'
 import { FakeWorld } from '../mesh/link/fake-environment.js'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 const LEDGER = { ledger: {} }
@@ -27,7 +27,7 @@ async function linesOf(node: MeshNode, options: LedgerOptions = {}): Promise<Led
 }
 
 t.test('what is done on a server is written down: who, what, and how it ended', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a', { ...LEDGER, worlds: ['nether'] })
   const vault = a.storage('vault')
   const before = Date.now()
@@ -94,7 +94,7 @@ t.test('what is done on a server is written down: who, what, and how it ended', 
 })
 
 t.test('a provisional withdrawal is written down, and what becomes of it', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a', LEDGER)
   const b = await mesh.startInMemory('b', { peers: [a.address], ...LEDGER })
   await until(() => a.status().links === 1 && b.status().links === 1)
@@ -119,7 +119,7 @@ t.test('a provisional withdrawal is written down, and what becomes of it', async
 })
 
 t.test('moves of a transfer are written down, both sides as one, by the server that made them', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { ...LEDGER, found: true, raft: RAFT })
   await until(() => node.raft.view()?.role === 'leader')
   const at = (storage: string, x: number) => ({ storage, world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -152,7 +152,7 @@ t.test('moves of a transfer are written down, both sides as one, by the server t
 })
 
 t.test('without the option no ledger is kept, and bad bounds are refused', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a')
   node.storage('vault').deposit(ITEM, 1, { by: 'player:steve' })
   t.throws(() => node.ledger.entries(), ConfigError)

@@ -13,12 +13,12 @@ import {
   type SyncEvent,
 } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { converged, SECRET, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, SECRET, until } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 
 t.test('three servers share one storage', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b, c } = await mesh.linked({ a: {}, b: {}, c: {} })
   await until(() =>
     [a, b, c].every((node) => node.members.list().filter(({ status }) => status === 'alive').length === 3),
@@ -196,7 +196,7 @@ t.test('three servers share one storage', async (t) => {
 })
 
 t.test('a restart goes on as the same replica, and a torn-off world comes back', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const first = await mesh.start('a', { worlds: ['overworld'] })
   first.storage('vault').deposit(DIAMOND, 7)
   first.storage('chest', { world: 'overworld' }).deposit(DIAMOND, 2)
@@ -215,7 +215,7 @@ t.test('a restart goes on as the same replica, and a torn-off world comes back',
 })
 
 t.test('a world crosses only the links of servers that host it', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a', { worlds: ['overworld'] })
   const b = await mesh.start('b', { worlds: ['overworld'], peers: [a.address] })
   const c = await mesh.start('c', { worlds: ['nether'], peers: [a.address, b.address] })
@@ -233,7 +233,7 @@ t.test('a world crosses only the links of servers that host it', async (t) => {
 })
 
 t.test('a restored backup takes a new incarnation before it writes, and nothing is lost', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const b = await mesh.start('b')
   let a = await mesh.start('a', { peers: [b.address] })
   await a.storage('vault').deposit(DIAMOND, 10).reached('STRONG')
@@ -265,7 +265,7 @@ t.test('a restored backup takes a new incarnation before it writes, and nothing 
 })
 
 /** The servers a and b have ten diamonds, and are stopped: how a finds b again, and what b knew of it. */
-async function parted(mesh: TestMesh) {
+async function parted(mesh: LoopbackMesh) {
   const b = await mesh.start('b')
   const peers = [b.address]
   const listen = { host: '127.0.0.1', port: Number(new URL(b.address).port) }
@@ -278,7 +278,7 @@ async function parted(mesh: TestMesh) {
 }
 
 t.test('a restarted server without peers keeps its writes durable, and they count once', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { peers, listen, known } = await parted(mesh)
   let a!: MeshNode
   for (let round = 1; round <= 3; round++) {
@@ -303,7 +303,7 @@ t.test('a restarted server without peers keeps its writes durable, and they coun
 t.test(
   'a backup taken while numbering was held does not count its writes twice (simulator seed 233)',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const { peers, listen } = await parted(mesh)
     let a = await mesh.start('a', { peers })
     await a.storage('vault').deposit(DIAMOND, 1).durable
@@ -328,7 +328,7 @@ t.test(
 )
 
 t.test('memory-only nodes are new replicas at every start', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const first = await mesh.startInMemory('m', { peers: [a.address] })
   await first.storage('vault').deposit(DIAMOND, 4).reached('STRONG')
@@ -343,7 +343,7 @@ t.test('memory-only nodes are new replicas at every start', async (t) => {
 })
 
 t.test('refused: wrong secret, other cluster, a name in use', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const reasons = async (node: MeshNode) =>
     new Promise<string>((resolve) => node.on('linkRefused', ({ reason }) => resolve(reason)))

@@ -1,9 +1,9 @@
 import t from 'tap'
 import { ConfigError, InvalidArgumentError } from '../../src/index.js'
-import { TestMesh } from './mesh.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 t.test('an item with a scale takes decimal amounts in every call', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a', { itemScales: { coins: 2 } })
   const purse = node.storage('purse')
   purse.deposit('coins', '12.34')

@@ -1,10 +1,10 @@
 import t from 'tap'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const PURSE = `purse of ${'世'.repeat(80)}/.st`
 
 t.test('names of players and worlds reach other servers, the disk and anchors', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const worlds = ['New World', "Bob's world", 'Cafe\u0301', 'w'.repeat(128)]
   const { a, b } = await mesh.linked({ a: { worlds, found: true, raft: RAFT }, b: { worlds, raft: RAFT } })
   for (const world of worlds) a.storage(PURSE, { world }).deposit('stone', 5)

@@ -4,14 +4,14 @@ import t from 'tap'
 import { parseHeader } from '../../src/durable/journal/header.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { ROOT } from '../project.js'
-import { converged, RAFT, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 /**
  * Written by version 1 of the protocol: b had deposited 10, lost its disk but for the key, and deposited 5 as a new
  * replica; a had borrowed 2 and taken them out.
  */
 t.test('data of an older version opens, and its former replicas are folded', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   copyOldData(mesh.directory)
   const a = await mesh.start('a', { formerGraceMs: 0 })
   const b = await mesh.start('b', { formerGraceMs: 0, peers: [a.address] })
@@ -30,7 +30,7 @@ t.test('data of an older version opens, and its former replicas are folded', asy
 
 /** Written when components that were named in full kept their names in the key. */
 t.test('items of an older data directory are found in every notation', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   copyOldData(mesh.directory)
   const armoury = (await mesh.start('c')).storage('armoury')
   const items = [
@@ -51,7 +51,7 @@ t.test('items of an older data directory are found in every notation', async (t)
 })
 
 t.test("an item that another server holds under today's key becomes one kind again", async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   copyOldData(mesh.directory)
   const d = await mesh.start('d')
   d.storage('armoury').deposit('bow[damage=7]', 5)
@@ -67,7 +67,7 @@ t.test("an item that another server holds under today's key becomes one kind aga
 })
 
 t.test('a segment of format 1 stays as it is, and new records go to one of format 2', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   copyOldData(mesh.directory)
   const segment = (number: number) =>
     readFileSync(join(mesh.directory, `c/journal-${String(number).padStart(16, '0')}.log`))
@@ -86,7 +86,7 @@ t.test('a segment of format 1 stays as it is, and new records go to one of forma
  * request took 10.
  */
 t.test('a journal of format 2 opens whole', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   copyOldData(mesh.directory)
   const e = await mesh.start('e', { onlyCopy: true, raft: RAFT })
   const vault = e.storage('vault')

@@ -4,7 +4,7 @@ import { coreOf, cutLinks } from '../../src/node/internals.js'
 import type { Cluster } from '../../src/simulation/cluster/cluster.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
-import { SECRET, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, SECRET, until } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const STICK = 'minecraft:stick'
@@ -158,7 +158,7 @@ t.test(
 
 /** A server that sees ten diamonds and has the rights to none: these are with the server a, out of reach. */
 async function cutOff(t: Test): Promise<MeshNode> {
-  const { a, b } = await new TestMesh(t).linked({ a: {}, b: {} })
+  const { a, b } = await new LoopbackMesh(t).linked({ a: {}, b: {} })
   vaultOf(a).deposit(DIAMOND, 10)
   await until(() => vaultOf(b).quantity(DIAMOND) === 10n)
   cutLinks(b, ['a'])
@@ -224,7 +224,7 @@ t.test('an operation that is refused leaves nothing behind under its id', async 
 })
 
 t.test('another server knows an operation id once it has seen what was done under it', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: {}, b: {} })
   vaultOf(a).deposit(DIAMOND, 10, { operationId: 'op-1' })
   await until(() => vaultOf(b).quantity(DIAMOND) === 10n)
@@ -239,7 +239,7 @@ t.test('another server knows an operation id once it has seen what was done unde
 t.test(
   'who cannot back a withdrawal says how many there are, its own rights, and who has the others',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const { a, b, c } = await mesh.linked({ a: {}, b: {}, c: {} })
     vaultOf(a).deposit(DIAMOND, 2)
     vaultOf(b).deposit(DIAMOND, 7)

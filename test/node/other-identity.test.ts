@@ -2,10 +2,10 @@ import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 t.test('a directory is refused under another server id, and stays usable under its own', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const first = await mesh.start('game-1')
   await first.storage('vault').deposit('diamond', 5).durable
   await first.stop()
@@ -24,7 +24,7 @@ for (const [runsOnMs, isNewDirectory] of [
   t.test(
     `a retired server that runs from a backup ${isNewDirectory ? 'in a new directory' : 'in place'} for ${runsOnMs} ms lists its writes after one restart`,
     async (t) => {
-      const mesh = new TestMesh(t)
+      const mesh = new LoopbackMesh(t)
       const a = await mesh.start('a', { found: true, raft: RAFT })
       const [directory, backup] = ['c', 'backup'].map((name) => join(mesh.directory, name)) as [
         string,

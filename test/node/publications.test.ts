@@ -2,10 +2,10 @@ import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { inspect } from '../../src/node/inspect.js'
 import { CellKind, type ObjectCell } from '../../src/state/model/cell.js'
-import { TestMesh } from './mesh.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 t.test('an event fits its cell when thousands of servers have been there', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('first')
   const shared = inspect(node).partitions.get('')!
   for (let number = 0; number < 5_000; number++) {
@@ -23,7 +23,7 @@ t.test('an event fits its cell when thousands of servers have been there', async
 })
 
 t.test('an event of a type that only later versions know harms nobody, and is passed on', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
   const node = await mesh.startInMemory('first', { logger })

@@ -10,18 +10,18 @@ import {
   ReadLevelNotReachedError,
 } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { TestMesh, until } from './mesh.js'
+import { LoopbackMesh, until } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 
-async function three(mesh: TestMesh): Promise<[MeshNode, MeshNode, MeshNode]> {
+async function three(mesh: LoopbackMesh): Promise<[MeshNode, MeshNode, MeshNode]> {
   const worlds = ['nether']
   const { a, b, c } = await mesh.linked({ a: { worlds }, b: { worlds }, c: {} })
   return [a, b, c]
 }
 
 t.test('a read at a level sees what had reached it, wherever it was written', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const nodes = await three(mesh)
   const [a, b, c] = nodes
   for (let round = 1; round <= 30; round++) {
@@ -90,7 +90,7 @@ t.test('a read at a level sees what had reached it, wherever it was written', as
 })
 
 t.test('a read whose level makes no sense is refused', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a')
   const vault = node.storage('vault')
   vault.deposit(ITEM, 3)
@@ -107,7 +107,7 @@ t.test('a read whose level makes no sense is refused', async (t) => {
 })
 
 t.test('withdrawals at a level', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b, c] = await three(mesh)
   await a.storage('vault').deposit(ITEM, 100).reached('STRONG')
   const strong = await b.storage('vault').withdraw(ITEM, 30, { level: 'STRONG' })

@@ -1,7 +1,7 @@
 import t from 'tap'
+import { transferOf } from '../../src/consensus/registry/transfer.js'
 import { SyncAwareTransferRegistry, type Transfer } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { transferOf } from '../../src/structure/registry/transfer.js'
 import { TestMesh } from '../../src/testing.js'
 
 async function anchored(mesh: TestMesh) {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { Environment } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { TestMesh, until } from './mesh.js'
+import { LoopbackMesh, until } from './loopback-mesh.js'
 
 /** Longer than any test, so that no timer of this length ends by itself. */
 const rejoinGraceMs = 3_600_000
@@ -32,7 +32,7 @@ function watchedEnvironment(): { environment: Environment; pending(): number[] }
 }
 
 t.test('a new server leaves no timer when it stops', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { environment, pending } = watchedEnvironment()
   const one = await mesh.start('one')
   const two = await mesh.startInMemory('two', { peers: [one.address], environment, rejoinGraceMs })
@@ -42,7 +42,7 @@ t.test('a new server leaves no timer when it stops', async (t) => {
 })
 
 t.test('nor does one that waits for its peers', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { environment, pending } = watchedEnvironment()
   const alone = await mesh.start('alone', { peers: ['ws://127.0.0.1:1'], environment })
   await alone.stop()
@@ -50,7 +50,7 @@ t.test('nor does one that waits for its peers', async (t) => {
 })
 
 t.test('nor does one whose name another process has taken', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { environment, pending } = watchedEnvironment()
   const { one, two } = await mesh.linked({ one: {}, two: {} })
   await two.stop()

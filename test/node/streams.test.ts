@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events'
 import t from 'tap'
+import { WatchStream } from '../../src/consensus/registry/watch-stream.js'
 import { ChangeStream } from '../../src/items/storage/change-stream.js'
-import { WatchStream } from '../../src/structure/registry/watch-stream.js'
 
 /** The streams that a node hands out, with one way to put something in. */
 const KINDS: Record<

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ConflictError, type MeshNode, type SyncEvent } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 function voters(node: MeshNode): string[] {
   return (node.raft.view()?.peers ?? []).filter(({ voter }) => voter).map(({ serverId }) => serverId)
@@ -17,7 +17,7 @@ async function present(nodes: MeshNode[], id: string): Promise<void> {
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
 
 t.test('anchors and transfers exist everywhere or nowhere', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b, c] = await mesh.voters()
   const events: SyncEvent[] = []
   c.on('event', (event) => events.push(event))
@@ -56,7 +56,7 @@ t.test('anchors and transfers exist everywhere or nowhere', async (t) => {
 })
 
 t.test('a lock is held by one at a time, with rising fencing tokens', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const nodes = await mesh.voters()
   let inside = 0
   const tokens: bigint[] = []
@@ -86,7 +86,7 @@ t.test('a lock is held by one at a time, with rising fencing tokens', async (t) 
 })
 
 t.test('a recovered server that stays alone is the whole group, also after a restart', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b, c] = await mesh.voters()
   const peers = [b.address, c.address]
   const kept = await b.anchors.create(at(1))
@@ -108,7 +108,7 @@ t.test('a recovered server that stays alone is the whole group, also after a res
 t.test(
   'without a majority strong operations say so, and deposits go on; a restart finds everything',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const [a, b, c] = await mesh.voters()
     const anchor = await a.anchors.create(at(1))
     await present([b, c], anchor.id)

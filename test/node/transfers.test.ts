@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { MeshNode, TransferProgress } from '../../src/index.js'
-import { converged, RAFT, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const at = (storage: string, x: number) => ({ storage, world: 'overworld', position: { x, y: 64, z: 0 } })
 
@@ -12,7 +12,7 @@ function progress(nodes: MeshNode[], id: string): TransferProgress | undefined {
 t.test(
   'a transfer moves items wherever they were deposited, and another server goes on with it',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const nodes = await mesh.voters()
     const [a, b] = nodes
     const mine = await a.anchors.create(at('mine', 1))
@@ -53,7 +53,7 @@ t.test(
 )
 
 t.test('changes of a transfer and of its anchors take effect at once', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { found: true, raft: RAFT })
   await until(() => node.raft.view()?.role === 'leader')
   const mine = await node.anchors.create(at('mine', 1))
@@ -95,7 +95,7 @@ t.test('changes of a transfer and of its anchors take effect at once', async (t)
 })
 
 t.test('runTransfers: false leaves the items to the application', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { found: true, raft: RAFT, runTransfers: false })
   await until(() => node.raft.view()?.role === 'leader')
   const from = await node.anchors.create(at('mine', 1))

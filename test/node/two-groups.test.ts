@@ -3,7 +3,7 @@ import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { freePort } from '../../src/platform/free-port.js'
-import { RAFT, TestMesh, until } from './mesh.js'
+import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
 
 const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -13,7 +13,7 @@ const hasTwoDisks = (node: MeshNode) => (coreOf(node).groups.advertisement().mem
 const LONG = { timeoutMs: 20_000 }
 
 t.test('two founded groups meet: one ends, its entries are kept, its members join the other', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: { found: 'without-asking', raft }, b: { raft } })
   const kept = await a.anchors.create(at(1), LONG)
   const alone = await mesh.start('c', { found: 'without-asking', raft })
@@ -54,7 +54,7 @@ t.test('two founded groups meet: one ends, its entries are kept, its members joi
 })
 
 t.test('a founder without a disk returns where others dial it: its new group gives way', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const founder = {
     found: true,
     ephemeral: true,
@@ -81,7 +81,7 @@ t.test('a founder without a disk returns where others dial it: its new group giv
 })
 
 t.test('of two groups without disks the one with more members goes on', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const founder = {
     found: true,
     ephemeral: true,
@@ -103,7 +103,7 @@ t.test('of two groups without disks the one with more members goes on', async (t
 })
 
 t.test('a group whose voters kept nothing is left by members that keep nothing', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const founder = {
     found: true,
     ephemeral: true,
@@ -120,7 +120,7 @@ t.test('a group whose voters kept nothing is left by members that keep nothing',
 })
 
 t.test('a group without its majority is reported, and ends nothing; its members stay', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: { found: 'without-asking', raft }, b: { raft } })
   await until(() => b.raft.view()?.leader === 'a' && hasTwoDisks(a))
   await a.stop()
@@ -137,7 +137,7 @@ t.test('a group without its majority is reported, and ends nothing; its members 
 })
 
 t.test('members of the former group join the recovered one, and keep what only they had', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b, c] = await mesh.voters()
   const former = groupOf(a)!
   await a.stop()
@@ -161,7 +161,7 @@ t.test('members of the former group join the recovered one, and keep what only t
 })
 
 t.test('two members of one group that are both recovered are two groups, of which one ends', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const nodes = await mesh.voters()
   await Promise.all(nodes.map((node) => node.stop()))
   const recovered = { raft, recoverRaft: 'accept-data-loss' } as const
@@ -180,7 +180,7 @@ t.test('two members of one group that are both recovered are two groups, of whic
 })
 
 t.test('a founder whose group is lost founds the next one', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const peers = [`ws://127.0.0.1:${await freePort()}`]
   const options = {
     ephemeral: true,
@@ -201,7 +201,7 @@ t.test('a founder whose group is lost founds the next one', async (t) => {
 })
 
 t.test('a leader that learns of the end of its group acknowledges nothing that its file lacks', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: { found: true, raft }, b: { raft } })
   await a.anchors.create(at(1), LONG)
   await until(() => hasTwoDisks(b))

@@ -21,18 +21,18 @@ import { CellKind } from '../../src/state/model/cell.js'
 import type { EntryRow } from '../../src/state/model/rows.js'
 import { Partition } from '../../src/state/partition/partition.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
-import { converged, TestMesh, until } from './mesh.js'
+import { converged, LoopbackMesh, until } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
 
-async function three(mesh: TestMesh): Promise<[MeshNode, MeshNode, MeshNode]> {
+async function three(mesh: LoopbackMesh): Promise<[MeshNode, MeshNode, MeshNode]> {
   const { a, b, c } = await mesh.linked({ a: {}, b: {}, c: {} })
   return [a, b, c]
 }
 
 t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b] = await three(mesh)
   await vaultOf(a).deposit(DIAMOND, 100).reached('STRONG')
   // A refused tryWithdraw would fetch the rights.
@@ -59,7 +59,7 @@ t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', as
 t.test(
   'both sides of a cut take the last items: exactly one is compensated, and reported until acknowledged',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const [a, b, c] = await three(mesh)
     await vaultOf(a).deposit(DIAMOND, 10).reached('STRONG')
     cutLinks(a, ['b', 'c'])
@@ -106,7 +106,7 @@ t.test(
 )
 
 t.test('many servers withdraw one item at once: nothing is taken twice', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const nodes = await three(mesh)
   await Promise.all(nodes.map((node) => vaultOf(node).deposit(DIAMOND, 100).reached('STRONG')))
   const outcomes = await Promise.all(
@@ -129,7 +129,7 @@ t.test('many servers withdraw one item at once: nothing is taken twice', async (
 })
 
 t.test('an operation id takes effect once, also across a restart', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   let a = await mesh.start('a')
   const first = vaultOf(a).deposit(DIAMOND, 10, { operationId: 'op-1' })
   vaultOf(a).deposit(DIAMOND, 10, { operationId: 'op-1' })
@@ -150,7 +150,7 @@ t.test('an operation id takes effect once, also across a restart', async (t) => 
 })
 
 t.test('a provisional withdrawal is recalled by its operation id, with its outcome', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b] = await three(mesh)
   await vaultOf(a).deposit(DIAMOND, 10).reached('STRONG')
   const once = await vaultOf(b).withdraw(DIAMOND, 4, { operationId: 'op-3' })
@@ -162,7 +162,7 @@ t.test('a provisional withdrawal is recalled by its operation id, with its outco
 })
 
 t.test('a batch happens whole or not at all, also across storages', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b] = await three(mesh)
   const vault = vaultOf(a)
   vault.deposit('minecraft:stick', 2)
@@ -193,7 +193,7 @@ t.test('a batch happens whole or not at all, also across storages', async (t) =>
 })
 
 t.test("with durability 'sync' an awaited withdrawal is on disk, with 'group' it is just made", async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   for (const durability of ['sync', 'group'] as const) {
     const vault = vaultOf(await mesh.start(durability, { durability }))
     await vault.deposit(DIAMOND, 10).durable
@@ -246,7 +246,7 @@ t.test(
 t.test(
   'a server that was put back to an older state backs nothing before its peers were heard',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     let a = await mesh.start('a')
     const b = await mesh.start('b', { peers: [a.address] })
     await Promise.all([a.ready, b.ready])
@@ -274,7 +274,7 @@ t.test(
 )
 
 t.test('a new listener gets the compensations that nobody has acknowledged', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b] = await three(mesh)
   await vaultOf(a).deposit(DIAMOND, 10).reached('STRONG')
   cutLinks(a, ['b', 'c'])
@@ -296,7 +296,7 @@ t.test('a new listener gets the compensations that nobody has acknowledged', asy
 })
 
 t.test('a clock that goes back does not make a later incarnation an earlier one', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const first = await mesh.startInMemory('m', { peers: [a.address] })
   await first.ready

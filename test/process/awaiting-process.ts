@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
-import { SECRET } from '../node/mesh.js'
+import { SECRET } from '../node/loopback-mesh.js'
 
 /**
  * A program that does nothing but await its node. It never calls `process.exit`: it ends when nothing is left to do,

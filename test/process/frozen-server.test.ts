@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { TestMesh, until } from '../node/mesh.js'
+import { LoopbackMesh, until } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
 import type { Deposit } from './named-process.js'
 
@@ -11,7 +11,7 @@ const PROGRAM = programIn(import.meta.url, 'named-process')
 
 t.test('a frozen server wakes up next to its replacement: deposits of both survive', async (t) => {
   if (process.platform === 'win32') return t.comment('no process can be stopped here')
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const quantity = () => a.storage('vault').quantity('minecraft:diamond')
   const children: ChildProcess[] = []

@@ -1,7 +1,7 @@
 import type { AppendFile, Environment } from '../../src/base/ports/environment.js'
 import { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { SECRET } from '../node/mesh.js'
+import { SECRET } from '../node/loopback-mesh.js'
 
 /**
  * A game server in a process of its own, which receives orders over IPC. It kills itself with SIGKILL at the ordered

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { cutLinks } from '../../src/node/internals.js'
-import { TestMesh, until } from '../node/mesh.js'
+import { LoopbackMesh, until } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
 import type { Order, Report } from './killed-process.js'
 
@@ -102,7 +102,7 @@ const DEATHS: readonly Death[] = [
 t.test(
   'wherever a loser is killed, it is compensated once, and reported until it acknowledges',
   async (t) => {
-    const mesh = new TestMesh(t)
+    const mesh = new LoopbackMesh(t)
     const winner = await mesh.start('winner')
     const vault = winner.storage('vault')
     const settings = { dataDir: `${mesh.directory}/killed`, peers: [winner.address!] }

@@ -1,5 +1,5 @@
 import { MeshNode } from '../../src/index.js'
-import { SECRET } from '../node/mesh.js'
+import { SECRET } from '../node/loopback-mesh.js'
 
 /** What the test asks of the process: to deposit so many diamonds. The answer, as whom it writes, comes once they are durable. */
 export interface Deposit {

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { CONSISTENCY_LEVELS, READ_LEVELS } from '../../base/model/consistency.js'
-import { MAX_PAGE_SIZE } from '../../structure/registry/pages.js'
+import { MAX_PAGE_SIZE } from '../../consensus/registry/pages.js'
 import { call, stream } from '../route.js'
 import {
   amount,

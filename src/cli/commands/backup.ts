@@ -5,7 +5,7 @@ import { plain } from '../../terminal/visible.js'
 import type { Manifest } from '../backup/manifest.js'
 import type { Restored } from '../backup/restore.js'
 import type { RestoreSeveralOptions } from '../backup/restore-several.js'
-import type { RollBackOptions } from '../backup/roll-back.js'
+import type { RestoreStorageOptions } from '../backup/restore-storage.js'
 import { findDataDir } from '../data-directory.js'
 import { addClientOptions, addDataDir, addJson, addTimeout, appended, type CommonOptions } from './common.js'
 
@@ -65,10 +65,12 @@ export function addBackup(program: Command, context: CommandContext): void {
     .option('--world <id>', 'the storage of that name in a world; default: the shared one')
     .option('--dry-run', 'only show the difference')
     .option('-y, --yes', 'do not ask')
-  addClientOptions(addTimeout(storage)).action(async (path: string, id: string, options: RollBackOptions) => {
-    const { rollBackStorage } = await import('../backup/roll-back.js')
-    await rollBackStorage(context, path, id, options)
-  })
+  addClientOptions(addTimeout(storage)).action(
+    async (path: string, id: string, options: RestoreStorageOptions) => {
+      const { restoreStorage } = await import('../backup/restore-storage.js')
+      await restoreStorage(context, path, id, options)
+    },
+  )
 }
 
 async function restoreServers(

@@ -1,14 +1,14 @@
 import * as v from 'valibot'
-import type { MeshNode } from '../../node/mesh-node.js'
-import type { StrongOptions } from '../../structure/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import {
   MAX_METADATA_BYTES,
   MAX_METADATA_FIELDS,
   MAX_METADATA_NAME_LENGTH,
   MAX_METADATA_TEXT_LENGTH,
-} from '../../structure/registry/metadata.js'
-import type { StorageDefinition } from '../../structure/registry/storages.js'
-import { MAX_TRANSFER_RATE } from '../../structure/registry/transfer.js'
+} from '../../consensus/registry/metadata.js'
+import type { StorageDefinition } from '../../consensus/registry/storages.js'
+import { MAX_TRANSFER_RATE } from '../../consensus/registry/transfer.js'
+import type { MeshNode } from '../../node/mesh-node.js'
 import {
   cursor,
   described,

@@ -7,8 +7,8 @@ import { Decisions, type ReconcileChoice } from './decisions.js'
 import { inTurns } from './in-turns.js'
 import { beginMark, commitMark } from './marking.js'
 import { describeReconciliation, type Reconciliation } from './reconciliation.js'
-import { rollBack } from './roll-back.js'
 import { awaitStartupCheck } from './startup-wait.js'
+import { undoToMark } from './undo-to-mark.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 
@@ -132,7 +132,7 @@ export class Checkpoints {
     const { scheduler } = host.environment
     log.requireKept(facts, runningTime.nowMs())
     await awaitStartupCheck(this.#parts, untilMs)
-    const { operations, outcomeOf } = await rollBack(this.#parts, facts, decisions, untilMs)
+    const { operations, outcomeOf } = await undoToMark(this.#parts, facts, decisions, untilMs)
     return describeReconciliation(inTurns(scheduler, operations), outcomeOf)
   }
 

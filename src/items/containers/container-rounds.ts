@@ -1,7 +1,7 @@
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { inSlices } from '../../base/util/slices.js'
-import type { StrongStore } from '../../structure/group/strong-store.js'
-import { ANCHOR_PREFIX, CONTAINER_PREFIX } from '../../structure/registry/keys.js'
+import type { StrongStore } from '../../consensus/group/strong-store.js'
+import { ANCHOR_PREFIX, CONTAINER_PREFIX } from '../../consensus/registry/keys.js'
 import { VISIT_US } from '../transfers/core/transfer-run.js'
 
 /** The visit of one container transfer in one round. */

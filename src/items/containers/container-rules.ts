@@ -2,8 +2,8 @@
 
 import { inPresentNotation } from '../../base/model/items/former-notation.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
-import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
-import { matchesUnderAnyName, namedItems } from '../../structure/registry/item-patterns.js'
+import type { ContainerTransfer } from '../../consensus/registry/container-transfer.js'
+import { matchesUnderAnyName, namedItems } from '../../consensus/registry/item-patterns.js'
 import type { Storage } from '../storage/storage.js'
 import { forOneMove, type Kind } from './tally.js'
 

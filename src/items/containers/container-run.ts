@@ -1,7 +1,7 @@
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { TokenBucket } from '../../base/util/token-bucket.js'
-import type { ContainerTransfer } from '../../structure/registry/container-transfer.js'
+import type { ContainerTransfer } from '../../consensus/registry/container-transfer.js'
 import type { ItemTransaction } from '../storage/item-transaction.js'
 import type { Storage } from '../storage/storage.js'
 import { Candidates } from '../transfers/core/candidates.js'

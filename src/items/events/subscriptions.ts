@@ -8,7 +8,7 @@ import {
   type SyncSubscriber,
   subscribedTwice,
 } from '../../base/model/subscriber.js'
-import { WatchStream } from '../../structure/registry/watch-stream.js'
+import { WatchStream } from '../../consensus/registry/watch-stream.js'
 import { Delivery, type DeliveryOptions } from './delivery.js'
 import type { NamedSubscriber, NamedSubscribers } from './named-subscribers.js'
 

@@ -2,11 +2,11 @@ import { ReadLevelNotReachedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
+import type { GuardedWrites, HolderPosition } from '../../consensus/group/lock-records.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { hasWritesUpTo } from '../../mesh/gossip/core/level-reads.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { GuardedWrites, HolderPosition } from '../../structure/group/lock-records.js'
 import type { Consistency } from './consistency.js'
 
 /** How long a holder waits for gossip before it finds out whether the writes that it lacks still exist. */

@@ -1,8 +1,8 @@
 import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
 import type { Clock } from '../../base/ports/environment.js'
+import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import { type MarkFacts, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
-import type { StrongOptions, StrongStore } from '../../structure/group/strong-store.js'
 
 /** The most single saves that are accepted at once. Each new one removes some that have expired. */
 const MAX_ACCEPTED = 4_096

@@ -11,7 +11,7 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { Decisions } from '../checkpoints/decisions.js'
-import { releaseIds, rollBack } from '../checkpoints/roll-back.js'
+import { releaseIds, undoToMark } from '../checkpoints/undo-to-mark.js'
 import type { HandoverRequest } from './core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from './core/owner-rules.js'
 import type { SaveCorrection } from './core/save-correction.js'
@@ -104,7 +104,7 @@ export class SaveOwner {
   /**
    * Undoes the operations since a save that returns to this server, and leaves its mark unsealed. The next session can then
    * begin before it has saved, since the same save would undo its operations too.
-   * @throws as `rollBack` and `requirePosition`
+   * @throws as `undoToMark` and `requirePosition`
    */
   async goBack(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
     const { host, log } = this.parts
@@ -113,7 +113,7 @@ export class SaveOwner {
     try {
       if (position !== undefined) log.requirePosition(checkpoint, position)
       const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
-      await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
+      await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
       return netChanges(log.since(scope, { at })).map((change) => this.describe(change))
     } finally {
@@ -185,7 +185,12 @@ export class SaveOwner {
       for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
       // A server that has waited for its peers in vain has nobody to borrow from.
       const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? BORROW_TIMEOUT_MS : 0)
-      const { operations, outcomeOf } = await rollBack(this.parts, checkpoint, new Decisions('undo'), untilMs)
+      const { operations, outcomeOf } = await undoToMark(
+        this.parts,
+        checkpoint,
+        new Decisions('undo'),
+        untilMs,
+      )
       // A correction restores the items, but names no operation, so the game may repeat these too.
       await releaseIds(
         this.parts,

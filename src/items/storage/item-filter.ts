@@ -10,7 +10,7 @@ import {
   checkItemPatterns,
   type ItemPattern,
   matchesUnderAnyName,
-} from '../../structure/registry/item-patterns.js'
+} from '../../consensus/registry/item-patterns.js'
 import { SearchIndex } from './search-index.js'
 
 /** Selects items of a storage. An item must meet every condition given; an empty filter selects all items. */

@@ -1,7 +1,7 @@
 import { jsonSafe } from '../../base/util/json-safe.js'
+import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { StorageCapacity } from '../../structure/registry/capacity.js'
 import type { ItemEntries } from '../withdrawals/core/item-entries.js'
 
 /** What a storage holds as this server sees it, and how that compares with its capacity. */

@@ -1,7 +1,7 @@
+import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { StorageCapacity } from '../../structure/registry/capacity.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { ItemSettings } from './amounts.js'
 import type { IdempotencyStore } from './idempotency-store.js'

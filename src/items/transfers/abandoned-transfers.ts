@@ -1,5 +1,5 @@
+import type { StrongStore } from '../../consensus/group/strong-store.js'
 import type { Transit } from '../../state/table/namespace.js'
-import type { StrongStore } from '../../structure/group/strong-store.js'
 import type { Routes } from './routes.js'
 
 /**

@@ -20,9 +20,9 @@ import type { WireTuple } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { GroupAdvertisement } from '../../consensus/group/core/group-advertisement.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { definitionFromTuple, definitionRequestFromTuple } from '../../state/codec/definition-codec.js'
-import type { GroupAdvertisement } from '../../structure/group/core/group-advertisement.js'
 import { serverAtBackend } from '../link/backend-address.js'
 import { ROUTING_PROTOCOL_VERSION, TRUST_PROTOCOL_VERSION } from '../link/hello.js'
 import type { InboundMessage, Link, LinkHandler } from '../link/link.js'
@@ -33,7 +33,6 @@ import { CellCheck } from './core/cell-check.js'
 import { BUCKETS_FEATURE } from './core/digest-buckets.js'
 import { FormerSums, formerSumsFromTuple } from './core/former-sums.js'
 import { Heartbeats } from './core/heartbeats.js'
-import { Inquiries, type InquiryPorts } from './core/inquiries.js'
 import { LevelReads } from './core/level-reads.js'
 import { Membership, type StatusChange } from './core/membership.js'
 import { MeshTime } from './core/mesh-time.js'
@@ -45,6 +44,7 @@ import {
   repairRequestFromTuple,
 } from './core/messages.js'
 import type { Contact, Peer, PeerLink, Topic } from './core/peer.js'
+import { PeerQueries, type PeerQueryPorts } from './core/peer-queries.js'
 import { positionsFromTuple, positionsRequestFromTuple } from './core/position-messages.js'
 import { Replicator, type ReplicatorPorts } from './core/replicator.js'
 import { Router } from './core/router.js'
@@ -53,7 +53,7 @@ import { SIGN_EVERY_MS, type Signatures, SignedSums } from './core/signed-sums.j
 import { SilentLinks } from './core/silent-links.js'
 import { FLAT, NO_TIERS, type Place, stanceTowards } from './core/tier.js'
 
-export interface GossipDriverOptions extends Pick<InquiryPorts, 'holders' | 'awaitedReports'> {
+export interface GossipDriverOptions extends Pick<PeerQueryPorts, 'holders' | 'awaitedReports'> {
   readonly environment: Environment
   readonly ports: ReplicatorPorts
   readonly signatures: Signatures
@@ -113,7 +113,7 @@ export class GossipDriver {
   readonly time: MeshTime
   readonly silence: SilentLinks
   readonly router: Router
-  readonly inquiries: Inquiries
+  readonly peerQueries: PeerQueries
   /** This server's place in the overlay. */
   place: Place = NO_TIERS
   private readonly heartbeats: Heartbeats
@@ -177,7 +177,7 @@ export class GossipDriver {
       timeMs: () => this.time.nowMs(),
       canStore: () => ports.canStore(),
     })
-    this.inquiries = new Inquiries({
+    this.peerQueries = new PeerQueries({
       ...options,
       ...ports,
       acknowledgements,
@@ -249,8 +249,8 @@ export class GossipDriver {
       this.replicator.exchangeDigests()
       this.formerSums.ask(false)
       this.reads.retry()
-      this.inquiries.requestReports()
-      if (this.place.tier !== 'flat') this.inquiries.requestAcknowledgements()
+      this.peerQueries.requestReports()
+      if (this.place.tier !== 'flat') this.peerQueries.requestAcknowledgements()
     })
     this.repeat('checksum', checksumIntervalMs, () => {
       this.checkCells()
@@ -476,13 +476,13 @@ export class GossipDriver {
         this.formerSums.onMessage(sender, formerSumsFromTuple(decode()))
         return true
       case MessageType.reportRequest:
-        this.inquiries.onReportRequest(sender, decode())
+        this.peerQueries.onReportRequest(sender, decode())
         return true
       case MessageType.report:
-        this.inquiries.onReport(sender, decode())
+        this.peerQueries.onReport(sender, decode())
         return true
       case MessageType.acknowledgeRequest:
-        this.inquiries.onAcknowledgeRequest(sender, decode())
+        this.peerQueries.onAcknowledgeRequest(sender, decode())
         return true
       case MessageType.raft:
       case MessageType.follow:

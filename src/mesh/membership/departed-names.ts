@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { change } from '../../consensus/registry/attempts.js'
 import type { GoneServers } from '../../state/model/gone-servers.js'
-import { change } from '../../structure/registry/attempts.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planRetirement, type RetireParts } from './retire.js'
 

@@ -2,17 +2,17 @@ import { FrameError, SiloMeshError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import type { Partitions } from '../../durable/commit/partitions.js'
-import { isUpTo } from '../../state/model/fold.js'
-import type { Partition } from '../../state/partition/partition.js'
-import type { StrongStore, StrongTransaction } from '../../structure/group/strong-store.js'
+import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
 import {
   GROUP_RESTORED_KEY,
   HOLDING_PREFIX,
   RETIREMENT_PREFIX,
   RETIREMENTS_KEY,
-} from '../../structure/kv/group-keys.js'
-import type { KeyValue } from '../../structure/kv/key-value-store.js'
+} from '../../consensus/kv/group-keys.js'
+import type { KeyValue } from '../../consensus/kv/key-value-store.js'
+import type { Partitions } from '../../durable/commit/partitions.js'
+import { isUpTo } from '../../state/model/fold.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { MAX_RESTORES } from '../link/restores.js'
 import { hasAll } from './core/host-entry.js'
 import {

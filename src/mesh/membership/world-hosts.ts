@@ -3,9 +3,9 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import { keySegment } from '../../base/model/world-position.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import { type Partitions, partitionOfWorld } from '../../durable/commit/partitions.js'
-import type { StrongStore, StrongTransaction } from '../../structure/group/strong-store.js'
-import type { KeyValue } from '../../structure/kv/key-value-store.js'
 import {
   decodeHostEntry,
   encodeHostEntry,

@@ -2,14 +2,14 @@ import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../structure/group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-store.js'
 import {
   BINDING_PREFIX,
   GROUP_MEMBERS_KEY,
   INVITE_PREFIX,
   ROTATION_KEY,
-} from '../../structure/kv/group-keys.js'
-import { change, type Plan } from '../../structure/registry/attempts.js'
+} from '../../consensus/kv/group-keys.js'
+import { change, type Plan } from '../../consensus/registry/attempts.js'
 import { planRetirement } from '../membership/retire.js'
 import { encodeRotation, KEY_BYTES, MAX_UNBOUND_KEYS } from './core/entries.js'
 import { isKnownKey, keepsMajority } from './core/rules.js'

@@ -1,8 +1,8 @@
 import { FrameError } from '../../base/model/errors.js'
-import type { StrongStore } from '../../structure/group/strong-store.js'
-import type { Comparison, Operation } from '../../structure/kv/commands.js'
-import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../structure/kv/group-keys.js'
-import type { KeyValue } from '../../structure/kv/key-value-store.js'
+import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { Comparison, Operation } from '../../consensus/kv/commands.js'
+import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../consensus/kv/group-keys.js'
+import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import {
   type Binding,
   decodeBinding,

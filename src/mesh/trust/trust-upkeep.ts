@@ -6,8 +6,8 @@ import {
   RETIREMENT_PREFIX,
   ROTATION_KEY,
   TRUST_PREFIX,
-} from '../../structure/kv/group-keys.js'
-import { change, type Plan } from '../../structure/registry/attempts.js'
+} from '../../consensus/kv/group-keys.js'
+import { change, type Plan } from '../../consensus/registry/attempts.js'
 import { decodeRetirement } from '../membership/core/retirement.js'
 import { encodeBinding } from './core/entries.js'
 import { planRotation } from './rotation.js'

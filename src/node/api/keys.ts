@@ -1,9 +1,9 @@
 import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import { TRUST_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { isSecretOf } from '../../mesh/trust/key-ring.js'
 import { rotate } from '../../mesh/trust/rotation.js'
-import type { StrongOptions } from '../../structure/group/strong-store.js'
 import type { NodeCore } from '../node-core.js'
 
 /** How far the present mesh secret has spread. Observers never get it, and are in neither list. */

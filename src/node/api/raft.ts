@@ -1,4 +1,4 @@
-import type { EndedGroup } from '../../structure/group/ended-groups.js'
+import type { EndedGroup } from '../../consensus/group/ended-groups.js'
 import type { NodeCore } from '../node-core.js'
 import { describeRaft, type RaftView } from '../status/status.js'
 

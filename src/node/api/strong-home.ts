@@ -16,8 +16,8 @@ import {
   makeHome,
   PLACE_NAME,
   placeOf,
-} from '../../structure/home/core/home.js'
-import { GROUP_MOVED_KEY } from '../../structure/kv/group-keys.js'
+} from '../../consensus/home/core/home.js'
+import { GROUP_MOVED_KEY } from '../../consensus/kv/group-keys.js'
 import type { NodeCore } from '../node-core.js'
 
 const DEFAULT_MOVE_TIMEOUT_MS = 60_000

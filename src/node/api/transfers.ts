@@ -1,6 +1,6 @@
+import type { OwnedTransfer } from '../../consensus/registry/transfer-ownership.js'
+import { Transfers } from '../../consensus/registry/transfers.js'
 import type { TransferProgress } from '../../items/transfers/transfer-runner.js'
-import type { OwnedTransfer } from '../../structure/registry/transfer-ownership.js'
-import { Transfers } from '../../structure/registry/transfers.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Who owns a transfer, and its progress when this server owns it. */

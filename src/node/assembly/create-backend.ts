@@ -1,10 +1,10 @@
 import { BackendDriver } from '../../backends/driver/backend-driver.js'
 import type { Environment } from '../../base/ports/environment.js'
+import type { BackendAdvertisement } from '../../consensus/group/core/group-advertisement.js'
+import { PLACE_NAME } from '../../consensus/home/core/home.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { BACKEND_SCHEMES, backendAddress } from '../../mesh/link/backend-address.js'
-import type { BackendAdvertisement } from '../../structure/group/core/group-advertisement.js'
-import { PLACE_NAME } from '../../structure/home/core/home.js'
 import type { NodeConfig } from '../config/config.js'
 
 export interface NodeBackendOptions {

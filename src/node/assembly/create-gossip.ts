@@ -1,10 +1,10 @@
 import type { Environment, KeyPair } from '../../base/ports/environment.js'
+import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { ReplicatorPorts } from '../../mesh/gossip/core/ports.js'
 import { FORGERY_TEXTS } from '../../mesh/gossip/core/signed-sum.js'
 import { GossipDriver, type GossipDriverOptions } from '../../mesh/gossip/gossip-driver.js'
 import { reportReplication } from '../../mesh/gossip/report-replication.js'
-import type { GroupGuard } from '../../structure/group/group-guard.js'
 import type { NodeConfig } from '../config/config.js'
 import type { ServerEvents } from '../server-events.js'
 

@@ -4,8 +4,8 @@ import { ConfigError } from '../../base/model/errors.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
+import { MESH_PLACE, PLACE_NAME } from '../../consensus/home/core/home.js'
 import { variable } from '../../platform/variables.js'
-import { MESH_PLACE, PLACE_NAME } from '../../structure/home/core/home.js'
 import {
   BACKEND_TYPE_NAMES,
   BACKEND_TYPES,

@@ -79,7 +79,11 @@ export async function judgeMesh(
 }
 
 async function askServer({ auditor }: NodeCore, serverId: string): Promise<Report | undefined> {
-  const reply = await auditor.inquiries.ask(serverId, { type: 'health' }, { timeoutMs: ANSWER_TIMEOUT_MS })
+  const reply = await auditor.reportRequests.ask(
+    serverId,
+    { type: 'health' },
+    { timeoutMs: ANSWER_TIMEOUT_MS },
+  )
   const answer = v.safeParse(answerSchema, reply?.findings)
   return answer.success ? { serverId, findings: answer.output } : undefined
 }

@@ -1,4 +1,4 @@
-import { readEndedRenames } from '../../structure/registry/ended-renames.js'
+import { readEndedRenames } from '../../consensus/registry/ended-renames.js'
 import type { NodeCore } from '../node-core.js'
 import { ItemHistory } from './core/item-history.js'
 

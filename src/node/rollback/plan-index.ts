@@ -1,5 +1,5 @@
 import { ConflictError, OverloadedError } from '../../base/model/errors.js'
-import type { StrongOptions, StrongStore } from '../../structure/group/strong-store.js'
+import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import type { PlanState } from './core/plan.js'
 
 /** The most rollbacks that a mesh remembers. It refuses another until the oldest is a year old. */

@@ -120,7 +120,7 @@ class LedgerReading {
     const isHere = serverId === core.config.serverId
     const cut = isHere
       ? await cutLedger(core, selection)
-      : await core.auditor.inquiries.ask(serverId, { type: 'cut', ...selection }, this.limit)
+      : await core.auditor.reportRequests.ask(serverId, { type: 'cut', ...selection }, this.limit)
     if (!cut) return this.doubt('silent')
     if (!cut.unsettled) return this.doubt('unsettled')
     // Undos and compensations come after the end of the range, so the search has none.

@@ -153,7 +153,7 @@ export class Monitor {
     const { auditor, environment } = this.core
     const sentMs = environment.clock.wallMs()
     const limit = { timeoutMs: CLOCK_TIMEOUT_MS, signal: this.stopped.signal }
-    const reply = await auditor.inquiries.ask(server, { type: 'clock' }, limit)
+    const reply = await auditor.reportRequests.ask(server, { type: 'clock' }, limit)
     return reply ? [[server, Math.round(reply.wallMs - (sentMs + environment.clock.wallMs()) / 2)]] : []
   }
 }

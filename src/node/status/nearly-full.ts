@@ -1,9 +1,9 @@
+import type { StrongStatus } from '../../consensus/group/strong-status.js'
+import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
+import { MAX_MEMBERS } from '../../consensus/raft/configuration.js'
 import { MAX_DIGEST_ROWS, MAX_SERVERS } from '../../mesh/gossip/core/messages.js'
 import { MAX_LINKS } from '../../mesh/link/link-manager-options.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { StrongStatus } from '../../structure/group/strong-status.js'
-import { STATE_MACHINE_LIMITS } from '../../structure/kv/limits.js'
-import { MAX_MEMBERS } from '../../structure/raft/configuration.js'
 
 /** The usage of a bounded collection. */
 export interface Fullness {

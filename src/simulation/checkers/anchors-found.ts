@@ -1,6 +1,6 @@
+import { type Anchor, anchorOf } from '../../consensus/registry/anchor.js'
+import { ANCHOR_PREFIX } from '../../consensus/registry/keys.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { type Anchor, anchorOf } from '../../structure/registry/anchor.js'
-import { ANCHOR_PREFIX } from '../../structure/registry/keys.js'
 import type { Run } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
 import type { Checker } from './checker.js'

@@ -1,7 +1,7 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { hashBytes, hashText } from '../../base/util/hash.js'
+import type { StateMachine } from '../../consensus/kv/state-machine.js'
 import { inspect } from '../../node/inspect.js'
-import type { StateMachine } from '../../structure/kv/state-machine.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 

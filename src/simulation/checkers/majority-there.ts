@@ -1,5 +1,5 @@
+import { majority } from '../../consensus/raft/quorum.js'
 import { inspect } from '../../node/inspect.js'
-import { majority } from '../../structure/raft/quorum.js'
 import type { Run } from '../run/run.js'
 import { strongOf } from '../strong/access.js'
 import type { Checker } from './checker.js'

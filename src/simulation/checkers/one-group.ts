@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
+import { majority } from '../../consensus/raft/quorum.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { majority } from '../../structure/raft/quorum.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { strongOf } from '../strong/access.js'

@@ -1,5 +1,5 @@
-import { ANCHOR_PREFIX, lastSegment } from '../../structure/registry/keys.js'
-import { TRANSFERS } from '../../structure/registry/transfer-records.js'
+import { ANCHOR_PREFIX, lastSegment } from '../../consensus/registry/keys.js'
+import { TRANSFERS } from '../../consensus/registry/transfer-records.js'
 import type { Run } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
 import type { Checker } from './checker.js'

@@ -1,4 +1,4 @@
-import { ANCHOR_PREFIX, TRANSFER_PREFIX } from '../../structure/registry/keys.js'
+import { ANCHOR_PREFIX, TRANSFER_PREFIX } from '../../consensus/registry/keys.js'
 import { losesStrongKeys } from '../run/for-backends.js'
 import type { Run } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'

@@ -1,6 +1,6 @@
 import type { MessageType } from '../../base/codec/message-type.js'
 import type { ProbeEventName } from '../../base/ports/probe.js'
-import type { MessageType as RaftMessageType } from '../../structure/raft/messages.js'
+import type { MessageType as RaftMessageType } from '../../consensus/raft/messages.js'
 import type { Phase } from '../faults/ambushes.js'
 import type { FaultKind } from '../faults/fault.js'
 

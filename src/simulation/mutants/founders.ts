@@ -1,7 +1,7 @@
-import { Founding } from '../../structure/group/core/founding.js'
-import { EndedGroups } from '../../structure/group/ended-groups.js'
-import { GroupGuard } from '../../structure/group/group-guard.js'
-import { MembershipManager } from '../../structure/group/membership-manager.js'
+import { Founding } from '../../consensus/group/core/founding.js'
+import { EndedGroups } from '../../consensus/group/ended-groups.js'
+import { GroupGuard } from '../../consensus/group/group-guard.js'
+import { MembershipManager } from '../../consensus/group/membership-manager.js'
 import type { Mutant } from './mutant.js'
 
 const workload = 'founders'

@@ -1,5 +1,5 @@
 import type { Environment } from '../../base/ports/environment.js'
-import { NodeLease } from '../../structure/group/node-lease.js'
+import { NodeLease } from '../../consensus/group/node-lease.js'
 import type { Mutant } from './mutant.js'
 
 /** A clock that is set back makes a lease longer than the group knows of. */

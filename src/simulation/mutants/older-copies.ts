@@ -1,4 +1,4 @@
-import { StrongGroup } from '../../structure/group/strong-group.js'
+import { StrongGroup } from '../../consensus/group/strong-group.js'
 import type { Run } from '../run/run.js'
 import type { Mutant } from './mutant.js'
 

@@ -1,13 +1,13 @@
-import { Sessions } from '../../structure/kv/sessions.js'
-import { RaftCore } from '../../structure/raft/core.js'
-import { RaftLog } from '../../structure/raft/log.js'
-import { RaftNode } from '../../structure/raft/raft-node.js'
-import { ReadQueue } from '../../structure/raft/read-queue.js'
+import { Sessions } from '../../consensus/kv/sessions.js'
+import { RaftCore } from '../../consensus/raft/core.js'
+import { RaftLog } from '../../consensus/raft/log.js'
+import { RaftNode } from '../../consensus/raft/raft-node.js'
+import { ReadQueue } from '../../consensus/raft/read-queue.js'
 import type { Override } from '../override.js'
 
 /**
  * The rules of Raft whose breach loses data, each broken on purpose. Whole nodes run with them (strong.ts), and so do
- * the randomized histories and the traces of the core (test/structure/raft).
+ * the randomized histories and the traces of the core (test/consensus/raft).
  */
 export const RAFT_DEFECTS = {
   /** Forgets whom it voted for: two leaders in one term. */

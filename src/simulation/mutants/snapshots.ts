@@ -1,7 +1,7 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { SnapshotRestore } from '../../structure/kv/snapshot-restore.js'
-import { ConfigurationHistory } from '../../structure/raft/configuration.js'
-import { RaftLog } from '../../structure/raft/log.js'
+import { SnapshotRestore } from '../../consensus/kv/snapshot-restore.js'
+import { ConfigurationHistory } from '../../consensus/raft/configuration.js'
+import { RaftLog } from '../../consensus/raft/log.js'
 import type { Mutant } from './mutant.js'
 
 /** The invariants that a broken log may violate first, depending on which checker runs first. */

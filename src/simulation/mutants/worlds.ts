@@ -1,3 +1,4 @@
+import { AnchorPlaces } from '../../consensus/registry/anchor-places.js'
 import { JoinedGenerations } from '../../durable/commit/joined-generations.js'
 import { Partitions } from '../../durable/commit/partitions.js'
 import { AbandonedTransfers } from '../../items/transfers/abandoned-transfers.js'
@@ -6,7 +7,6 @@ import { Routes } from '../../items/transfers/routes.js'
 import { Peer } from '../../mesh/gossip/core/peer.js'
 import { WorldHosts, type WorldHostsOptions } from '../../mesh/membership/world-hosts.js'
 import { HostedWorlds } from '../../node/worlds/hosted-worlds.js'
-import { AnchorPlaces } from '../../structure/registry/anchor-places.js'
 import type { RunOptions } from '../run/options.js'
 import type { Mutant } from './mutant.js'
 

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
+import type { RaftSizes } from '../../consensus/group/raft-sizes.js'
 import type { RaftConfigOptions } from '../../node/config/config.js'
-import type { RaftSizes } from '../../structure/group/raft-sizes.js'
 import type { DiskProfile } from '../../virtual/disk/store.js'
 import type { NetworkProfile } from '../../virtual/network/conditions.js'
 import { withAmbushes } from '../faults/ambushes.js'

@@ -1,7 +1,7 @@
+import type { StrongGroup } from '../../consensus/group/strong-group.js'
+import type { StrongStore } from '../../consensus/group/strong-store.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { StrongGroup } from '../../structure/group/strong-group.js'
-import type { StrongStore } from '../../structure/group/strong-store.js'
 
 /** The strong store below a node's anchors, transfers and locks: only the simulator looks at it directly. */
 export function strongStoreOf(node: MeshNode): StrongStore {

@@ -1,6 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
+import { GROUP_ENDED_KEY } from '../../consensus/kv/group-keys.js'
 import { coreOf } from '../../node/internals.js'
-import { GROUP_ENDED_KEY } from '../../structure/kv/group-keys.js'
 import type { Run } from '../run/run.js'
 
 /**

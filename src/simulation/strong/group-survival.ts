@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
+import { majority } from '../../consensus/raft/quorum.js'
 import { inspect } from '../../node/inspect.js'
 import { coreOf } from '../../node/internals.js'
-import { majority } from '../../structure/raft/quorum.js'
 import type { Run } from '../run/run.js'
 import { strongOf } from './access.js'
 

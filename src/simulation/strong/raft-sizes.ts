@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { RaftSizes } from '../../structure/group/raft-sizes.js'
-import { StrongGroup, type StrongGroupOptions } from '../../structure/group/strong-group.js'
+import type { RaftSizes } from '../../consensus/group/raft-sizes.js'
+import { StrongGroup, type StrongGroupOptions } from '../../consensus/group/strong-group.js'
 import type { Run } from '../run/run.js'
 
 /** Largest command that a strong workload makes, rounded up. */

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { DEFAULT_LEASE_TTL_MS } from '../../consensus/group/node-lease.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { DEFAULT_LEASE_TTL_MS } from '../../structure/group/node-lease.js'
 import type { Server } from '../cluster/server.js'
 import { Hunt } from './hunt.js'
 import { LOCK_STEP_MS, lock, strong } from './strong.js'

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { RaftStatus } from '../../consensus/raft/status.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { RaftStatus } from '../../structure/raft/status.js'
 import type { Server } from '../cluster/server.js'
 import { Hunt } from './hunt.js'
 import { strong } from './strong.js'

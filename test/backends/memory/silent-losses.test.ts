@@ -1,8 +1,8 @@
 import t from 'tap'
 import { RevisionFloor } from '../../../src/backends/driver/core/revision-floor.js'
+import { clockRevision } from '../../../src/consensus/kv/clock-revision.js'
+import { MAX_RAISED_REVISION } from '../../../src/consensus/kv/limits.js'
 import { type Backend, MemoryBackend, type MeshNode } from '../../../src/index.js'
-import { clockRevision } from '../../../src/structure/kv/clock-revision.js'
-import { MAX_RAISED_REVISION } from '../../../src/structure/kv/limits.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
 

@@ -6,11 +6,11 @@ import { type MeshNode, mariadbSaves, postgresSaves } from '../../../src/index.j
 import { saveStoreConformance } from '../../../src/testing.js'
 import { defineIn } from '../../define-in.js'
 import { Bag, type Items } from '../../items/saves/carrier.js'
-import { TestMesh } from '../../node/mesh.js'
+import { LoopbackMesh } from '../../node/loopback-mesh.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from './mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from './postgres-server.js'
 
-const program = new URL('../../persistence/stores/store-process.js', import.meta.url)
+const program = new URL('../../game-files/stores/store-process.js', import.meta.url)
 const schema = `silo_saves_${process.pid}`
 const FIRST = { replaces: null }
 
@@ -117,7 +117,7 @@ t.test('sessions on the table of earlier manuals', { skip: withoutPostgres }, as
     insert into player_saves values ('steve', '{"minecraft:diamond":64}', null), ('alex', '{', 'first')`)
   t.teardown(() => pool.query(`drop schema ${schema} cascade`).finally(() => pool.end()))
   await t.rejects(players.of('alex').read(), { code: 'SAVE_DAMAGED' })
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const hub = await mesh.start('hub')
   const game = await mesh.start('game', { peers: [hub.address] })
   await game.ready

@@ -7,7 +7,7 @@ process.env.CBOR_NATIVE_ACCELERATION_DISABLED = 'true'
 const { isNativeAccelerationEnabled } = await import('cbor-x')
 const { encodeMessage } = await import('../../../src/base/codec/encode.js')
 const { decodeTuple } = await import('../../../src/base/codec/safe-cbor.js')
-const { text } = await import('../../../src/structure/registry/values.js')
+const { text } = await import('../../../src/consensus/registry/values.js')
 
 t.test('a string keeps its leading U+FEFF, and the rest of the message is decoded as usual', async (t) => {
   t.equal(isNativeAccelerationEnabled, false)

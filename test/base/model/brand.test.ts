@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { JournalPosition } from '../../../src/base/model/brand.js'
-import type { LogIndex, Term } from '../../../src/structure/raft/types.js'
+import type { LogIndex, Term } from '../../../src/consensus/raft/types.js'
 
 t.test('the compiler keeps values of different meaning apart', async (t) => {
   const term: Term = 3

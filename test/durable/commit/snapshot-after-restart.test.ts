@@ -3,7 +3,7 @@ import t from 'tap'
 import { Partitions } from '../../../src/durable/commit/partitions.js'
 import { isSnapshotDue, SNAPSHOT_MIN_BYTES } from '../../../src/durable/commit/snapshotter.js'
 import { MeshNode } from '../../../src/index.js'
-import { until } from '../../node/mesh.js'
+import { until } from '../../node/loopback-mesh.js'
 
 const VALUE = new Uint8Array(32 * 1024)
 /** Together they are a little more than the least for which a snapshot is taken. */

@@ -1,7 +1,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { TestMesh as RealMesh } from '../../node/mesh.js'
+import { LoopbackMesh as RealMesh } from '../../node/loopback-mesh.js'
 import { Login, SaveFile } from './player.js'
 
 t.test(

@@ -1,9 +1,9 @@
 import t from 'tap'
 import type { Disk } from '../../../src/base/ports/environment.js'
 import { writeTextFile } from '../../../src/base/util/text-file.js'
+import { BINDING_PREFIX, RETIREMENT_PREFIX } from '../../../src/consensus/kv/group-keys.js'
 import { DEPARTED_NAMES } from '../../../src/mesh/membership/departed-names.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { BINDING_PREFIX, RETIREMENT_PREFIX } from '../../../src/structure/kv/group-keys.js'
 import { IN_MEMORY, LoggedMesh } from '../trust/mesh.js'
 
 t.test('memory-only servers that have stopped are retired without an operator, and may return', async (t) => {

@@ -10,11 +10,11 @@ import {
   type SyncProvider,
   WorldNotHostedError,
 } from '../../../src/index.js'
-import { TestMesh, until } from '../mesh.js'
+import { LoopbackMesh, until } from '../loopback-mesh.js'
 import { draft } from './virtual-servers.js'
 
 t.test('two servers share events, state, counters and locks', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const [a, b] = (await mesh.voters()).map(({ provider }) => provider) as [SyncProvider, SyncProvider]
   t.ok(a.connected)
   const got: SyncEvent[] = []
@@ -61,7 +61,7 @@ t.test('two servers share events, state, counters and locks', async (t) => {
 })
 
 t.test('counters are no storages', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a')
   const events = node.provider.events({ types: ['STORAGE_DEPOSIT'] })
   await node.provider.incrementCounter('k', 5)
@@ -78,7 +78,7 @@ async function stateOf(node: MeshNode): Promise<unknown[]> {
 }
 
 t.test('a call with a bad argument says so and changes nothing', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a', { found: true, ephemeral: true })
   const { provider } = node
   await provider.incrementCounter('k', 2n ** 511n)
@@ -120,7 +120,7 @@ t.test('a call with a bad argument says so and changes nothing', async (t) => {
 })
 
 t.test('disconnecting ends what was begun with the provider, and the node goes on', async (t) => {
-  const mesh = new TestMesh(t)
+  const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a')
   const { provider } = node
   const got: string[] = []

@@ -1,8 +1,8 @@
 import { sameBytes } from '../../../base/util/same-bytes.js'
-import { compareHomes, homeOfKeys } from '../../../structure/home/core/home.js'
-import { clampedTime } from '../../../structure/kv/clock-revision.js'
-import type { KeyValue } from '../../../structure/kv/key-value-store.js'
-import type { StateMachine } from '../../../structure/kv/state-machine.js'
+import { compareHomes, homeOfKeys } from '../../../consensus/home/core/home.js'
+import { clampedTime } from '../../../consensus/kv/clock-revision.js'
+import type { KeyValue } from '../../../consensus/kv/key-value-store.js'
+import type { StateMachine } from '../../../consensus/kv/state-machine.js'
 
 /**
  * The strong key that records when the current epoch began, in milliseconds, and the store's identity at that time.

@@ -1,5 +1,5 @@
 import { FrameError } from '../../../base/model/errors.js'
-import type { Entry, LogIndex } from '../../../structure/raft/types.js'
+import type { Entry, LogIndex } from '../../../consensus/raft/types.js'
 
 /** A command in the log of a backend: a random number, then the command as the state machine reads it. */
 export const LOG_COMMAND_ID_BYTES = 4

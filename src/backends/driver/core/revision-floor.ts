@@ -1,4 +1,4 @@
-import { clampedTime, clockRevision, REVISIONS_PER_MS } from '../../../structure/kv/clock-revision.js'
+import { clampedTime, clockRevision, REVISIONS_PER_MS } from '../../../consensus/kv/clock-revision.js'
 import { type Keys, readRecord, STORE_KEY } from './epoch-record.js'
 
 /** A raise leads to one of these steps, which are 55 ms apart on the clock. */

@@ -1,4 +1,4 @@
-import type { KeyValue } from '../../../structure/kv/key-value-store.js'
+import type { KeyValue } from '../../../consensus/kv/key-value-store.js'
 import { nextRecord, readRecord, UNNAMED } from './epoch-record.js'
 
 /**

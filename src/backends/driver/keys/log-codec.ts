@@ -1,7 +1,7 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
 import type { RandomSource } from '../../../base/ports/environment.js'
-import { requestToTuple } from '../../../structure/kv/command-codec.js'
-import { type Command, withoutSession } from '../../../structure/kv/commands.js'
+import { requestToTuple } from '../../../consensus/kv/command-codec.js'
+import { type Command, withoutSession } from '../../../consensus/kv/commands.js'
 import {
   decodeLogCommand,
   encodeLogCommand,

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/model/logger.js'
 import type { Environment } from '../../../base/ports/environment.js'
-import type { SnapshotImage } from '../../../structure/group/snapshot-image.js'
+import type { SnapshotImage } from '../../../consensus/group/snapshot-image.js'
 import type { Call } from '../session-keeper.js'
 import { LogCheck } from './log-check.js'
 import { encodeCommand, type LogCodec } from './log-codec.js'

@@ -3,7 +3,7 @@ import { expectArray, expectBoolean, expectTuple, expectUint } from '../../../ba
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { GroupAdvertisement } from '../../../structure/group/core/group-advertisement.js'
+import type { GroupAdvertisement } from '../../../consensus/group/core/group-advertisement.js'
 import type { Membership, Verdict } from './membership.js'
 import {
   expectReplica,

@@ -16,12 +16,12 @@ import {
   type ReplicaId,
   serverOfReplica,
 } from '../../../base/model/identity.js'
-import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import {
   advertisementFromValue,
   advertisementToValue,
   type GroupAdvertisement,
-} from '../../../structure/group/core/group-advertisement.js'
+} from '../../../consensus/group/core/group-advertisement.js'
+import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
 import { type Stance, stanceFromValue, stanceToValue } from './tier.js'
 
 /** Most partitions that a digest may name. */

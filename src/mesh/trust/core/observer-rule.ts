@@ -1,8 +1,8 @@
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { serverOfReplica } from '../../../base/model/identity.js'
+import { messageFromTuple } from '../../../consensus/raft/message-codec.js'
 import { CellKind, type Delta } from '../../../state/model/cell.js'
-import { messageFromTuple } from '../../../structure/raft/message-codec.js'
 
 /**
  * The message types that an observer may send: queries, and reports about itself. Replication checks its deltas,

@@ -10,10 +10,10 @@ import { Acknowledgements } from '../../../../src/mesh/gossip/core/acknowledgeme
 import { EdgeFeed } from '../../../../src/mesh/gossip/core/edge-feed.js'
 import { FirstLoad } from '../../../../src/mesh/gossip/core/first-load.js'
 import { Heartbeats } from '../../../../src/mesh/gossip/core/heartbeats.js'
-import { Inquiries } from '../../../../src/mesh/gossip/core/inquiries.js'
 import { Membership } from '../../../../src/mesh/gossip/core/membership.js'
 import { type DigestMessage, heartbeatFromTuple } from '../../../../src/mesh/gossip/core/messages.js'
 import { Peer } from '../../../../src/mesh/gossip/core/peer.js'
+import { PeerQueries } from '../../../../src/mesh/gossip/core/peer-queries.js'
 import { MAX_HOPS } from '../../../../src/mesh/gossip/core/router.js'
 import { SilentLinks } from '../../../../src/mesh/gossip/core/silent-links.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
@@ -100,7 +100,7 @@ t.test('a writer asks a newcomer for its acknowledgement later than a server tha
   const acknowledgements = new Acknowledgements(() => true)
   acknowledgements.raise('lagging', '', writer.replica, 1)
   const others = new Map(['lagging', 'new'].map((name) => [name, recorded(name)]))
-  const inquiries = new Inquiries({
+  const peerQueries = new PeerQueries({
     serverId: 'w',
     partitions: writer.partitions,
     acknowledgements,
@@ -111,7 +111,7 @@ t.test('a writer asks a newcomer for its acknowledgement later than a server tha
     holders: () => [...others.keys()],
     awaitedReports: () => [],
   })
-  for (let round = 0; round < 5; round++) inquiries.requestAcknowledgements()
+  for (let round = 0; round < 5; round++) peerQueries.requestAcknowledgements()
   t.same(
     [...others.values()].map(({ sent }) => sent.length),
     [4, 1],

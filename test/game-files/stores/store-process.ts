@@ -1,0 +1,11 @@
+import { folderSaves } from '../../../src/game-files/stores/folder-saves.js'
+import { mariadbSaves } from '../../../src/game-files/stores/mariadb-saves.js'
+import { postgresSaves } from '../../../src/game-files/stores/postgres-saves.js'
+import { saveStoreProcess } from '../../../src/testing/save-store-process.js'
+
+await saveStoreProcess(async (place, id) => {
+  const { folder, mariadb, postgres, table } = JSON.parse(place)
+  if (postgres) return postgresSaves(new (await import('pg')).Pool(postgres), table).of(id)
+  if (mariadb) return mariadbSaves((await import('mysql2/promise')).createPool(mariadb), table).of(id)
+  return folderSaves(folder).of(id)
+})

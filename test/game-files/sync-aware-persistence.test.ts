@@ -1,0 +1,230 @@
+import fc from 'fast-check'
+import t from 'tap'
+import { OutdatedStateError } from '../../src/base/model/errors.js'
+import type { SyncProvider } from '../../src/base/model/sync-provider.js'
+import {
+  MAX_VERSION_ENTRIES,
+  type PersistenceProvider,
+  type SavedState,
+  type StateCodec,
+} from '../../src/game-files/saved-state.js'
+import { type StateResolver, SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
+import { Registers } from './registers.js'
+
+type Names = readonly string[]
+
+const codec: StateCodec<Names> = {
+  encode: (names) => new TextEncoder().encode(JSON.stringify(names)),
+  decode: (bytes) => JSON.parse(new TextDecoder().decode(bytes)) as Names,
+}
+const union: StateResolver<Names> = {
+  resolve: (local, remote) => [...new Set([...local, ...remote])].sort(),
+}
+
+/** A host's file in memory. */
+class File implements PersistenceProvider<Names> {
+  saved: SavedState<Names> | undefined
+  failure: Error | undefined
+
+  async load() {
+    if (this.failure) throw this.failure
+    return this.saved
+  }
+
+  async save(saved: SavedState<Names>) {
+    this.failure = undefined
+    this.saved = saved
+  }
+}
+
+function server(registers: Registers, serverId: string, resolver = union, local = new File()) {
+  const provider = registers.provider(serverId)
+  const open = () => new SyncAwarePersistence({ provider, serverId, key: 'names', local, codec, resolver })
+  return { local, open, persistence: open() }
+}
+
+t.test('a state goes from one server to another, and heals a file', async (t) => {
+  const registers = new Registers()
+  const a = server(registers, 'a')
+  const b = server(registers, 'b')
+  t.match(await a.persistence.load(), { state: undefined, source: 'none', problems: [], conflicts: [] })
+  await a.persistence.save(['x'])
+  registers.deliverAll()
+  t.match(await b.persistence.load(), { state: ['x'], source: 'cluster', problems: [] })
+  t.same(b.local.saved?.state, ['x'], 'the missing file is there now')
+  await b.persistence.save(['x', 'y'])
+  registers.deliverAll()
+  const { state, source, problems } = await a.open().load()
+  t.same([state, source], [['x', 'y'], 'cluster'])
+  t.ok(problems[0] instanceof OutdatedStateError, 'the file was older')
+  const failure = new Error('cannot be read')
+  a.local.failure = failure
+  t.match(await a.open().load(), { state: ['x', 'y'], source: 'cluster', problems: [failure] })
+  t.equal(a.local.failure, undefined, 'written again')
+  t.match(await a.open().load(), { state: ['x', 'y'], source: 'local', problems: [] })
+})
+
+t.test('a cluster that does not answer does not stop the start', async (t) => {
+  const registers = new Registers()
+  const a = server(registers, 'a')
+  await a.persistence.save(['x'])
+  registers.isSplit = true
+  const { state, source, problems } = await a.open().load()
+  t.same([state, source, problems.map(String)], [['x'], 'local', ['Error: no quorum']])
+})
+
+t.test('a person decides where the resolver says so', async (t) => {
+  const registers = new Registers()
+  const manual = { ...union, requiresManualResolution: () => true }
+  const a = server(registers, 'a', manual)
+  const b = server(registers, 'b', manual)
+  await a.persistence.save(['x'])
+  await b.persistence.save(['y'])
+  registers.deliverAll()
+  const found = await a.persistence.load()
+  t.same([found.state, found.conflicts], [['x'], [{ writer: 'b', remote: ['y'] }]])
+  const saved = await a.persistence.save(['chosen'])
+  t.same([saved.state, saved.conflicts], [['chosen'], []])
+  registers.deliverAll()
+  t.match(await b.persistence.load(), { state: ['chosen'], source: 'cluster', conflicts: [] })
+})
+
+t.test('a resolver or a codec that throws loses nothing', async (t) => {
+  const registers = new Registers()
+  const failure = new Error('cannot merge')
+  const a = server(registers, 'a', {
+    resolve: () => {
+      throw failure
+    },
+  })
+  const b = server(registers, 'b')
+  await a.persistence.save(['x'])
+  await b.persistence.save(['y'])
+  registers.deliverAll()
+  t.match(await a.persistence.load(), { state: ['x'], problems: [failure], conflicts: [{ writer: 'b' }] })
+  registers.deliverAll()
+  t.same((await b.persistence.load()).state, ['x', 'y'])
+})
+
+t.test('when the host cannot save, the call fails and the cluster has nothing of it', async (t) => {
+  const registers = new Registers()
+  const local = new File()
+  local.save = async () => {
+    throw new Error('disk full')
+  }
+  const a = server(registers, 'a', union, local)
+  await t.rejects(a.persistence.save(['x']), { message: 'disk full' })
+  t.equal(registers.size('a'), 0)
+})
+
+t.test('large states travel whole, and leave nothing behind when they shrink', async (t) => {
+  const registers = new Registers()
+  const a = server(registers, 'a')
+  const b = server(registers, 'b')
+  const large = Array.from({ length: 40_000 }, (_, number) => `name ${number}`)
+  await a.persistence.save(large)
+  registers.deliverAll()
+  t.same((await b.persistence.load()).state, large)
+  for (const state of [['x'], ['y']]) await a.persistence.save(state)
+  t.equal(registers.size('a'), 8, 'writers, four nodes of their index, description, one part in each half')
+  const huge = 'x'.repeat(5 * 1024 * 1024)
+  const { problems } = await a.persistence.save([huge])
+  t.match(problems, [{ code: 'INVALID_ARGUMENT' }])
+  t.same(a.local.saved?.state, [huge], 'the host has it all the same')
+})
+
+t.test('a thousand servers that come and go leave nothing behind, and lose nothing', async (t) => {
+  const values = new Map<string, Uint8Array>()
+  const provider: Pick<SyncProvider, 'getState' | 'setState'> = {
+    getState: async (key) => values.get(key),
+    setState: async (key, value) => void (value ? values.set(key, value) : values.delete(key)),
+  }
+  let state: Names = []
+  let size = 0
+  for (let number = 0; number < MAX_VERSION_ENTRIES + 50; number++) {
+    const serverId = `s${number}`
+    const options = { provider, serverId, key: 'names', local: new File(), codec, resolver: union }
+    const persistence = new SyncAwarePersistence(options)
+    const { state: found = [] } = await persistence.load()
+    // Only the last few, so that the state itself does not grow.
+    t.equal(found.at(-1), state.at(-1), `${serverId} gets what the one before has saved`)
+    state = [...found, serverId].slice(-3)
+    // The index of writers expires together with their copies.
+    for (const key of values.keys()) if (key.startsWith('persistence-writers/')) values.delete(key)
+    await persistence.save(state)
+    // Nobody saves the earlier copies again.
+    for (const key of values.keys())
+      if (key.startsWith('persistence/names/') && !key.startsWith(`persistence/names/${serverId}/`))
+        if (key !== `persistence/names/${serverId}`) values.delete(key)
+    size = values.size
+  }
+  t.equal(size, 7)
+  t.ok(values.get('persistence/names')!.length < 100, 'the list of servers is short')
+})
+
+const SERVERS = ['a', 'b', 'c'] as const
+const step = fc.oneof(
+  {
+    weight: 3,
+    arbitrary: fc.record({ kind: fc.constant('save' as const), at: fc.constantFrom(...SERVERS) }),
+  },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constant('restart' as const), at: fc.constantFrom(...SERVERS) }),
+  },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant('deliver' as const),
+      at: fc.constantFrom(...SERVERS),
+      to: fc.constantFrom(...SERVERS),
+      count: fc.integer({ min: 1, max: 6 }),
+    }),
+  },
+)
+
+t.test('whatever arrives when, every change survives, and all servers agree in the end', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      const registers = new Registers()
+      const hosts = Object.fromEntries(SERVERS.map((id) => [id, server(registers, id)]))
+      const running = new Map(SERVERS.map((id) => [id, hosts[id]!.persistence]))
+      const states = new Map<string, Names>(SERVERS.map((id) => [id, []]))
+      const expected: string[] = []
+      for (const [number, { kind, at, ...rest }] of steps.entries()) {
+        if (kind === 'deliver') {
+          const { to, count } = rest as { to: string; count: number }
+          registers.deliver(at, to, count)
+          continue
+        }
+        if (kind === 'restart') running.set(at, hosts[at]!.open())
+        const persistence = running.get(at)!
+        const name = `n${number}`
+        if (kind === 'save') expected.push(name)
+        const result =
+          kind === 'save'
+            ? await persistence.save([...states.get(at)!, name].sort())
+            : await persistence.load()
+        states.set(at, result.state ?? [])
+      }
+      for (let round = 0; round < 6; round++) {
+        for (const id of SERVERS) {
+          registers.deliverAll()
+          states.set(id, (await running.get(id)!.load()).state ?? [])
+        }
+      }
+      for (const id of SERVERS)
+        if (JSON.stringify(states.get(id)) !== JSON.stringify(expected.sort()))
+          throw new Error(`${id} has ${states.get(id)}, expected ${expected}`)
+    }),
+    { numRuns: 150 },
+  )
+})
+
+t.test('two first saves at once are both found, by a server without a file too', async (t) => {
+  const registers = new Registers()
+  await Promise.all(['a', 'b'].map((name) => server(registers, name).persistence.save([name])))
+  const third = server(registers, 'c').persistence
+  registers.deliverAll()
+  t.match(await third.load(), { state: ['a', 'b'], source: 'merged' })
+})
