@@ -33,9 +33,12 @@ async function start({
   ...options
 }: MeshNodeOptions & { readonly scale: number | undefined }): Promise<string> {
   if (scale !== undefined) {
-    const { DORMANCY } = await import('../../src/state/packed/limits.js')
+    const { DEFAULT_TUNING } = await import('../../src/base/model/tuning.js')
+    const { createRealEnvironment } = await import('../../src/platform/real-environment.js')
+    const dormancy = { ...DEFAULT_TUNING.dormancy }
     for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const)
-      DORMANCY[limit] *= scale
+      dormancy[limit] *= scale
+    options.environment = { ...createRealEnvironment(), tuning: { dormancy } }
   }
   const library: { MeshNode: typeof MeshNode } = await import(
     `../../${scale === undefined ? 'bundle' : 'src'}/index.js`
@@ -78,10 +81,10 @@ async function play({ operations, players }: { players: Players; operations: num
 
 /** Waits until nothing that is worth packing is left in memory, without waiting half a minute for storages to be idle. */
 async function untilPacked(): Promise<void> {
-  const { DORMANCY } = await import('../../src/state/packed/limits.js')
   const { coreOf } = await import('../../src/node/internals.js')
-  Object.assign(DORMANCY, { idleMs: DORMANCY.crowdedIdleMs, pauseFactor: 0 })
   const { durableState } = coreOf(node)
+  const { dormancy } = durableState.tuning
+  Object.assign(dormancy, { idleMs: dormancy.crowdedIdleMs, pauseFactor: 0 })
   const { sleepers, table } = durableState.partitions.shared
   while (
     sleepers.cells.tailReplayCost + table.entryCount >= sleepers.worthPacking ||

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
+import type { Tuning } from '../base/model/tuning.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
@@ -36,6 +37,8 @@ interface TestServer {
  * in memory; no socket is opened and no file is written.
  */
 export class TestMesh implements AsyncDisposable {
+  /** @internal The tuning of the nodes that start from now on. */
+  tuning: Partial<Tuning> = {}
   readonly #time: TestTime
   readonly #network: VirtualNetwork
   readonly #servers = new Map<string, TestServer>()
@@ -75,7 +78,7 @@ export class TestMesh implements AsyncDisposable {
         found: isFirst,
         ...options,
         serverId,
-        environment,
+        environment: { ...environment, tuning: this.tuning },
       }),
     )
     server.node = node

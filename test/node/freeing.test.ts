@@ -1,5 +1,4 @@
 import t, { type Test } from 'tap'
-import { CELL_FREEING } from '../../src/mesh/gc/cell-gc-driver.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind } from '../../src/state/model/cell.js'
@@ -20,13 +19,9 @@ function entriesOf(node: MeshNode): string[] {
 
 /** Three servers that go over their cells all the time. */
 async function three(t: Test) {
-  const original = { ...CELL_FREEING }
-  Object.assign(CELL_FREEING, { passMs: 500 })
   const mesh = new TestMesh()
-  t.teardown(async () => {
-    await mesh.stop()
-    Object.assign(CELL_FREEING, original)
-  })
+  mesh.tuning = { cellFreeingMs: 500 }
+  t.teardown(() => mesh.stop())
   const [a, b, c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
   await mesh.passUntil(Promise.all([a.ready, b.ready, c.ready]))
   await mesh.pass(5_000)

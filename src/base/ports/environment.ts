@@ -1,3 +1,4 @@
+import type { Tuning } from '../model/tuning.js'
 import type { Probe } from './probe.js'
 
 /**
@@ -26,6 +27,8 @@ export interface Environment {
   readonly signer: Signer
   /** Receives reports of what the protocols of the node do. Without a probe, reporting costs nothing. */
   readonly probe?: Probe
+  /** @internal Thresholds that differ from those of production. */
+  readonly tuning?: Partial<Tuning> | undefined
   /** Storage that outlives a process but not a reboot. */
   readonly machineMemory: MachineMemory
   /**

@@ -2,6 +2,7 @@ import { inParts } from '../../base/codec/parts.js'
 import type { JournalPosition } from '../../base/model/brand.js'
 import { OverloadedError, type SiloMeshError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
+import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import { encodeDelta } from '../../state/codec/delta-encoder.js'
 import type { Delta } from '../../state/model/cell.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
@@ -30,6 +31,7 @@ export interface CommitterPorts {
   readonly committed: (partition: Partition, deltas: readonly EncodedDelta[]) => void
   /** Default `MAX_SEALED_GENERATIONS`. */
   readonly maxSealedGenerations?: number
+  readonly tuning?: Tuning
 }
 
 interface NumberedFlight {
@@ -100,7 +102,7 @@ export class Committer {
 
   constructor(private readonly ports: CommitterPorts) {
     this.maxSealed = ports.maxSealedGenerations ?? MAX_SEALED_GENERATIONS
-    this.held = new UnnumberedQueue(ports.nextId)
+    this.held = new UnnumberedQueue(ports.nextId, ports.tuning ?? DEFAULT_TUNING)
   }
 
   /**

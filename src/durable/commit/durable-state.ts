@@ -19,6 +19,7 @@ import {
 } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import { TAKE_OVER_REMEDY } from '../../base/model/remedies.js'
+import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import type { DirectoryPlace, Environment } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -92,6 +93,7 @@ export interface DurableStateOwner {
  * snapshots keep the journal short. This class also owns the incarnation under which the server writes.
  */
 export class DurableState {
+  readonly tuning: Tuning
   readonly partitions: Partitions
   readonly committer: Committer
   readonly runningTime: RunningTime
@@ -123,11 +125,13 @@ export class DurableState {
     private readonly config: DurableStateOptions,
     private readonly environment: Environment,
   ) {
+    this.tuning = { ...DEFAULT_TUNING, ...environment.tuning }
     this.runningTime = new RunningTime(environment.clock)
     this.partitions = new Partitions(
       (...change) => this.owner?.entryChanged(...change),
       this.runningTime,
       (...id) => this.owner?.operationContested(...id),
+      this.tuning,
     )
     const { dataDir: directory, dormantStorages: isEnabled = false, logger } = config
     if (directory !== undefined) {
@@ -138,6 +142,7 @@ export class DurableState {
         logger,
         partitions: this.partitions.byName,
         isEnabled,
+        limits: this.tuning.dormancy,
       })
     }
     this.checkpoints = new CheckpointLog(this.partitions.definitions, () => this.hasOtherCopy)
@@ -145,6 +150,7 @@ export class DurableState {
       journal: () => this.openJournal,
       partitions: this.partitions.byName,
       soon: (task) => environment.scheduler.soon(task),
+      tuning: this.tuning,
       keepsNothing: config.dataDir === undefined,
       nextId: () => ({
         id: uuidV7(environment),
@@ -326,6 +332,10 @@ export class DurableState {
     await this.openJournal.close()
   }
 
+  private get journalBytes(): number {
+    return this.openJournal.bytesSinceSnapshot * this.tuning.journalWeight
+  }
+
   private get openJournal(): Journal {
     return this.journal!
   }
@@ -502,8 +512,7 @@ export class DurableState {
 
   private considerSnapshot(): void {
     if (this.snapshotting || this.stopped) return
-    if (isSnapshotDue(this.openJournal.bytesSinceSnapshot, this.lastSnapshotBytes, this.partitions))
-      this.startSnapshot(false)
+    if (isSnapshotDue(this.journalBytes, this.lastSnapshotBytes, this.partitions)) this.startSnapshot(false)
   }
 
   /** Packing and snapshots take turns, because a snapshot leaves out the cells of the pack that it named at its start. */
@@ -523,8 +532,8 @@ export class DurableState {
   /** With dormant storages a snapshot is small, and spares the next start the replay of a journal that is much longer. */
   private async lastSnapshot(earlier: Promise<void> | undefined): Promise<void> {
     await earlier
-    const { bytesSinceSnapshot, status } = this.openJournal
-    const isLong = bytesSinceSnapshot > Math.max(LAST_SNAPSHOT_MIN_BYTES, this.lastSnapshotBytes / 2)
+    const { status } = this.openJournal
+    const isLong = this.journalBytes > Math.max(LAST_SNAPSHOT_MIN_BYTES, this.lastSnapshotBytes / 2)
     if (status === 'ok' && (this.dormancy?.awaitsSnapshot || (isLong && this.dormancy?.packed.length)))
       await this.snapshot()
   }

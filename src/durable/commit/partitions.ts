@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Tuning } from '../../base/model/tuning.js'
 import { CellKind } from '../../state/model/cell.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
@@ -45,6 +46,7 @@ export class Partitions {
     private readonly onChange: (partition: Partition, entry: EntryRow, writer?: ReplicaState) => void,
     private readonly runningTime?: { nowMs(): number },
     private readonly onContested?: (partition: Partition, storage: string, operationId: string) => void,
+    private readonly tuning?: Tuning,
   ) {}
 
   get shared(): Partition {
@@ -118,6 +120,7 @@ export class Partitions {
       (storage, operationId) => {
         if (this.byName.get(name) === partition) this.onContested?.(partition, storage, operationId)
       },
+      this.tuning,
     )
     partition.sleepers.isEnabled = this.letsSleep
     partition.sleepers.isFollowed = (storage) => this.isFollowed(partition, storage)

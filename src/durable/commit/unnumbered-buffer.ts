@@ -19,14 +19,6 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { UnnumberedWrites } from './journal-records.js'
 import { Milestone, type WritePosition } from './write-group.js'
 
-/**
- * Limits on unnumbered changes, which the simulator lowers. `inOneFlush` is the most that one flush numbers, apart
- * from finishing a batch. Beyond `ofEarlierStarts` changes from earlier starts, writes are refused. Changes are
- * coalesced within one start but not across starts, because earlier ones may come from an older copy of the
- * directory and be numbered already.
- */
-export const HELD_LIMITS = { inOneFlush: MAX_GENERATION_CHANGES, ofEarlierStarts: 4_000_000 }
-
 /** The fields shared by all journal records of one buffer. */
 export interface HeldOrigin {
   readonly partition: Partition
@@ -62,7 +54,7 @@ export class UnnumberedBuffer {
   /** Reached when all of the buffer's writes are numbered. */
   readonly numbered = new Milestone<WritePosition>()
   /**
-   * One for each entry that was written without a number, until it gets one. `HELD_LIMITS` bounds those of earlier starts.
+   * One for each entry that was written without a number, until it gets one. The queue bounds those of earlier starts.
    */
   private readonly changes = new Map<EntryRow, OwnChange>()
   /** The replica under which numbering has begun. */
@@ -71,7 +63,10 @@ export class UnnumberedBuffer {
   /** Expired changes that a running snapshot may still refer to, although their rows may have been reused. */
   private readonly expired = new WeakSet<OwnChange>()
 
-  constructor(readonly origin: HeldOrigin) {}
+  constructor(
+    readonly origin: HeldOrigin,
+    private readonly inOneFlush: number,
+  ) {}
 
   get size(): number {
     return this.changes.size
@@ -178,12 +173,13 @@ export class UnnumberedBuffer {
 
   private takeChanges(): OwnChange[] {
     const taken: OwnChange[] = []
+    const most = Math.min(MAX_GENERATION_CHANGES, this.inOneFlush)
     let bytes = 0
     let batch: OwnChange['span']
     for (const change of this.changes.values()) {
       const { entry, object, span } = change
       if (span === undefined || span !== batch) {
-        if (taken.length >= HELD_LIMITS.inOneFlush || bytes >= MAX_GENERATION_OBJECT_BYTES) break
+        if (taken.length >= most || bytes >= MAX_GENERATION_OBJECT_BYTES) break
       }
       batch = span
       bytes += object ? valueBytes(object) : 0

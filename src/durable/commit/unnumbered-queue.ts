@@ -1,5 +1,6 @@
 import type { SiloMeshError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Tuning } from '../../base/model/tuning.js'
 import { cutCells } from '../../state/codec/delta-size.js'
 import { CellKind, type ObjectCell } from '../../state/model/cell.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
@@ -10,7 +11,7 @@ import type { Generation } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Withheld } from '../../state/partition/withheld-rights.js'
 import type { UnnumberedWrites } from './journal-records.js'
-import { asRecord, HELD_LIMITS, UnnumberedBuffer } from './unnumbered-buffer.js'
+import { asRecord, UnnumberedBuffer } from './unnumbered-buffer.js'
 import type { Milestone, WritePosition } from './write-group.js'
 
 /** Returns an id for a new buffer, and the running time until which its marker cells must be kept. */
@@ -28,11 +29,14 @@ export class UnnumberedQueue {
   private held: UnnumberedBuffer[] = []
   private adopted = 0
 
-  constructor(private readonly nextId: NextId) {}
+  constructor(
+    private readonly nextId: NextId,
+    private readonly tuning: Tuning,
+  ) {}
 
   /** Whether too many writes from earlier starts are waiting. Only contact with peers can drain them. */
   get isFull(): boolean {
-    return this.adopted > HELD_LIMITS.ofEarlierStarts
+    return this.adopted > this.tuning.heldOfEarlierStarts
   }
 
   /** Whether anything may get a number once numbering is open. */
@@ -64,7 +68,7 @@ export class UnnumberedQueue {
 
   private addBuffer(origin: UnnumberedBuffer['origin']): UnnumberedBuffer {
     const { partition } = origin
-    const buffer = new UnnumberedBuffer(origin)
+    const buffer = new UnnumberedBuffer(origin, this.tuning.heldInOneFlush)
     this.held.push(buffer)
     partition.isHeld ??= (entry) =>
       this.held.some((each) => each.origin.partition === partition && each.has(entry))

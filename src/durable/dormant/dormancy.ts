@@ -1,9 +1,10 @@
 import type { Logger } from '../../base/model/logger.js'
+import type { DormancyLimits } from '../../base/model/tuning.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
 import { despiteDamage } from '../../state/packed/damage.js'
-import { DORMANCY, MAX_TAIL_CELLS } from '../../state/packed/limits.js'
+import { MAX_TAIL_CELLS } from '../../state/packed/limits.js'
 import type { Pack } from '../../state/packed/pack.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { PackShelf } from './pack-shelf.js'
@@ -15,6 +16,7 @@ export interface DormancyOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   /** If false, no storage falls asleep, and the next snapshot takes in all that do sleep. */
   readonly isEnabled: boolean
+  readonly limits: DormancyLimits
 }
 
 interface Schedule {
@@ -59,7 +61,7 @@ export class Dormancy {
     const { signal } = this.stopped
     const run = async () => {
       for (;;) {
-        await pause(environment.scheduler, DORMANCY.crowdedIdleMs, signal)
+        await pause(environment.scheduler, this.options.limits.crowdedIdleMs, signal)
         if (signal.aborted) return
         await this.step()
         if (!this.isPacking) for (const partition of this.hosted) await this.scrub(partition)
@@ -99,7 +101,7 @@ export class Dormancy {
 
   /** Keeps memory bounded while a journal is replayed. The packs that it writes count from the next snapshot on. */
   async duringReplay(): Promise<void> {
-    if (!this.options.isEnabled || this.nowMs < this.steppedAtMs + DORMANCY.crowdedIdleMs) return
+    if (!this.options.isEnabled || this.nowMs < this.steppedAtMs + this.options.limits.crowdedIdleMs) return
     await this.step()
     for (const partition of this.hosted) this.scheduleOf(partition).isLoading = true
     await this.pack()
@@ -140,7 +142,8 @@ export class Dormancy {
 
   /** Called when packing or its snapshot has failed, perhaps by filling the disk, which must not be repeated at once. */
   failed(tookMs = 0): void {
-    this.retryAtMs = this.nowMs + Math.max(DORMANCY.idleMs, DORMANCY.pauseFactor * tookMs)
+    this.retryAtMs =
+      this.nowMs + Math.max(this.options.limits.idleMs, this.options.limits.pauseFactor * tookMs)
   }
 
   /** The partitions whose packs a snapshot names instead of repeating their cells. */
@@ -161,9 +164,10 @@ export class Dormancy {
     for (const partition of this.options.isEnabled ? this.hosted : []) {
       const { sleepers } = partition
       const schedule = this.scheduleOf(partition)
-      schedule.isLoading = sleepers.cells.absorbed - schedule.absorbed >= DORMANCY.worthPackingCells / 50
+      schedule.isLoading =
+        sleepers.cells.absorbed - schedule.absorbed >= this.options.limits.worthPackingCells / 50
       schedule.absorbed = sleepers.cells.absorbed
-      if (this.nowMs < schedule.roundAtMs + DORMANCY.idleMs && !sleepers.isFull) continue
+      if (this.nowMs < schedule.roundAtMs + this.options.limits.idleMs && !sleepers.isFull) continue
       schedule.roundAtMs = this.nowMs
       await inSlices(this.options.environment, sleepers.rest(true), () => undefined, this.stopped.signal)
     }
@@ -178,9 +182,12 @@ export class Dormancy {
     if (isCrowded || this.faultOf(partition)) return true
     // Packs that grow by half each time keep the cost of a long load proportional to its size.
     if (isLoading)
-      return tailCells >= Math.min(MAX_TAIL_CELLS, Math.max(DORMANCY.longTailCells, (pack?.cells ?? 0) / 2))
+      return (
+        tailCells >=
+        Math.min(MAX_TAIL_CELLS, Math.max(this.options.limits.longTailCells, (pack?.cells ?? 0) / 2))
+      )
     const outsideTail = idleEntries + cells.voidCells
-    const isPausing = this.nowMs < packed.atMs + DORMANCY.pauseFactor * packed.tookMs
+    const isPausing = this.nowMs < packed.atMs + this.options.limits.pauseFactor * packed.tookMs
     if (isPausing) return outsideTail + tailCells >= crowdedFrom
     return outsideTail + cells.tailReplayCost >= worthPacking
   }

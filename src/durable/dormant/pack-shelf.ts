@@ -2,7 +2,6 @@ import { JournalDamagedError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
-import { DORMANCY } from '../../state/packed/limits.js'
 import { Pack } from '../../state/packed/pack.js'
 import { Packing } from '../../state/partition/dormant/packing.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -83,7 +82,7 @@ export class PackShelf {
       await writer.drain()
       if (readsNext !== undefined) await old?.readAhead(readsNext)
       // A load fills the new tail in every turn of the event loop. If packing fell behind, that tail would grow too long.
-      const isBehind = cells.absorbed - absorbedBefore > DORMANCY.worthPackingCells
+      const isBehind = cells.absorbed - absorbedBefore > partition.tuning.dormancy.worthPackingCells
       if (!isBehind || ++slices % SLICES_A_TURN_IN_A_LOAD === 0) await nextTurn(environment.scheduler)
       return mayGoOn()
     }

@@ -18,10 +18,9 @@ export interface CellGcDriverOptions {
   readonly unnumbered: (partition: Partition) => readonly Generation[]
   /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
+  /** How often the cells are scanned for garbage. */
+  readonly passMs: number
 }
-
-/** How often a server scans its cells for garbage. The simulator shortens the interval. */
-export const CELL_FREEING = { passMs: 60_000 }
 
 const TICK_MS = 100
 /** Cells and entries that are looked at in one turn: a millisecond or two. */
@@ -61,8 +60,8 @@ export class CellGcDriver {
   }
 
   private tick(): void {
-    const { canWrite, partitions } = this.options
-    const isDue = this.ticks % Math.ceil(CELL_FREEING.passMs / TICK_MS) === 0
+    const { canWrite, partitions, passMs } = this.options
+    const isDue = this.ticks % Math.ceil(passMs / TICK_MS) === 0
     this.ticks += 1
     for (const partition of partitions.values()) {
       if (!canWrite()) continue

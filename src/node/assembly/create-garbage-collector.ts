@@ -43,6 +43,7 @@ export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWa
     succession: parts.succession,
   })
   const freeing = new CellGcDriver({
+    passMs: parts.durableState.tuning.cellFreeingMs,
     ...common,
     ...mesh,
     unnumbered: (partition) => committer.unnumberedGenerations(partition),

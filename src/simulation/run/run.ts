@@ -30,8 +30,9 @@ import type { Place, RunOptions } from './options.js'
 import { Probes } from './probes.js'
 import type { Heard, OpenQuestion, PublishedEvent, Repeated, TimedValue } from './records.js'
 import { type ServerStatus, statusOf } from './server-status.js'
-import { useSmallerLimits } from './smaller-limits.js'
+import { damageSomePacks } from './sleep-sooner.js'
 import { TransferAccount } from './transfer-account.js'
+import { tuningOf } from './tuning.js'
 import type { Violation } from './violation.js'
 import { WithdrawalBook } from './withdrawal-book.js'
 
@@ -95,7 +96,7 @@ export class Run {
       (server, environment, generation) =>
         this.#start(server, generation, {
           ...nodeOptions(this, server, generation),
-          environment: { ...environment, probe: this.probes.of(server) },
+          environment: { ...environment, probe: this.probes.of(server), tuning: tuningOf(options) },
         }),
       {
         running: (server, node) => this.#running(server, node),
@@ -114,7 +115,7 @@ export class Run {
     )
     this.store = options.store && new SimulatedStore(this.cluster.kernel, options.store)
     this.cluster.store = this.store
-    useSmallerLimits(this)
+    damageSomePacks(this)
     useRaftSizes(this)
     useLogSizes(this)
     countEvents(this)

@@ -18,7 +18,6 @@ import { Acquaintances } from './acquaintances.js'
 import { Agreement } from './agreement.js'
 import { audited } from './audited.js'
 import { copyAlone } from './copy-alone.js'
-import { freeSooner } from './free-sooner.js'
 import { freed } from './freed.js'
 import type { RunOptions } from './options.js'
 import { rightsAtRest } from './rights-at-rest.js'
@@ -59,7 +58,6 @@ export async function simulate(options: RunOptions, extras: SimulateExtras = {})
   const onException = (error: unknown) => run.fail('N1', `uncaught: ${stackOf(error)}`, undefined)
   process.on('uncaughtException', onException)
   run.atCleanUp(() => process.off('uncaughtException', onException))
-  run.atCleanUp(freeSooner(options.freeingMs))
   try {
     extras.mutant?.apply(run)
     await phases(run)

@@ -1,12 +1,10 @@
+import { DEFAULT_TUNING, type DormancyLimits } from '../../base/model/tuning.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { inspect } from '../../node/inspect.js'
 import { CellKind } from '../../state/model/cell.js'
-import { DORMANCY } from '../../state/packed/limits.js'
 import type { CellTable } from '../../state/table/cell-table.js'
 import type { Namespace } from '../../state/table/namespace.js'
 import type { Run } from './run.js'
-
-export type DormancyLimits = typeof DORMANCY
 
 /** Limits under which a storage is packed and asleep a moment after each use. */
 export const RESTLESS: DormancyLimits = {
@@ -17,7 +15,7 @@ export const RESTLESS: DormancyLimits = {
   longTailCells: 10,
   pauseFactor: 0,
   bulkCells: 1,
-  unreportedWrites: DORMANCY.unreportedWrites,
+  unreportedWrites: DEFAULT_TUNING.dormancy.unreportedWrites,
   pageBytes: 32,
 }
 
@@ -35,15 +33,6 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
     bulkCells: random.pick([1, 1, 4, 256]),
     unreportedWrites: RESTLESS.unreportedWrites,
     pageBytes: random.pick([32, 16_384]),
-  }
-}
-
-/** Applies the limits to all nodes of this process. Returns what undoes it. */
-export function sleepSooner(limits: DormancyLimits | undefined): () => void {
-  const original = { ...DORMANCY }
-  Object.assign(DORMANCY, limits)
-  return () => {
-    Object.assign(DORMANCY, original)
   }
 }
 

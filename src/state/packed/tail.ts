@@ -2,7 +2,6 @@ import { Float64Column, Int32Column } from '../table/column.js'
 import { hashNumber } from '../table/hash.js'
 import { HashSlots, NO_SLOT } from '../table/hash-slots.js'
 import { SparseColumn } from '../table/sparse-column.js'
-import { DORMANCY } from './limits.js'
 import { type CellToPack, type PackedCells, type Pages, packCell, type Vocabulary } from './packed-cells.js'
 import { ByteWriter } from './varints.js'
 
@@ -48,7 +47,10 @@ export class Tail {
   private readonly replacedNumbers = new Float64Column()
   private readonly replacedSlots = new HashSlots()
 
-  constructor(private readonly vocabulary: Vocabulary) {}
+  constructor(
+    private readonly vocabulary: Vocabulary,
+    private readonly pageBytes: number,
+  ) {}
 
   get cells(): number {
     return this.positions.length
@@ -67,9 +69,9 @@ export class Tail {
   add(ordinal: number, cell: CellToPack): void {
     const pages = this.pagesOf(cell.writer)
     const last = pages.numbers.at(-1)
-    if (last === undefined || this.allPages[last]!.length >= DORMANCY.pageBytes) {
+    if (last === undefined || this.allPages[last]!.length >= this.pageBytes) {
       // A writer's first page begins small, because most writers of a large mesh add few cells.
-      const page = last === undefined ? new ByteWriter() : new ByteWriter(DORMANCY.pageBytes + SPARE_BYTES)
+      const page = last === undefined ? new ByteWriter() : new ByteWriter(this.pageBytes + SPARE_BYTES)
       pages.numbers.push(this.allPages.push(page) - 1)
     }
     const number = pages.numbers.at(-1)!

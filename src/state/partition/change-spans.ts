@@ -40,6 +40,9 @@ function hasLongList(table: CellTable, entry: EntryRow): boolean {
     values.reduce((sum, value) => sum + (value[what]?.length ?? 0), 0)
   return (
     length('granted') >
-    mostGrants({ passed: { length: length('passed') }, taken: { length: length('taken') } })
+    mostGrants(
+      { passed: { length: length('passed') }, taken: { length: length('taken') } },
+      table.pages.limits,
+    )
   )
 }

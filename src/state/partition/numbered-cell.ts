@@ -36,7 +36,7 @@ export function numberedCell(
   if (present !== whole) change.changesLists = true
   const passed = zeroing.valueToWrite(entry, number, present, change.isTouched)
   const cell: CounterCell = { kind: CellKind.counter, number, namespace, key, value: passed }
-  if (passed.granted.length <= mostGrants(passed) && !change.isTouched) return cell
+  if (passed.granted.length <= mostGrants(passed, table.pages.limits) && !change.isTouched) return cell
   return withPages(table, folds, change, cell)
 }
 
@@ -60,7 +60,7 @@ function withPages(
     // Empty pages are not rewritten, so that the watermark can remove them.
     if (isTouched && granted.length > 0) touched.add(page)
   }
-  const { kept, changed } = splitGrants(cell.value.granted, mostGrants(cell.value), pages)
+  const { kept, changed } = splitGrants(cell.value, table.pages.limits, pages)
   for (const page of touched) if (!changed.has(page)) changed.set(page, pages.get(page)!)
   if (changed.size === 0) return cell
   const cells: Cell[] = [{ ...cell, value: { ...cell.value, granted: kept } }]

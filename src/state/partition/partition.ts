@@ -13,6 +13,7 @@
 
 import { assertInvariant } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
+import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import {
   type BatchSpan,
   type Cell,
@@ -112,7 +113,9 @@ export class Partition {
     readonly definitions = new Definitions(),
     /** Called when a merge brings an operation id that another replica, or a pending local write, has too. */
     private readonly onContested: (storage: string, operationId: string) => void = () => undefined,
+    readonly tuning: Tuning = DEFAULT_TUNING,
   ) {
+    this.table.pages.limits = tuning.listedGrants
     this.table.followers.set(CellKind.counter, definitions)
     this.sleepers = new Sleepers(this, this.recount)
   }

@@ -1,3 +1,4 @@
+import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import { type Cell, CellKind, type CounterValue } from '../model/cell.js'
 import { MAX_PASSES } from '../model/limits.js'
 import { addGrants } from '../model/rights.js'
@@ -5,18 +6,12 @@ import { type CellRow, NO_CELL, type ReplicaIndex } from '../model/rows.js'
 
 /**
  * A replica may grant rights to any number of receivers, but a cell's size is bounded. Grant lists longer than
- * `LISTED_GRANTS.inMainCell` therefore overflow into further cells of the same replica, called *pages*. A page is a
+ * `listedGrants.inMainCell` therefore overflow into further cells of the same replica, called *pages*. A page is a
  * counter cell without totals, has the key `+<page> <item key>`, and belongs to the item's entry. A write that
  * changes both the main cell and its pages is one batch.
  */
 
-/** The most receivers that a cell lists. The simulator lowers both limits, because its meshes are small. */
-export const LISTED_GRANTS = {
-  /** In the main cell, which every write of the item carries. */
-  inMainCell: 64,
-  onPage: 512,
-}
-
+type Limits = Tuning['listedGrants']
 type Granted = CounterValue['granted']
 type Lengths = { readonly [List in 'passed' | 'taken']?: { readonly length: number } | undefined }
 
@@ -24,9 +19,9 @@ type Lengths = { readonly [List in 'passed' | 'taken']?: { readonly length: numb
  * Returns how many grants fit in a main cell with these lists of passes. A server that has folded many replicas may
  * list unusually many passes, which then take the space of the grants and push them all to pages.
  */
-export function mostGrants({ passed, taken }: Lengths): number {
+export function mostGrants({ passed, taken }: Lengths, limits: Limits): number {
   const isUsual = (passed?.length ?? 0) <= MAX_PASSES && (taken?.length ?? 0) <= MAX_PASSES
-  return isUsual ? LISTED_GRANTS.inMainCell : 0
+  return isUsual ? limits.inMainCell : 0
 }
 
 /** Set in the replica index of a page's row, so that a search for the main cell skips it. */
@@ -64,6 +59,7 @@ export function withoutMark(replica: ReplicaIndex): ReplicaIndex {
 
 /** Which rows are pages. */
 export class PageRows {
+  limits: Limits = DEFAULT_TUNING.listedGrants
   /** The page number of each such row, removed with its cell. */
   private readonly pages = new Map<CellRow, number>()
 
@@ -91,16 +87,17 @@ export class PageRows {
  * cell keeps and the pages that changed.
  */
 export function splitGrants(
-  granted: Granted,
-  most: number,
+  value: CounterValue,
+  limits: Limits,
   pages: ReadonlyMap<number, Granted>,
 ): { kept: Granted; changed: Map<number, Granted> } {
   const changed = new Map<number, Granted>()
-  if (granted.length <= most) return { kept: granted, changed }
+  const { granted } = value
+  if (granted.length <= mostGrants(value, limits)) return { kept: granted, changed }
   let page = Math.max(1, ...pages.keys())
   for (let from = 0; from < granted.length; page++) {
     const before = pages.get(page) ?? []
-    const more = granted.slice(from, from + Math.max(0, LISTED_GRANTS.onPage - before.length))
+    const more = granted.slice(from, from + Math.max(0, limits.onPage - before.length))
     if (more.length > 0) changed.set(page, addGrants(before, new Map(more)))
     from += more.length
   }

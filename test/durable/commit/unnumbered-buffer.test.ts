@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import t, { type Test } from 'tap'
 import { JOURNAL_START, type JournalPosition } from '../../../src/base/model/brand.js'
 import { OverloadedError } from '../../../src/base/model/errors.js'
+import { DEFAULT_TUNING, type Tuning } from '../../../src/base/model/tuning.js'
 import { Committer } from '../../../src/durable/commit/committer.js'
 import { encodeUnnumbered } from '../../../src/durable/commit/journal-records.js'
 import { Partitions } from '../../../src/durable/commit/partitions.js'
 import { Replay } from '../../../src/durable/commit/replay.js'
-import { HELD_LIMITS } from '../../../src/durable/commit/unnumbered-buffer.js'
 import type { WriteGroup } from '../../../src/durable/commit/write-group.js'
 import type { Journal } from '../../../src/durable/journal/journal.js'
 import { encodeDelta } from '../../../src/state/codec/delta-encoder.js'
@@ -26,6 +26,7 @@ interface Write {
 
 /** A server with one partition. What its journal has made durable survives a crash. */
 class Machine {
+  static tuning = DEFAULT_TUNING
   partitions = new Partitions(() => undefined)
   readonly writes: Write[] = []
   /** Numbered and durable, in their order: what peers may have. */
@@ -56,6 +57,7 @@ class Machine {
     replay.end()
     this.partitions.shared.writeAs(this.replica)
     const committer = new Committer({
+      tuning: Machine.tuning,
       journal: () => this.journal,
       partitions: this.partitions.byName,
       soon: (task) => this.turns.push(task),
@@ -189,14 +191,15 @@ function step(machine: Machine, draw: Draw): void {
 }
 
 /** Few changes a flush, so that a crash finds some numbered and others not. */
-function limit(test: Test, limits: Partial<typeof HELD_LIMITS>): void {
-  const original = { ...HELD_LIMITS }
-  test.teardown(() => Object.assign(HELD_LIMITS, original))
-  Object.assign(HELD_LIMITS, limits)
+function limit(test: Test, limits: Partial<Tuning>): void {
+  Machine.tuning = { ...DEFAULT_TUNING, ...limits }
+  test.teardown(() => {
+    Machine.tuning = DEFAULT_TUNING
+  })
 }
 
 t.test('random histories: each write counts once, whatever a crash finds numbered', async (t) => {
-  limit(t, { inOneFlush: 2 })
+  limit(t, { heldInOneFlush: 2 })
   let crashes = 0
   for (let seed = 1; seed <= 150; seed++) {
     const draw = generator(seed)
@@ -218,7 +221,7 @@ t.test('random histories: each write counts once, whatever a crash finds numbere
 })
 
 t.test('an older copy of the disk: what peers have of the numbers given since counts once', async (t) => {
-  limit(t, { inOneFlush: 2 })
+  limit(t, { heldInOneFlush: 2 })
   let partly = 0
   for (let seed = 1; seed <= 150; seed++) {
     const draw = generator(seed)
@@ -307,7 +310,7 @@ t.test(
 )
 
 t.test('peers say that all have numbers while this server gives them some: the rest goes', async (t) => {
-  limit(t, { inOneFlush: 2 })
+  limit(t, { heldInOneFlush: 2 })
   const machine = new Machine('run', REPLICA)
   for (const item of items()) machine.write(new Map([[item, 1]]))
   machine.turn()
@@ -329,7 +332,7 @@ t.test('peers say that all have numbers while this server gives them some: the r
 })
 
 t.test('receipts of merged writes hear of their numbers together', async (t) => {
-  limit(t, { inOneFlush: 2 })
+  limit(t, { heldInOneFlush: 2 })
   const machine = new Machine('run', REPLICA)
   for (const item of items()) {
     machine.write(new Map([[item, 1]]))
@@ -347,7 +350,7 @@ t.test('receipts of merged writes hear of their numbers together', async (t) => 
 t.test(
   'what earlier starts have left is bounded: then writes are refused until numbering opens',
   async (t) => {
-    limit(t, { ofEarlierStarts: 20 })
+    limit(t, { heldOfEarlierStarts: 20 })
     const machine = new Machine('run', REPLICA)
     for (let start = 0; start < 2; start++) {
       for (const item of items()) machine.write(new Map([[item, 1]]))

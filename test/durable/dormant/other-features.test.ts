@@ -2,17 +2,15 @@ import t from 'tap'
 import { Survey } from '../../../src/audit/core/survey.js'
 import { readUnsent } from '../../../src/durable/commit/unsent-writes.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { freeSooner } from '../../../src/simulation/run/free-sooner.js'
 import type { CounterValue } from '../../../src/state/model/cell.js'
-import { DORMANCY } from '../../../src/state/packed/limits.js'
 import { storageTotals } from '../../../src/state/partition/dormant/scans.js'
 import { BOOK, ORE, packsOf, passUntil, sharedOf, sleepyMesh, untilAsleep, vault } from './vaults.js'
 
 t.test(
   'the total of a dormant storage counts the items that zeroing has passed to an absent server',
   async (t) => {
-    t.teardown(freeSooner(1_000))
     const mesh = sleepyMesh(t)
+    mesh.tuning = { ...mesh.tuning, cellFreeingMs: 1_000 }
     const a = await mesh.start('a')
     const b = await mesh.start('b')
     a.storage('v').deposit(ORE, 10)
@@ -64,7 +62,7 @@ t.test(
     for (let kind = 0; kind < 600; kind++) chest.deposit(`item${kind}`, 1)
     await mesh.pass(3_000)
     t.equal(packsOf(a).length, 2)
-    DORMANCY.idleMs = 30_000
+    Object.assign(mesh.tuning.dormancy!, { idleMs: 30_000 })
     const audit = a.audit.items()
     await mesh.passUntil(audit.next())
     await mesh.passUntil(a.worlds.drop('w'))
@@ -127,7 +125,7 @@ t.test(
     await untilAsleep(mesh, node)
     t.match(await unsentAfter(0), [{ storage: 'v', change: 10n }])
 
-    DORMANCY.idleMs = 600_000
+    Object.assign(mesh.tuning.dormancy!, { idleMs: 600_000 })
     await mesh.passUntil(node.storage('v').deposit(ORE, 1_000).durable)
     const { known } = sharedOf(node).ownReplica
     await mesh.passUntil(node.storage('v').deposit(ORE, 1).durable)

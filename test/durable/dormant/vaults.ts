@@ -1,7 +1,8 @@
 import type { Test } from 'tap'
+import type { DormancyLimits } from '../../../src/base/model/tuning.js'
 import type { MeshNode } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { type DormancyLimits, RESTLESS, sleepSooner } from '../../../src/simulation/run/sleep-sooner.js'
+import { RESTLESS } from '../../../src/simulation/run/sleep-sooner.js'
 import { TestMesh } from '../../../src/testing.js'
 import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
 
@@ -22,8 +23,8 @@ export const packsOf = (node: MeshNode) =>
 /** A mesh in virtual time whose storages fall asleep within a fraction of a second. */
 export function sleepyMesh(t: Test, limits: Partial<DormancyLimits> = {}): TestMesh {
   const mesh = new TestMesh()
-  const restore = sleepSooner({ ...RESTLESS, idleMs: 100, crowdedIdleMs: 100, ...limits })
-  t.teardown(() => mesh.stop().finally(restore))
+  mesh.tuning = { dormancy: { ...RESTLESS, idleMs: 100, crowdedIdleMs: 100, ...limits } }
+  t.teardown(() => mesh.stop())
   return mesh
 }
 

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { CellKind } from '../../../src/state/model/cell.js'
-import { DORMANCY } from '../../../src/state/packed/limits.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
 const STORAGES = 5_000
@@ -43,7 +43,7 @@ t.same(awakeAfterOverwrites({}), [0, 256, 512], 'a second overwrite wakes a stor
 t.same(awakeAfterOverwrites({ isReplay: true }), [0, STORAGES, STORAGES], 'a replay wakes them all at once')
 for (const isReplay of [false, true])
   t.same(
-    awakeAfterOverwrites({ isReplay, writesToCome: DORMANCY.crowdedCells }),
+    awakeAfterOverwrites({ isReplay, writesToCome: DEFAULT_TUNING.dormancy.crowdedCells }),
     [0, 0, 0],
     'none wakes if the writes that are still to come might not fit into memory',
   )

@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { MAX_PARTED_BYTES } from '../../../src/base/codec/wire-value.js'
 import { AMOUNT_LIMIT } from '../../../src/base/model/checks.js'
 import type { ReplicaId } from '../../../src/base/model/identity.js'
+import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { encodeDelta } from '../../../src/state/codec/delta-encoder.js'
 import { cellBytes } from '../../../src/state/codec/delta-size.js'
 import { type Cell, CellKind, type CounterCell } from '../../../src/state/model/cell.js'
@@ -16,7 +17,6 @@ import {
   MAX_SPAN_BYTES,
 } from '../../../src/state/model/limits.js'
 import { Partition } from '../../../src/state/partition/partition.js'
-import { LISTED_GRANTS } from '../../../src/state/table/grant-pages.js'
 
 const WRITER = `${'s'.repeat(64)}@00000000000000000000000000000001` as ReplicaId
 /** Three bytes a letter: the longest names there are. */
@@ -74,7 +74,7 @@ function restarted(cells: readonly CounterCell[]) {
 
 t.test('the bound of a counter holds, and that of a batch follows from it', async (t) => {
   const granted = Array.from(
-    { length: LISTED_GRANTS.inMainCell },
+    { length: DEFAULT_TUNING.listedGrants.inMainCell },
     (_, number) => [receiver(number), HUGE] as const,
   )
   const number = Number.MAX_SAFE_INTEGER
@@ -114,7 +114,7 @@ t.test('a batch of items that were lent to many servers arrives whole', async (t
   const heard = new Partition('')
   for (const entry of entries) {
     source.own.deposit(entry, 1_000_000)
-    for (let server = 0; server < LISTED_GRANTS.inMainCell; server++)
+    for (let server = 0; server < DEFAULT_TUNING.listedGrants.inMainCell; server++)
       source.own.grant(entry, receiver(server), 1_000)
   }
   flush(t, source, heard)
@@ -135,8 +135,11 @@ t.test('a batch of items that were lent to many servers arrives whole', async (t
 })
 
 t.test('a cell with the passes of many former replicas lists no grants in a batch', async (t) => {
-  const granted = Array.from({ length: LISTED_GRANTS.inMainCell }, (_, at) => [receiver(at), HUGE] as const)
-  const many = passes(LISTED_GRANTS.inMainCell / 2, 1_000)
+  const granted = Array.from(
+    { length: DEFAULT_TUNING.listedGrants.inMainCell },
+    (_, at) => [receiver(at), HUGE] as const,
+  )
+  const many = passes(DEFAULT_TUNING.listedGrants.inMainCell / 2, 1_000)
   const cells = Array.from({ length: MAX_BATCH_CHANGES }, (_, at): CounterCell => {
     const value = { deposited: HUGE, withdrawn: 1, compensated: HUGE, granted, ...many }
     return { kind: 0, number: at + 1, namespace: STORAGE, key: itemOf(at), value }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
+import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { RightsReclaimer } from '../../../src/state/gc/rights-reclaimer.js'
 import { CellKind, type CounterValue, type Delta } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { RetiredGrants } from '../../../src/state/partition/retired-grants.js'
-import { LISTED_GRANTS } from '../../../src/state/table/grant-pages.js'
 
 const [GIVER, GONE, OTHER] = ['giver@000001', 'gone@000001', 'other@000001']
 const BYTES = 1_000_000
@@ -99,7 +99,10 @@ t.test('also one that is on its way to the disk', async () => {
 })
 
 t.test('also one on a page', async () => {
-  const names = Array.from({ length: LISTED_GRANTS.inMainCell + 1 }, (_, place) => `s${place}@000001`)
+  const names = Array.from(
+    { length: DEFAULT_TUNING.listedGrants.inMainCell + 1 },
+    (_, place) => `s${place}@000001`,
+  )
   const others = Object.fromEntries(names.map((name) => [name, 1]))
   const giver = giverOf({ [GONE]: 20, ...others })
   giver.flush()

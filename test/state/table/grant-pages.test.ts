@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
+import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { deltaFromTuple, deltaToTuple } from '../../../src/state/codec/delta-codec.js'
 import { FoldWriter } from '../../../src/state/gc/fold-writer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { Partition } from '../../../src/state/partition/partition.js'
-import { LISTED_GRANTS } from '../../../src/state/table/grant-pages.js'
 
 /** One server's view of one item. */
 class Server {
@@ -77,8 +77,11 @@ t.test('thousands of short-lived borrowers: lending goes on', async (t) => {
   }
   other.hear(donor.flush())
   t.equal(donor.partition.own.grantedTotal(donor.entry, 'mini-7@1'), 2)
-  t.ok(donor.lists()[0]! <= LISTED_GRANTS.inMainCell, 'the cell that each write carries stays small')
-  t.ok(Math.max(...donor.lists()) <= LISTED_GRANTS.onPage, 'and so does every page')
+  t.ok(
+    donor.lists()[0]! <= DEFAULT_TUNING.listedGrants.inMainCell,
+    'the cell that each write carries stays small',
+  )
+  t.ok(Math.max(...donor.lists()) <= DEFAULT_TUNING.listedGrants.onPage, 'and so does every page')
   for (const server of [donor, other]) {
     const rights = server.rights()
     t.equal(rights.get('a@1'), 4_000)

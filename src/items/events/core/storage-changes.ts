@@ -4,7 +4,6 @@ import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../../state/model/rights.js'
 import { type CellRow, type EntryRow, NO_CELL } from '../../../state/model/rows.js'
-import { DORMANCY } from '../../../state/packed/limits.js'
 import type { CellWatcher } from '../../../state/partition/cell-watchers.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import { isStorage } from '../../../state/table/namespace.js'
@@ -80,7 +79,7 @@ export class StorageChanges implements CellWatcher {
 
   advanced(state: ReplicaState): void {
     this.settle()
-    const isNearItsEnd = state.horizon - state.known < DORMANCY.unreportedWrites
+    const isNearItsEnd = state.horizon - state.known < this.partition.tuning.dormancy.unreportedWrites
     if (isNearItsEnd && this.unreported.delete(state)) this.reportGap()
   }
 

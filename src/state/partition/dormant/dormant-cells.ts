@@ -81,8 +81,9 @@ export class DormantCells {
     private readonly states: Replicas,
     private readonly names: StorageNames,
     private readonly definitions: Definitions,
+    readonly pageBytes: number,
   ) {
-    this.layers = this.layersOf(undefined, [new Tail(this.vocabulary)])
+    this.layers = this.layersOf(undefined, [new Tail(this.vocabulary, this.pageBytes)])
   }
 
   /** True for as long as no storage of the partition has ever slept. */
@@ -265,7 +266,7 @@ export class DormantCells {
   freeze(): Layers {
     const { floorOf, pack, tails } = this.layers
     const floors = Array.from(this.writers, (_, number) => floorOf(number))
-    this.layers = this.layersOf(pack, [...tails, new Tail(this.vocabulary)])
+    this.layers = this.layersOf(pack, [...tails, new Tail(this.vocabulary, this.pageBytes)])
     return new Layers(this.vocabulary, pack, tails, (writer) => floors[writer]!)
   }
 

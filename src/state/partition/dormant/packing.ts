@@ -1,7 +1,6 @@
 import { hashString } from '../../../base/util/text-hash.js'
 import { CellKind } from '../../model/cell.js'
 import type { Layers } from '../../packed/layers.js'
-import { DORMANCY } from '../../packed/limits.js'
 import { BlockIndex, type PackedWriter, type PackIndex } from '../../packed/pack.js'
 import {
   MAX_NUMBERED_KEYS,
@@ -171,7 +170,7 @@ export class Packing {
     const runs = new Set(this.runs[writer])
     const cursors = layers.cursors(writer, 0)
     const merged = new MergedCursors([...cursors, ...runs])
-    const page = new ByteWriter(2 * DORMANCY.pageBytes)
+    const page = new ByteWriter(2 * this.cells.pageBytes)
     const lastNumbers: number[] = []
     const starts = [this.sink.end]
     let lastNumber = 0
@@ -200,7 +199,7 @@ export class Packing {
       cells += 1
       emptyCells += Number(cell.isEmpty)
       this.noteNames(cell)
-      if (page.length >= DORMANCY.pageBytes) endPage()
+      if (page.length >= this.cells.pageBytes) endPage()
     }
     if (page.length > 0) endPage()
     const { replica } = this.cells.writerAt(writer).state

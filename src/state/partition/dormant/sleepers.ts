@@ -9,12 +9,13 @@
 
 import { StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
+import type { DormancyLimits } from '../../../base/model/tuning.js'
 import { steps } from '../../../base/util/steps.js'
 import { CellKind, type CounterCell, type Delta } from '../../model/cell.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
 import { type CellRow, type EntryRow, NO_CELL } from '../../model/rows.js'
-import { DORMANCY, MAX_DORMANT_KINDS } from '../../packed/limits.js'
+import { MAX_DORMANT_KINDS } from '../../packed/limits.js'
 import { MergedCursors, type PageCursor, packCell } from '../../packed/packed-cells.js'
 import { ByteWriter } from '../../packed/varints.js'
 import type { CellTable } from '../../table/cell-table.js'
@@ -76,13 +77,20 @@ export class Sleepers {
   /** The entries of idle storages that wait for a new pack, as of the last round. */
   idleEntries = 0
   private readonly table: CellTable
+  private readonly limits: DormancyLimits
 
   constructor(
     private readonly partition: Partition,
     private readonly recount: Recount,
   ) {
     this.table = partition.table
-    this.cells = new DormantCells(partition.states, this.table.storages, partition.definitions)
+    this.limits = partition.tuning.dormancy
+    this.cells = new DormantCells(
+      partition.states,
+      this.table.storages,
+      partition.definitions,
+      this.limits.pageBytes,
+    )
     this.table.wake = (storage) => {
       const ordinal = this.cells.isEmpty ? NO_ORDINAL : this.table.storages.find(storage)
       return ordinal !== NO_ORDINAL && this.cells.layers.has(ordinal) ? this.wake(ordinal) : undefined
@@ -92,11 +100,13 @@ export class Sleepers {
   /** From how many cells on a new pack is worth its cost, which grows with the pack. */
   get worthPacking(): number {
     const { pack } = this.cells
-    return pack ? Math.max(DORMANCY.worthPackingCells / 5, pack.cells / 100) : DORMANCY.worthPackingCells
+    return pack
+      ? Math.max(this.limits.worthPackingCells / 5, pack.cells / 100)
+      : this.limits.worthPackingCells
   }
 
   get crowdedFrom(): number {
-    return Math.max(DORMANCY.crowdedCells, (this.cells.pack?.cells ?? 0) / 16)
+    return Math.max(this.limits.crowdedCells, (this.cells.pack?.cells ?? 0) / 16)
   }
 
   /** Whether the awake storages, idle or not, have used up their share of memory. */
@@ -114,7 +124,7 @@ export class Sleepers {
     const admits = this.cellTestOf(delta, state)
     if (!admits) return undefined
     // No more storages wake than a delta that is too small for a load could wake, except in a replay, which stalls no game.
-    let wakesLeft = this.partition.folds.self ? DORMANCY.bulkCells : Number.POSITIVE_INFINITY
+    let wakesLeft = this.partition.folds.self ? this.limits.bulkCells : Number.POSITIVE_INFINITY
     // An awake storage takes all further cells as rows, so memory must have room for every write that is still to come.
     const hasRoom = () => this.table.rowCount + (delta.horizon - delta.to) < this.crowdedFrom
     return { admits, wakesBusy: () => hasRoom() && wakesLeft-- > 0 }
@@ -123,12 +133,12 @@ export class Sleepers {
   private cellTestOf({ cells, horizon, repair, to }: Delta, state: ReplicaState): CellTest | undefined {
     const { folds, watchers } = this.partition
     // A load in scattered order soon has a cell of every storage, so it must not begin awake for long.
-    const isLarge = !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * DORMANCY.bulkCells
-    const isReported = watchers.areFollowingChanges && horizon - to < DORMANCY.unreportedWrites
+    const isLarge = !this.cells.isEmpty || this.table.rowCount >= SMALL_STATE_DELTAS * this.limits.bulkCells
+    const isReported = watchers.areFollowingChanges && horizon - to < this.limits.unreportedWrites
     const { self } = folds
     const isTakenOver = state.coveredBy.some(({ by }) => by === self)
     const takesNew =
-      this.isEnabled && isLarge && cells.length >= DORMANCY.bulkCells && !isReported && !isTakenOver
+      this.isEnabled && isLarge && cells.length >= this.limits.bulkCells && !isReported && !isTakenOver
     // The old cells of a repair are only compared, unless they differ.
     if (!takesNew) return repair && !this.cells.isEmpty ? ({ number }) => number <= state.known : undefined
     if (folds.isEmpty || !self || (!this.cells.findWriter(self) && self.folds.length === 0)) return () => true

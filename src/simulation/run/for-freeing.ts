@@ -1,15 +1,5 @@
-import { CELL_FREEING } from '../../mesh/gc/cell-gc-driver.js'
 import type { FaultKind } from '../faults/fault.js'
 import type { RunOptions } from './options.js'
-
-/** Makes servers go over their cells every `passMs`. Returns what undoes it. */
-export function freeSooner(passMs: number): () => void {
-  const original = { ...CELL_FREEING }
-  Object.assign(CELL_FREEING, { passMs })
-  return () => {
-    Object.assign(CELL_FREEING, original)
-  }
-}
 
 /** Each makes a server write as a new replica. The cells of the former one stay until they are folded. */
 const NEW_REPLICAS: ReadonlySet<FaultKind> = new Set(['wipe', 'restore', 'flip-bit'])
