@@ -1,8 +1,8 @@
+package silomesh;
+
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import silomesh.Inventory;
-import silomesh.Item;
 
 /** An inventory with a limit, whose methods can be made to fail. Its items are named by their keys. */
 final class Pocket implements Inventory {

@@ -1,3 +1,8 @@
+package silomesh;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
 import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,32 +21,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
-import silomesh.CloseReport;
-import silomesh.InventorySession;
-import silomesh.Item;
-import silomesh.Scope;
-import silomesh.SiloMeshClient;
+import org.junit.jupiter.api.Test;
 
 /** What a client has to survive: its game's executor and listeners, a twin, a new token, and a node that hangs. */
-final class HostTest {
+final class HostTest extends NodeFixture {
     private static final Item COAL = Item.of("minecraft:coal");
     private static final String GREETING = "{\"sequence\":1,\"serverId\":\"a\",\"clusterId\":\"c\"}";
 
-    private static URI url;
-    private static Path tokenFile;
-
-    private HostTest() {}
-
-    static void run(URI node, Path token) throws Exception {
-        url = node;
-        tokenFile = token;
-        refusingExecutor();
-        failingListener();
-        twins();
-        hangingNode();
-    }
-
-    private static void refusingExecutor() throws Exception {
+    @Test
+    void refusingExecutor() throws Exception {
         AtomicBoolean isEnabled = new AtomicBoolean(true);
         CountDownLatch refused = new CountDownLatch(1);
         SiloMeshClient mesh = connect(url, tokenFile, "refusing", task -> {
@@ -49,26 +37,27 @@ final class HostTest {
                 refused.countDown();
                 throw new IllegalStateException("the plugin is disabled");
             }
-            ClientTest.GAME.execute(task);
+            GAME.execute(task);
         });
         Pocket pocket = new Pocket(Map.of(COAL.text(), 65L));
         InventorySession session = InventorySession.open(mesh, Scope.player("refusing"), null, pocket);
-        ClientTest.await(session.ready());
+        await(session.ready());
         isEnabled.set(false);
         CompletableFuture<Long> first = session.storage("refusing").insert(COAL, 1);
         refused.await();
         isEnabled.set(true);
-        ClientTest.check("a refused result is offered again", ClientTest.await(first), 1L);
+        assertEquals(1L, await(first), "a refused result is offered again");
         isEnabled.set(false);
         CompletableFuture<Long> last = session.storage("refusing").insert(COAL, 64);
-        CloseReport report = mesh.close(ClientTest.PATIENCE);
-        ClientTest.check("close sends, completes and closes what is left",
+        CloseReport report = mesh.close(PATIENCE);
+        assertEquals(List.of(64L, true, new CloseReport(List.of(), List.of())),
                 List.of(last.getNow(0L), pocket.stamp.contains("closed"), report),
-                List.of(64L, true, new CloseReport(List.of(), List.of())));
+                "close sends, completes and closes what is left");
     }
 
-    private static void failingListener() throws Exception {
-        try (SiloMeshClient mesh = connect(url, tokenFile, "listening", ClientTest.GAME)) {
+    @Test
+    void failingListener() throws Exception {
+        try (SiloMeshClient mesh = connect(url, tokenFile, "listening", GAME)) {
             AtomicInteger failures = new AtomicInteger();
             CompletableFuture<Void> second = new CompletableFuture<>();
             mesh.listen(List.of("custom:fails", "custom:follows"), null, event -> {
@@ -79,32 +68,34 @@ final class HostTest {
             });
             for (String type : List.of("custom:fails", "custom:follows")) {
                 Map<String, String> event = Map.of("type", type, "entityType", "a", "entityId", "b");
-                ClientTest.await(mesh.call("events.publish", Map.of("events", List.of(event))));
+                await(mesh.call("events.publish", Map.of("events", List.of(event))));
             }
-            ClientTest.await(second);
-            ClientTest.check("an event whose listener throws an Error comes once", failures.get(), 1);
+            await(second);
+            assertEquals(1, failures.get(), "an event whose listener throws an Error comes once");
         }
     }
 
-    private static void twins() throws Exception {
-        try (SiloMeshClient older = connect(url, tokenFile, "twin", ClientTest.GAME);
-                SiloMeshClient newer = connect(url, tokenFile, "twin", ClientTest.GAME)) {
-            ClientTest.await(newer.storage("twin").deposit(COAL, 1));
+    @Test
+    void twins() throws Exception {
+        try (SiloMeshClient older = connect(url, tokenFile, "twin", GAME);
+                SiloMeshClient newer = connect(url, tokenFile, "twin", GAME)) {
+            await(newer.storage("twin").deposit(COAL, 1));
             // The proxy loses the first refusal, after which the client cannot know the outcome.
-            ClientTest.check("the older of two clients is fenced",
-                    List.of(ClientTest.codeOf(older.storage("twin").deposit(COAL, 1)),
-                            ClientTest.await(newer.storage("twin").quantity(COAL))),
-                    List.of("OUTCOME_UNKNOWN", 1L));
-            ClientTest.check("and then knows that it is not connected", older.isConnected(), false);
-            ClientTest.await(older.connect());
-            ClientTest.check("until it takes its name back",
-                    List.of(older.isConnected(), ClientTest.codeOf(older.storage("twin").deposit(COAL, 1))),
-                    List.of(true, "succeeded with 1"));
+            assertEquals(List.of("OUTCOME_UNKNOWN", 1L),
+                    List.of(codeOf(older.storage("twin").deposit(COAL, 1)),
+                            await(newer.storage("twin").quantity(COAL))),
+                    "the older of two clients is fenced");
+            assertFalse(older.isConnected(), "and then knows that it is not connected");
+            await(older.connect());
+            assertEquals(List.of(true, "succeeded with 1"),
+                    List.of(older.isConnected(), codeOf(older.storage("twin").deposit(COAL, 1))),
+                    "until it takes its name back");
         }
     }
 
     /** The stand-in checks the token, answers greetings and claims, and leaves everything else unanswered. */
-    private static void hangingNode() throws Exception {
+    @Test
+    void hangingNode() throws Exception {
         Path token = Files.writeString(tokenFile.resolveSibling("changing.token"), "old");
         AtomicReference<String> accepted = new AtomicReference<>("Bearer old");
         CountDownLatch refused = new CountDownLatch(1);
@@ -127,37 +118,37 @@ final class HostTest {
         server.start();
         Set<Thread> before = clientThreads();
         URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
-        SiloMeshClient mesh = connect(address, token, "hanging", ClientTest.GAME);
+        SiloMeshClient mesh = connect(address, token, "hanging", GAME);
         accepted.set("Bearer new");
         CompletableFuture<Long> sent = mesh.storage("vault").deposit(COAL, 1);
         refused.await();
         Files.writeString(token, "new");
         arrived.await();
-        ClientTest.check("a call waits for a changed token", sent.isDone(), false);
+        assertFalse(sent.isDone(), "a call waits for a changed token");
 
         CompletableFuture<Long> unsent = mesh.storage("vault").deposit(COAL, 2);
-        CompletableFuture<String> locked = mesh.executeAtomic("k", () -> "", ClientTest.PATIENCE);
+        CompletableFuture<String> locked = mesh.executeAtomic("k", () -> "", PATIENCE);
         mesh.subscribe(event -> {});
         CloseReport report = mesh.close(Duration.ofMillis(100));
-        ClientTest.check("close ends every call and says which are unknown",
-                List.of(ClientTest.codeOf(sent), ClientTest.codeOf(unsent), ClientTest.codeOf(locked),
+        assertEquals(List.of("OUTCOME_UNKNOWN", "NOT_CONNECTED", "NOT_CONNECTED", 1, 1),
+                List.of(codeOf(sent), codeOf(unsent), codeOf(locked),
                         report.unknown().size(), report.unsent().size()),
-                List.of("OUTCOME_UNKNOWN", "NOT_CONNECTED", "NOT_CONNECTED", 1, 1));
+                "close ends every call and says which are unknown");
         Set<Thread> left = clientThreads();
         left.removeIf(thread -> before.contains(thread) || thread.getName().endsWith("abort"));
-        ClientTest.check("and every thread", left, Set.of());
+        assertEquals(Set.of(), left, "and every thread");
         server.stop(0);
     }
 
-    private static Set<Thread> clientThreads() {
+    private Set<Thread> clientThreads() {
         return Thread.getAllStackTraces().keySet().stream()
                 .filter(thread -> thread.getName().startsWith("silo-mesh"))
                 .collect(Collectors.toSet());
     }
 
-    private static SiloMeshClient connect(URI node, Path token, String name, Executor game) throws Exception {
+    private SiloMeshClient connect(URI node, Path token, String name, Executor game) throws Exception {
         SiloMeshClient mesh = new SiloMeshClient(node, token, name, game);
-        ClientTest.await(mesh.connect());
+        await(mesh.connect());
         return mesh;
     }
 }

@@ -1,0 +1,50 @@
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { createServer, request as forward } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { serveGameApi } from '../../src/game-api.js'
+import { MeshNode } from '../../src/index.js'
+
+/** Starts a node behind a proxy that loses the first answer to every numbered request, and to every long poll. */
+export async function startLossyNode(directory: string) {
+  const node = await MeshNode.start({
+    serverId: 'a',
+    clusterId: 'test',
+    secret: new Uint8Array(32),
+    found: true,
+    ephemeral: true,
+    ledger: {},
+  })
+  const tokenFile = join(directory, 'game-api.token')
+  let api = await serveGameApi(node, { port: 0, tokenFile })
+  const seen = new Set<string>()
+  const proxy = createServer(async (request, response) => {
+    const body = await buffer(request)
+    const id = `${request.url} ${body}`
+    const isLost = /"sequence"|cursor=/.test(id) && !seen.has(id)
+    seen.add(id)
+    forward(api.url + request.url, { method: request.method, headers: request.headers }, (answer) => {
+      if (isLost) answer.resume().on('end', () => response.destroy())
+      else answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
+    })
+      .on('error', () => response.destroy())
+      .end(body)
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  return {
+    node,
+    tokenFile,
+    async changeToken() {
+      await api.close()
+      await rm(tokenFile)
+      api = await serveGameApi(node, { port: 0, tokenFile })
+    },
+    async stop() {
+      proxy.close().closeAllConnections()
+      await node.stop()
+    },
+    url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+  }
+}
