@@ -1,6 +1,6 @@
 import { ConfigError, DiskError, NotRunningError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import { coreOf } from '../node/internals.js'
+import { adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { nodeHandlers } from './handlers.js'
 import { ADDRESS_EXAMPLES, readHostAndPort } from './http/address.js'
@@ -47,8 +47,7 @@ export interface AdminServer extends AsyncDisposable {
  */
 export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
   requireKnownOptions('serveAdmin', options, { http: true, directory: true, metricItems: true, onStop: true })
-  const core = coreOf(node)
-  const { config, environment } = core
+  const { config, environment, stopping } = adminAccess(node)
   const { directory = config.dataDir, http, onStop } = options
   const address = http === undefined ? undefined : readHostAndPort(http)
   if (http !== undefined && !address)
@@ -94,7 +93,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     const control =
       directory === undefined ? undefined : await serveControl(directory, app).catch(withoutSocket)
     if (control) opened.push(control)
-    if (core.stopping) throw new NotRunningError('the node has stopped')
+    if (stopping()) throw new NotRunningError('the node has stopped')
     node.on('stopped', close)
     const { dashboardUrl } = served
     return { socketPath: control?.path, url, dashboardUrl, close, [Symbol.asyncDispose]: close }

@@ -1,8 +1,8 @@
 import type { Environment } from '../base/ports/environment.js'
 import { itemSettings } from '../items/storage/amounts.js'
-import { coreOf } from '../node/internals.js'
+import { type AdminAccess, adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import { Monitor } from '../node/status/monitor.js'
+import type { Monitor } from '../node/status/monitor.js'
 
 /** Running totals, from which readers compute rates. */
 export interface Activity {
@@ -13,6 +13,7 @@ export interface Activity {
 
 /** A node together with what exists only while operators can reach it. */
 export class ServedNode {
+  readonly access: AdminAccess
   readonly monitor: Monitor
   readonly environment: Environment
   /** The decimals of money, by canonical item id. */
@@ -26,11 +27,11 @@ export class ServedNode {
     readonly onStop?: () => unknown,
     private readonly metricItems: readonly string[] = [],
   ) {
-    const core = coreOf(node)
-    this.environment = core.environment
-    this.itemScales = itemSettings(core.config.itemNamespace, core.config.itemScales).itemScales
-    this.monitor = new Monitor(core)
-    core.monitor = this.monitor
+    this.access = adminAccess(node)
+    const { config, environment } = this.access
+    this.environment = environment
+    this.itemScales = itemSettings(config.itemNamespace, config.itemScales).itemScales
+    this.monitor = this.access.startMonitor()
     node.on('stopped', () => this.monitor.stop())
   }
 
@@ -39,7 +40,7 @@ export class ServedNode {
     const { latest } = this.monitor.supply
     // A total that is still loading would look like a loss, and then like growth.
     if (!latest?.isCaughtUp) return []
-    const { itemNames } = coreOf(this.node)
+    const { itemNames } = this.access
     return this.metricItems.flatMap((item) => {
       const id = itemNames.current(item)
       const total = latest.items.get(id)?.total ?? (latest.uncounted > 0 ? undefined : 0)
@@ -52,7 +53,7 @@ export class ServedNode {
     writes.sample()
     return {
       writes: [...writes.writesBy].map(([serverId, count]) => ({ serverId, count })),
-      operations: coreOf(this.node).durableState.ledger?.counts.list() ?? [],
+      operations: this.access.ledger?.counts.list() ?? [],
     }
   }
 }

@@ -15,8 +15,8 @@ import { syncEventsOf } from '../consensus/registry/sync-events.js'
 import type { HandledEvents } from '../durable/subscribers/subscriber-log.js'
 import { HandledUpTo } from '../items/events/published-events.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
+import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import type { NodeCore } from '../node/node-core.js'
 import { COMPENSATED, CONTAINER, type FeedEvent } from './event-json.js'
 import { check } from './fields.js'
 import { Refusal } from './problem.js'
@@ -84,7 +84,7 @@ export class EventFeed {
 
   constructor(
     private readonly node: MeshNode,
-    private readonly core: NodeCore,
+    private readonly core: GameApiAccess,
   ) {
     this.window = uuidV7(core.environment)
     this.published = HandledUpTo.now(core.durableState.partitions.byName)

@@ -3,13 +3,14 @@
  * plain JSON cannot express is an object with a single name that begins with `$`, such as `{"$float": 0.5}`. An ordinary
  * name that begins with `$` gets a second one.
  */
+
 import * as v from 'valibot'
 import { DefinitionMissingError, InvalidArgumentError } from '../base/model/errors.js'
 import { DEFAULT_NAMESPACE, endOfItemId, unquotedItemId } from '../base/model/items/item-id.js'
 import type { ItemKey } from '../base/model/items/item-key.js'
 import { MAX_ITEM_DEPTH } from '../base/model/items/item-scanner.js'
 import { type ItemCompound, ItemNumber, type ItemValue } from '../base/model/items/item-value.js'
-import { coreOf } from '../node/internals.js'
+import { gameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import { base64, isEmptyTable, text, wholeOf } from './fields.js'
 
@@ -75,7 +76,7 @@ export function readItem(item: v.InferOutput<typeof itemInput>, node: MeshNode):
 export function writeItem(key: string, node: MeshNode, itemText = key): v.InferOutput<typeof itemOutput> {
   const endOfId = endOfItemId(key)
   const id = unquotedItemId(key.slice(0, endOfId))
-  const namespace = `${coreOf(node).config.itemNamespace ?? DEFAULT_NAMESPACE}:`
+  const namespace = `${gameApiAccess(node).config.itemNamespace ?? DEFAULT_NAMESPACE}:`
   const names = { key, id, ...(id.startsWith(namespace) && { shortId: id.slice(namespace.length) }) }
   if (endOfId === key.length) return names
   try {

@@ -1,14 +1,14 @@
 import * as v from 'valibot'
 import type { Storage } from '../items/storage/storage.js'
+import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import type { NodeCore } from '../node/node-core.js'
 import type { RemoteContainers } from './remote-containers.js'
 import type { RemoteLocks } from './remote-locks.js'
 
 /** What the operations work on. */
 export interface Services {
   readonly node: MeshNode
-  readonly core: NodeCore
+  readonly core: GameApiAccess
   readonly locks: RemoteLocks
   readonly containers: RemoteContainers
   /** Returns the storage that an operation names. @throws InvalidArgumentError, WorldNotHostedError */

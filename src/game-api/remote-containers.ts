@@ -6,8 +6,8 @@ import { ContainerRun, type RunState } from '../items/containers/container-run.j
 import { GuardedContainer } from '../items/containers/guarded-container.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { OperationOptions } from '../items/withdrawals/withdraw-options.js'
+import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import type { NodeCore } from '../node/node-core.js'
 
 /** The most container transfers that the game API keeps running. The one that has rested longest is forgotten. */
 export const MAX_REMOTE_TRANSFERS = 65_536
@@ -42,7 +42,7 @@ export class RemoteContainers {
 
   constructor(
     private readonly node: MeshNode,
-    private readonly core: NodeCore,
+    private readonly core: GameApiAccess,
   ) {}
 
   /** @throws NotFoundError, InvalidArgumentError, WorldNotHostedError */

@@ -5,9 +5,8 @@ import { AddressInUseError, ConfigError, NotRunningError } from '../base/model/e
 import { requireKnownOptions } from '../base/model/options.js'
 import { readTextFile, writeTextFile } from '../base/util/text-file.js'
 import type { Storage } from '../items/storage/storage.js'
-import { coreOf } from '../node/internals.js'
+import { type GameApiAccess, gameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import type { NodeCore } from '../node/node-core.js'
 import { EventFeed } from './event-feed.js'
 import { createHttpServer, type Exchange, isLoopback } from './http-server.js'
 import type { Services } from './operation.js'
@@ -55,7 +54,7 @@ export interface GameApi extends AsyncDisposable {
  */
 export async function serveGameApi(node: MeshNode, options: GameApiOptions): Promise<GameApi> {
   requireKnownOptions('serveGameApi', options, { port: true, host: true, tokenFile: true, allowRemote: true })
-  const core = coreOf(node)
+  const core = gameApiAccess(node)
   const { dataDir, logger } = core.config
   const { allowRemote = false, host = '127.0.0.1', port } = options
   const { tokenFile = dataDir === undefined ? undefined : `${dataDir}/${TOKEN_NAME}` } = options
@@ -103,7 +102,7 @@ export async function serveGameApi(node: MeshNode, options: GameApiOptions): Pro
 
 /** Returns what the operations need of a node. */
 export function createServices(node: MeshNode): Services {
-  const core = coreOf(node)
+  const core = gameApiAccess(node)
   const { scheduler } = core.environment
   // Most operations name the same shared storage as the one before. That of a world is looked up, as it may be dropped.
   let last: Storage | undefined
@@ -129,7 +128,7 @@ function route(exchange: Exchange, parts: RouteParts): Promise<void> {
 }
 
 /** @throws ConfigError, DiskError */
-async function loadToken({ environment: { disk, random } }: NodeCore, path: string): Promise<string> {
+async function loadToken({ environment: { disk, random } }: GameApiAccess, path: string): Promise<string> {
   const stored = await readTextFile(disk, path, 4_096)
   if (stored === undefined) {
     const token = Buffer.from(random.bytes(32)).toString('base64url')

@@ -1,11 +1,11 @@
 import type { LedgerSearch } from '../audit/core/inquiry-messages.js'
 import { readReply, type ServerLedger } from '../audit/mesh-ledger.js'
 import type { Limit } from '../base/util/deadline.js'
-import type { NodeCore } from './node-core.js'
+import type { RollbackAccess } from './access/rollback.js'
 
 /** Searches the ledger of one server, which may be this one. @throws DiskError from this server's ledger */
 export async function askLedger(
-  { auditor: { reportRequests }, config, gossip }: NodeCore,
+  { auditor: { reportRequests }, config, gossip }: Pick<RollbackAccess, 'auditor' | 'config' | 'gossip'>,
   serverId: string,
   search: LedgerSearch,
   limit: Limit,

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import { idOfKey } from '../base/model/items/item-names.js'
 import type { BatchWrite } from '../items/storage/batch.js'
 import { MAX_BATCH_CHANGES } from '../state/model/limits.js'
-import { coreOf } from './internals.js'
+import { writeAccess } from './access/writes.js'
 import type { MeshNode } from './mesh-node.js'
 import { RecordedWrites } from './recorded-writes.js'
 
@@ -20,7 +20,7 @@ export class PartitionImport {
     private readonly id: string,
     world: string | undefined,
   ) {
-    this.core = coreOf(node)
+    this.core = writeAccess(node)
     this.writes = new RecordedWrites(node, 'silo-mesh:imports', world)
   }
 

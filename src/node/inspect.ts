@@ -11,7 +11,7 @@ import type { MeshNode } from './mesh-node.js'
 import type { NodeCore } from './node-core.js'
 
 /**
- * The internal state of a running node, for checkers, metrics and dashboards. `Probe` reports what the node does,
+ * The internal state of a running node, for the simulator's checkers. `Probe` reports what the node does,
  * and `MeshNode.status()` gives a summary for operators.
  *
  * These are live views rather than copies, so they cost nothing but may change between turns of the event loop.

@@ -9,7 +9,8 @@ export function registerCore(node: MeshNode, core: NodeCore): void {
 }
 
 /**
- * Returns a node's private core, for the simulator, the demo and tests. The package does not export this function.
+ * Returns a node's private core, for the simulator, benchmarks and tests. The rest of the product gets one of the narrow
+ * interfaces in `access/` instead, which the layout test enforces.
  */
 export function coreOf(node: MeshNode): NodeCore {
   return cores.get(node)!

@@ -1,9 +1,9 @@
 import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { CONSISTENCY_LEVELS } from '../base/model/consistency.js'
-import { InvalidArgumentError, WorldNotHostedError } from '../base/model/errors.js'
+import { InvalidArgumentError } from '../base/model/errors.js'
 import type { ServerIdentity } from '../base/model/identity.js'
 import { type ItemKey, type PreparedItem, prepareItem } from '../base/model/items/item-key.js'
-import { checkStorageId, checkWorldId } from '../base/model/names.js'
+import { checkStorageId } from '../base/model/names.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import type { Environment } from '../base/ports/environment.js'
@@ -12,20 +12,16 @@ import type { Anchor } from '../consensus/registry/anchor.js'
 import type { Anchors } from '../consensus/registry/anchors.js'
 import type { ContainerTransfers } from '../consensus/registry/container-transfers.js'
 import type { StorageDefinitions } from '../consensus/registry/storages.js'
-import { partitionOfWorld, worldOfPartition } from '../durable/commit/partitions.js'
+import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import { Containers } from '../items/containers/containers.js'
 import type { NodeHandOverOptions } from '../items/keepers/keepers.js'
 import type { Saves } from '../items/saves/saves.js'
-import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
-import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { HandOverResult } from '../items/withdrawals/hand-over.js'
 import { warningsAboutKeys } from '../mesh/trust/key-files.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
-import type { EntryRow } from '../state/model/rows.js'
 import { storageTotals } from '../state/partition/dormant/scans.js'
-import type { Partition } from '../state/partition/partition.js'
 import { Audits } from './api/audits.js'
 import { Duplicates } from './api/duplicates.js'
 import { Events } from './api/events.js'
@@ -41,8 +37,6 @@ import { StrongHome } from './api/strong-home.js'
 import { TransferGroup } from './api/transfers.js'
 import { WithdrawalGroup } from './api/withdrawals.js'
 import { Worlds } from './api/worlds.js'
-import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
-import { createCheckpoints } from './assembly/create-checkpoints.js'
 import { openBackends } from './config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions, type NodeConfig } from './config/config.js'
 import { callable, DeprecatedNodeMethods } from './deprecated.js'
@@ -53,7 +47,6 @@ import type { NodeEvents } from './node-events.js'
 import { MeshSyncProvider } from './provider/mesh-sync-provider.js'
 import type { NodeStatus } from './status/status.js'
 import { statusOf } from './status/status.js'
-import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
 
 const DEFAULT_SAVE_TIMEOUT_MS = 10_000
@@ -111,11 +104,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   readonly saves: Saves
   /** This node behind the backend-independent `SyncProvider` interface. It is connected while the node runs. */
   readonly provider: SyncProvider
-  readonly #storages: StorageHandles
   readonly #config: NodeConfig
   readonly #core: NodeCore
-  readonly #settings: ItemSettings
-  readonly #capacityAlarm: CapacityAlarm
   readonly #letProcessEnd: () => void
 
   private constructor(config: NodeConfig, core: NodeCore, letProcessEnd: () => void) {
@@ -127,7 +117,6 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.anchors = core.registry.anchors
     this.transfers = new TransferGroup(core)
     this.containerTransfers = core.registry.containerTransfers
-    this.#settings = itemSettings(config.itemNamespace, config.itemScales)
     this.containers = new Containers({
       environment: core.environment,
       logger: config.logger,
@@ -135,7 +124,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       storageOf: (anchor) => this.storageOf(anchor),
       nameMachine: (by) => core.durableState.ledger?.machines.attach(by),
       prepare: (item) => this.item(item),
-      itemScales: this.#settings.itemScales,
+      itemScales: core.settings.itemScales,
     })
     core.on('stopped', () => this.containers.stopped())
     this.storages = core.registry.storages
@@ -151,21 +140,13 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
     this.invites = new Invites(core)
     this.keys = new Keys(core)
     this.audit = callable(new Audits(core), super.audit.bind(this))
-    this.worlds = new Worlds(new HostedWorlds(core, config, (partition) => this.#storages.dropped(partition)))
+    this.worlds = new Worlds(
+      new HostedWorlds(core, config, (partition) => this.#core.storages.dropped(partition)),
+    )
     this.ledger = callable(new LedgerView(core, config.itemNamespace), super.ledger.bind(this))
     this.provider = MeshSyncProvider.of(this)
-    this.#storages = new StorageHandles(core, this.#settings, config.durability === 'sync')
-    const { checkpoints, saves } = createCheckpoints(core, this.#settings, (id, world) =>
-      this.storage(id, world === undefined ? undefined : { world }),
-    )
-    this.checkpoints = checkpoints
-    this.saves = saves
-    this.#capacityAlarm = createCapacityAlarm(core)
-    core.changedHere = (partition, entry) => this.#entryChanged(partition, entry)
-    core.durableState.partitions.isFollowed = (partition, storage) =>
-      this.#storages.watched(partition, storage) !== undefined ||
-      (this.storages.hasCapacities &&
-        this.storages.capacityOf({ storage, world: worldOfPartition(partition.name) }) !== undefined)
+    this.checkpoints = core.checkpoints
+    this.saves = core.saves
   }
 
   /**
@@ -233,14 +214,10 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
    * @throws InvalidArgumentError for a malformed id; WorldNotHostedError
    */
   storage(id: string, options?: { readonly world?: string }): Storage {
-    if (options === undefined) return this.#storages.shared(id)
+    if (options === undefined) return this.#core.storages.shared(id)
     checkStorageId(id)
     requireKnownOptions('storage', options, { world: true })
-    if (options.world === undefined) return this.#storages.shared(id)
-    const world = checkWorldId(options.world)
-    const partition = this.#core.partition(partitionOfWorld(world))
-    if (!partition || !this.worlds.list().includes(world)) throw new WorldNotHostedError(world)
-    return this.#storages.of(partition, id)
+    return this.#core.storages.open(id, options.world)
   }
 
   /** The storage that an anchor opens. @throws WorldNotHostedError when it belongs to a world that is not hosted here */
@@ -364,7 +341,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       }
       await this.#core.stop(options)
     } finally {
-      this.#storages.end()
+      this.#core.storages.end()
       this.#letProcessEnd()
       letProcessEnd()
     }
@@ -384,13 +361,5 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
   /** @internal */
   [INSPECT](_depth: number, options: unknown, inspect: (value: unknown, options: unknown) => string): string {
     return inspected(this, options, inspect)
-  }
-
-  #entryChanged(partition: Partition, entry: EntryRow): void {
-    const { name } = partition.table.namespaceOf(entry)
-    this.#storages.watched(partition, name)?.changed(entry)
-    if (!this.storages.hasCapacities) return
-    const place = { storage: name, world: worldOfPartition(partition.name) }
-    if (this.storages.capacityOf(place)) this.#capacityAlarm.itemChanged(place, partition.table.keyOf(entry))
   }
 }

@@ -16,22 +16,25 @@ import type { Registry } from '../consensus/registry/registry.js'
 import type { EncodedDelta } from '../durable/commit/committer.js'
 import type { DurableState, DurableStateOwner } from '../durable/commit/durable-state.js'
 import type { Incarnation } from '../durable/commit/journal-records.js'
+import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
 import type { JournalStatus } from '../durable/journal/journal.js'
+import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import type { Keepers } from '../items/keepers/keepers.js'
 import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
 import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
-import type { SaveBacklog } from '../items/saves/save-schedule.js'
+import type { Saves } from '../items/saves/saves.js'
 import { SharedState } from '../items/shared/shared-state.js'
+import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
+import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import { IdempotencyStore } from '../items/storage/idempotency-store.js'
 import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
-import type { PartitionParts } from '../items/storage/storage-parts.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
-import type { GossipDriver, GossipDriverOptions } from '../mesh/gossip/gossip-driver.js'
+import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
@@ -46,6 +49,8 @@ import { CellKind } from '../state/model/cell.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
+import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
+import { createCheckpoints } from './assembly/create-checkpoints.js'
 import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
@@ -67,15 +72,17 @@ import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { cutLedger } from './rollback/cut-ledger.js'
 import type { Monitor } from './status/monitor.js'
+import { StorageHandles } from './storage-handles.js'
 
 /**
  * Wires the parts of a node together, from durable state up to gossip and links. `MeshNode` is its public facade.
  */
 export class NodeCore implements StorageHost, DurableStateOwner {
-  changedHere: (partition: Partition, entry: EntryRow) => void = () => undefined
-  onSaveMessage: GossipDriverOptions['onSaveMessage'] = () => undefined
-  awaitedWithScope: PartitionParts['awaitedWithScope'] = () => undefined
-  saveBacklog: () => SaveBacklog | undefined = () => undefined
+  readonly settings: ItemSettings
+  readonly storages: StorageHandles
+  readonly checkpoints: Checkpoints
+  readonly saves: Saves
+  private readonly capacityAlarm: CapacityAlarm
   readonly state: SharedState
   readonly events: EventParts
   readonly home: StoreMigrator
@@ -179,6 +186,16 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
     this.auditor = this.buildAuditor()
     durableState.serve(this)
+
+    // What a game holds: storages and save sessions.
+    this.settings = itemSettings(config.itemNamespace, config.itemScales)
+    this.storages = new StorageHandles(this, this.settings, config.durability === 'sync')
+    const { checkpoints, saves } = createCheckpoints(this)
+    this.checkpoints = checkpoints
+    this.saves = saves
+    this.capacityAlarm = createCapacityAlarm(this)
+    durableState.partitions.isFollowed = (partition, storage) =>
+      this.storages.watched(partition, storage) !== undefined || this.hasCapacity(partition, storage)
   }
 
   private buildGossip(opened: OpenParts): GossipDriver {
@@ -201,7 +218,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       groups: () => this.groups,
       onBorrowMessage: (server, type, tuple) => this.settlements.receive(server, type, tuple),
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
-      onSaveMessage: (server, type, tuple) => this.onSaveMessage(server, type, tuple),
+      onSaveMessage: (server, type, tuple) => this.saves.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       isReady: () => this.readiness.reached,
       isObserver: (server) => this.view.isObserver(server),
@@ -524,6 +541,24 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         this.events.publications.arrived(partition, entry)
         return
     }
+  }
+
+  /** Tells the watchers of a storage that the quantity of an item has changed. */
+  changedHere(partition: Partition, entry: EntryRow): void {
+    const { name: storage } = partition.table.namespaceOf(entry)
+    this.storages.watched(partition, storage)?.changed(entry)
+    if (this.hasCapacity(partition, storage))
+      this.capacityAlarm.itemChanged(
+        { storage, world: worldOfPartition(partition.name) },
+        partition.table.keyOf(entry),
+      )
+  }
+
+  private hasCapacity({ name }: Partition, storage: string): boolean {
+    const { storages } = this.registry
+    return (
+      storages.hasCapacities && storages.capacityOf({ storage, world: worldOfPartition(name) }) !== undefined
+    )
   }
 
   operationContested(partition: Partition, storage: string, operationId: string): void {

@@ -6,7 +6,7 @@ import { operationsOf } from '../items/storage/ledger-recorder.js'
 import { Receipt } from '../items/storage/receipt.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { Partition } from '../state/partition/partition.js'
-import { coreOf } from './internals.js'
+import { writeAccess } from './access/writes.js'
 import type { MeshNode } from './mesh-node.js'
 
 /** How long a record is remembered, in running time, whatever `operationRetentionMs` says. */
@@ -26,7 +26,7 @@ export class RecordedWrites {
 
   /** @throws InvalidArgumentError, WorldNotHostedError */
   constructor(node: MeshNode, namespace: string, world: string | undefined) {
-    this.core = coreOf(node)
+    this.core = writeAccess(node)
     this.storage = node.storage(namespace, world === undefined ? {} : { world })
     const name = this.storage.world === undefined ? SHARED_PARTITION : partitionOfWorld(this.storage.world)
     this.partition = this.core.partition(name)!

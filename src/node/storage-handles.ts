@@ -1,6 +1,7 @@
-import { checkStorageId } from '../base/model/names.js'
+import { WorldNotHostedError } from '../base/model/errors.js'
+import { checkStorageId, checkWorldId } from '../base/model/names.js'
 import { WeakValues } from '../base/util/weak-values.js'
-import { SHARED_PARTITION, worldOfPartition } from '../durable/commit/partitions.js'
+import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../durable/commit/partitions.js'
 import type { ItemSettings } from '../items/storage/amounts.js'
 import { SearchIndex } from '../items/storage/search-index.js'
 import { Storage } from '../items/storage/storage.js'
@@ -33,6 +34,17 @@ export class StorageHandles {
   /** Games call this for every operation, so the id is checked only when it is new. @throws InvalidArgumentError */
   shared(id: string): Storage {
     return this.ofShared?.get(id) ?? this.of(this.core.partition(SHARED_PARTITION)!, checkStorageId(id))
+  }
+
+  /** @throws InvalidArgumentError, WorldNotHostedError */
+  open(id: string, worldId: string | undefined): Storage {
+    if (worldId === undefined) return this.shared(id)
+    checkStorageId(id)
+    const world = checkWorldId(worldId)
+    const partition = this.core.partition(partitionOfWorld(world))
+    if (!partition || !this.core.durableState.partitions.worlds().includes(world))
+      throw new WorldNotHostedError(world)
+    return this.of(partition, id)
   }
 
   of(partition: Partition, id: string): Storage {
@@ -80,7 +92,7 @@ export class StorageHandles {
       search: new SearchIndex(settings.itemNamespace, partition.definitions.textOf),
       capacityOf: (storage) => core.registry.storages.capacityOf({ storage, world }),
       checkpoints: core.durableState.checkpoints,
-      awaitedWithScope: (call, scope) => core.awaitedWithScope(call, scope),
+      awaitedWithScope: (call, scope) => core.saves.awaitedWithScope(call, scope),
       hasEnded: () => Boolean(core.stopping) || this.byPartition.get(partition)?.parts !== parts,
       onWatched: (storage, isWatched) => storages.setPinned(storage, isWatched),
     }

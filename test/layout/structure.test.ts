@@ -275,6 +275,20 @@ t.test('folders import only what lies below them', async (t) => {
   t.same([...folders].sort(), layers.sort(), 'every folder has a row')
 })
 
+t.test('the core of a node is reached only through the narrow interfaces of node/access', async (t) => {
+  const importersOf = (target: string) =>
+    SOURCES.filter((source) => filesImported(source).includes(target))
+      .map(({ path }) => path)
+      .filter((path) => !/^(simulation|node\/access)\//.test(path))
+      .sort()
+  t.same(importersOf('node/internals.ts'), ['node/deprecated.ts', 'node/inspect.ts', 'node/mesh-node.ts'])
+  t.same(importersOf('node/inspect.ts'), [])
+  t.same(
+    importersOf('node/node-core.ts').filter((path) => !/^node\/(?!rollback|provider)/.test(path)),
+    [],
+  )
+})
+
 t.test('the library imports no package that only the command line needs', async (t) => {
   const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const byPath = new Map(SOURCES.map((source) => [source.path, source]))

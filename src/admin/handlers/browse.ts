@@ -1,7 +1,7 @@
 import { labelOf } from '../../base/model/items/item-label.js'
 import { isSimilar } from '../../base/util/similar.js'
 import { inSlices } from '../../base/util/slices.js'
-import { coreOf } from '../../node/internals.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { listStorages } from '../../node/status/storage-scan.js'
 import { type Place, pageOfStorages, rightsByServer } from '../../node/status/storage-search.js'
@@ -14,14 +14,14 @@ import { describeRun } from './structure.js'
 const SUGGESTIONS = 3
 
 export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
-  const core = coreOf(node)
+  const { environment, storages } = adminAccess(node)
   return {
-    storages_page: async (query) => toWire(await pageOfStorages(core, query)),
+    storages_page: async (query) => toWire(await pageOfStorages(storages, query)),
     storage_lookup: async ({ storage: typed, world }) => {
       const wanted = openStorage(node, typed, world)
       const similar: Place[] = []
       let known = false
-      await inSlices(core.environment, listStorages(core), ({ name, world }) => {
+      await inSlices(environment, listStorages(storages), ({ name, world }) => {
         if (name === wanted.id && world === wanted.world) known = true
         else if (name === wanted.id) similar.unshift({ storage: name, world })
         else if (similar.length < SUGGESTIONS && isSimilar(typed, name))
@@ -36,7 +36,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
       const items = entries.map(({ item, quantity }) => ({
         item,
         quantity,
-        rights: rightsByServer(core, place, item),
+        rights: rightsByServer(storages, place, item),
       }))
       return toWire({ items, total, next })
     },

@@ -5,10 +5,8 @@ import { callHost } from '../../base/util/host-callback.js'
 import { isAway } from '../../node/health/absences.js'
 import { advise, RESTORED_SAVES } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
-import { judgeMesh, type MeshFinding } from '../../node/health/mesh-health.js'
+import type { MeshFinding } from '../../node/health/mesh-health.js'
 import { type Finding, type Health, judge } from '../../node/health/verdict.js'
-import { coreOf } from '../../node/internals.js'
-import { hubsWithEdges } from '../../node/status/hubs.js'
 import type { Handlers } from '../handler.js'
 import type { healthRoutes } from '../routes/health.js'
 import type { ServedNode } from '../served-node.js'
@@ -22,16 +20,16 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
   return {
     health: async ({ fresh }) => {
       if (!fresh) return describeHealth(monitor.facts())
-      const { facts, health } = await judgeMesh(coreOf(node), monitor)
+      const { facts, health } = await served.access.judgeMesh(monitor)
       // A disk that fails is a finding, which must still be reported.
-      const { ledger } = coreOf(node).durableState
+      const { ledger } = served.access
       const history = ledger ? await ledger.reach().then(toWire, () => undefined) : null
       const advice = [...advise(facts), ...(node.saves.acceptances.awaitsDecision ? [RESTORED_SAVES] : [])]
       return { ...describeHealth(facts, health), advice, ...(history !== undefined && { history }) }
     },
     overview: async () => {
       const facts = monitor.facts()
-      const hubs = hubsWithEdges(coreOf(node), facts)
+      const hubs = served.access.hubsWithEdges(facts)
       return {
         ...describeHealth(facts),
         ...toWire({ ...served.activity(), uptimeMs: facts.status.uptimeMs, hubs }),
@@ -61,9 +59,8 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
         throw new RefusedError(
           'this node is embedded in a game: stop the game, or let it pass `onStop` to serveAdmin()',
         )
-      const core = coreOf(node)
-      const { logger } = core.config
-      core.keepsRightsAtStop = keepRights
+      const { logger } = served.access.config
+      served.access.keepRightsAtStop(keepRights)
       environment.scheduler.soon(() =>
         callHost(onStop, [], (error) => logger.error({ error }, 'onStop failed')),
       )

@@ -5,8 +5,8 @@ import { checkStorageId, checkWorldId } from '../../base/model/names.js'
 import { whenAborted } from '../../base/util/abort.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { itemSettings } from '../../items/storage/amounts.js'
+import { adminAccess } from '../../node/access/admin.js'
 import { PartitionImport } from '../../node/imports.js'
-import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { listStorages, scanStorages, scanTransit } from '../../node/status/storage-scan.js'
 import { presentKeys } from '../../node/status/storage-search.js'
@@ -22,8 +22,8 @@ const STORAGE_COST = 32
 const BINDING_WAIT_MS = 30 * 60_000
 
 export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRoutes> {
-  const core = coreOf(node)
-  const { config, environment } = core
+  const access = adminAccess(node)
+  const { config, environment, storages } = access
   return {
     inventory_rules: async () => ({
       item_namespace: config.itemNamespace,
@@ -50,7 +50,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
         line.rows.push([storage, text, quantity.toString()])
         cost += storage.length + text.length
       }
-      for (const { name, world } of onlyStorage ? listStorages(core) : scanStorages(core)) {
+      for (const { name, world } of onlyStorage ? listStorages(storages) : scanStorages(storages)) {
         cost += STORAGE_COST
         if (cost > LINE_CHARACTERS || line.world !== (world ?? null)) await endLine(world)
         if (signal.aborted) return
@@ -63,7 +63,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
       await endLine(undefined)
       // Items in transit go with the storage that they are heading for, so an import of the export loses none.
       isInTransit = true
-      for (const { namespace, partition, target } of scanTransit(core)) {
+      for (const { namespace, partition, target } of scanTransit(storages)) {
         if (!isAsked(target.storage, target.world)) continue
         await endLine(target.world)
         for (const [item, entry] of namespace.entries) {
@@ -77,7 +77,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
     },
     import_binding: async ({ id, timeout_ms: timeoutMs }, send, signal) => {
       try {
-        await core.registry.parts.store.barrier({ timeoutMs, signal })
+        await access.catchUpWithStrongWrites({ timeoutMs, signal })
       } catch (error) {
         if (!(error instanceof NoQuorumError)) throw error
         return send({ state: 'no-group' })
@@ -107,7 +107,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
     },
     present_keys: async ({ storage: id, world, items }) => {
       const storage = openStorage(node, id, world)
-      return { keys: presentKeys(core, { storage: storage.id, world: storage.world }, items) }
+      return { keys: presentKeys(storages, { storage: storage.id, world: storage.world }, items) }
     },
     item_labels: async ({ items }) => {
       const labels: (string | null)[] = []
@@ -120,7 +120,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
     },
     flush: async () => {
       // A server that refuses writes has none waiting that could still become durable.
-      if (core.isWritable) await node.flush()
+      if (access.isWritable()) await node.flush()
       return { flushed: true }
     },
   }

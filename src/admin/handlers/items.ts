@@ -5,7 +5,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
-import { coreOf } from '../../node/internals.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { listStorages } from '../../node/status/storage-scan.js'
 import { readFilter } from '../filter-texts.js'
@@ -24,7 +24,7 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
   return {
     storages: async (_, send, signal) => {
       for await (const { name, totalItems, totalKinds, world = null } of inTurns(
-        listStorages(coreOf(node)),
+        listStorages(adminAccess(node).storages),
         scheduler,
       )) {
         if (signal.aborted) return

@@ -4,8 +4,8 @@ import type { AuditProgress } from '../../audit/mesh-auditor.js'
 import { NotFoundError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { LedgerSumOptions } from '../../node/api/ledger-view.js'
-import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { countInTransit } from '../../node/status/storage-scan.js'
 import type { Handlers } from '../handler.js'
@@ -46,7 +46,7 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     leave: async () => {
       const { serverId } = node.identity
       await node.stop({ depart: true })
-      const unfinished = await coreOf(node).stopping
+      const unfinished = await adminAccess(node).stopping()
       if (unfinished)
         throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${unfinished}`)
       const { length } = node.saves.unreconciled()
@@ -76,7 +76,7 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
         outcome,
         other_groups: toWire(otherGroups),
         duplicates: toWire(duplicates),
-        in_transit: toWire(countInTransit(coreOf(node))),
+        in_transit: toWire(countInTransit(adminAccess(node).storages)),
       })
     },
     ledger: async (query, send, signal) => {

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import { whenAborted } from '../../base/util/abort.js'
 import { uuidV7 } from '../../base/util/uuid.js'
-import { coreOf } from '../../node/internals.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { PlanReport } from '../../node/rollback/report.js'
 import { type Draft, type RollbackRequest, Rollbacks } from '../../node/rollback/rollbacks.js'
@@ -38,7 +38,7 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       for (const { cause, serverId, timeMs } of draft.doubts)
         await send({ type: 'doubt', ...toWire({ serverId, cause, timeMs }) })
       for (const row of draft.skipped) await send({ type: 'skipped', ...toWire(row) })
-      const id = uuidV7(coreOf(node).environment)
+      const id = uuidV7(adminAccess(node).environment)
       drafts.set(id, draft)
       try {
         const halves = draft.halves.slice(0, HALVES_LISTED).map(({ sinceMs: _, ...row }) => toWire(row))

@@ -1,6 +1,6 @@
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { inSlices } from '../../base/util/slices.js'
-import { coreOf } from '../../node/internals.js'
+import { adminAccess } from '../../node/access/admin.js'
 import { ROLLBACK_BY } from '../../node/rollback/core/planner.js'
 import { PlanRecords } from '../../node/rollback/plan-records.js'
 import type { ServedNode } from '../served-node.js'
@@ -23,7 +23,8 @@ export async function findDepositors(
   range: { readonly sinceMs: number; readonly timeoutMs: number },
 ): Promise<{ byItem: Map<string, Depositor[]>; notes: Note[] }> {
   // A filter spares the servers most of their lines, but would miss those under a former name.
-  const only = ids.length === 1 && coreOf(node).itemNames.former(ids[0]!).length === 0 ? ids[0] : undefined
+  const only =
+    ids.length === 1 && adminAccess(node).itemNames.former(ids[0]!).length === 0 ? ids[0] : undefined
   const filter = only === undefined ? {} : { item: only, loose: true }
   const ledgers = await node.ledger.sums({ ...range, ...filter, groupBy: ['by'], limit: SUMS_ASKED })
   const nets = new Map(ids.map((id) => [id, new Map<string | undefined, bigint>()]))

@@ -1,6 +1,5 @@
 import { canonicalItemId } from '../../base/model/items/item-id.js'
 import { inSlices } from '../../base/util/slices.js'
-import { coreOf } from '../../node/internals.js'
 import { DAY_MS, HOUR_MS, type SupplySample } from '../../node/status/supply-history.js'
 import type { Supply } from '../../node/status/supply-watch.js'
 import type { HandlerInput } from '../route.js'
@@ -18,9 +17,9 @@ interface Ranked {
 /** @throws InvalidArgumentError for a malformed item id; NotRunningError */
 export async function reportSupply(served: ServedNode, query: HandlerInput<typeof supplyRoutes.supply>) {
   const { depositors: period, fresh, item, limit, search = '', sort, timeout_ms: timeoutMs } = query
-  const { environment, itemScales, monitor, node } = served
+  const { environment, itemScales, monitor } = served
   const { clock } = environment
-  const { config, itemNames } = coreOf(node)
+  const { config, itemNames } = served.access
   const watch = monitor.supply
   const asked =
     item === undefined ? undefined : itemNames.current(canonicalItemId(item, config.itemNamespace))

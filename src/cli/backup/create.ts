@@ -4,7 +4,7 @@ import { routes } from '../../admin/routes.js'
 import { FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { isoTime } from '../../base/util/time-text.js'
-import { coreOf } from '../../node/internals.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { listStorages } from '../../node/status/storage-scan.js'
 import { hashFile } from '../../platform/file-listing.js'
@@ -118,7 +118,7 @@ function contentsOf(node: MeshNode) {
   const worlds = [...node.worlds.list()]
   let storages = 0
   let items = 0n
-  for (const { totalItems, world } of listStorages(coreOf(node))) {
+  for (const { totalItems, world } of listStorages(adminAccess(node).storages)) {
     if (world !== undefined && !worlds.includes(world)) continue
     storages += 1
     items += BigInt(totalItems)

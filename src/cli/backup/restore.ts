@@ -2,8 +2,8 @@ import { NoQuorumError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { MAX_RETIRED_AT_ONCE } from '../../mesh/membership/retire.js'
+import { restoreAccess } from '../../node/access/restore.js'
 import { RESTORED_SAVES } from '../../node/health/advice.js'
-import { coreOf } from '../../node/internals.js'
 import { emptyDirectory } from '../../platform/temporary-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { plain } from '../../terminal/visible.js'
@@ -82,7 +82,7 @@ export async function restoreBackup(
 /** The members that a backup knows, and the end of its Raft log if it has one. */
 export function surveyBackup(environment: Environment, backup: string, manifest: Manifest) {
   return withBackupNode(environment, backup, manifest, async (node) => {
-    const { raftDisk } = coreOf(node).durableState
+    const { raftDisk } = restoreAccess(node).durableState
     raftDisk.resumeFormer()
     const hasGroup = node.home.view().place === 'mesh' && raftDisk.belongsTo !== ''
     return { members: node.members.list(), log: hasGroup ? raftDisk.stamp : undefined }
@@ -174,7 +174,7 @@ async function recoverMesh(
     await until(environment, 'the other servers are not retired', hasLeft)
     // This write comes last, because it journals the commit index of the retirements. The next start would otherwise
     // wait for the retired servers.
-    const { durableState, retirements } = coreOf(recovering)
+    const { durableState, retirements } = restoreAccess(recovering)
     await retirements.markRestored(durableState.incarnation.replica, RECOVERY_MS)
     const isDone = () => recovering.status().retiring.length === 0
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
@@ -194,7 +194,7 @@ async function recoverMesh(
 async function leaveReplica(environment: Environment, dataDir: string, manifest: Manifest): Promise<void> {
   const node = await startOffline(environment, dataDir, manifest)
   try {
-    const { durableState } = coreOf(node)
+    const { durableState } = restoreAccess(node)
     durableState.committer.holdNumbering()
     await durableState.takeNewIncarnation([])
   } finally {

@@ -16,7 +16,7 @@ import { type Transfer, transferOf } from '../../consensus/registry/transfer.js'
 import { TRANSFERS } from '../../consensus/registry/transfer-records.js'
 import type { NewTransfer } from '../../consensus/registry/transfers.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
-import { coreOf } from '../../node/internals.js'
+import { strongStoreAccess } from '../../node/access/strong-store.js'
 import { MeshNode } from '../../node/mesh-node.js'
 import { MeshSyncProvider } from '../../node/provider/mesh-sync-provider.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
@@ -40,13 +40,13 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
 
   /** @internal */
   constructor(node: MeshNode, delegate: RegistryDelegate<Entity>, source: Source<Entity>) {
-    const core = coreOf(node)
+    const { environment, logger, store } = strongStoreAccess(node)
     this.#mirror = new RegistryMirror({
       ...source,
       delegate,
-      store: core.registry.parts.store,
-      scheduler: core.environment.scheduler,
-      logger: core.config.logger,
+      store,
+      scheduler: environment.scheduler,
+      logger,
       onChange: (change) => {
         for (const stream of this.#streams) stream.push(change)
       },
@@ -160,7 +160,7 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
     const node = nodeOf(mesh)
     super(node, delegate, {
       prefix: STORAGE_PREFIX,
-      decode: (entry) => readDefinition(coreOf(node).registry.parts.store, entry),
+      decode: (entry) => readDefinition(strongStoreAccess(node).store, entry),
     })
     this.#node = node
   }

@@ -11,7 +11,6 @@ import { FreedIds } from '../../items/saves/freed-ids.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
-import type { ItemSettings } from '../../items/storage/amounts.js'
 import { isBefore, VERSION } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -19,16 +18,9 @@ import type { NodeCore } from '../node-core.js'
 const SNAPSHOTS_PER_TURN = 4
 
 /** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
-export function createCheckpoints(
-  core: NodeCore,
-  settings: ItemSettings,
-  storage: SaveParts['storage'],
-): { checkpoints: Checkpoints; saves: Saves } {
-  const parts = checkpointParts(core, settings)
-  const saves = new Saves(saveParts(core, parts, storage))
-  core.onSaveMessage = (server, type, tuple) => saves.receive(server, type, tuple)
-  core.awaitedWithScope = (call, scope) => saves.awaitedWithScope(call, scope)
-  core.saveBacklog = () => saves.backlog()
+export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; saves: Saves } {
+  const parts = checkpointParts(core)
+  const saves = new Saves(saveParts(core, parts))
   core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
   core.on('stopped', () => saves.stopped())
@@ -46,8 +38,8 @@ function watchRenames({ config, registry }: NodeCore, parts: CheckpointParts): v
   follow()
 }
 
-function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointParts {
-  const { config, durableState, recorder, settlements } = core
+function checkpointParts(core: NodeCore): CheckpointParts {
+  const { config, durableState, recorder, settings, settlements } = core
   let knowsRenames = false
   return {
     serverId: config.serverId,
@@ -75,7 +67,7 @@ function checkpointParts(core: NodeCore, settings: ItemSettings): CheckpointPart
   }
 }
 
-function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['storage']): SaveParts {
+function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { config, directory, durableState, environment, gossip, registry, settlements, view } = core
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
@@ -84,7 +76,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts, storage: SaveParts['s
     logger: config.logger,
     alert: (fields, message) =>
       config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
-    storage,
+    storage: (id, world) => core.storages.open(id, world),
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,

@@ -5,16 +5,16 @@ import type { EventStreamOptions, SyncSubscriber } from '../../base/model/subscr
 import { StrongCounters } from '../../consensus/registry/strong-counters.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
 import { SharedCounters } from '../../items/counters/shared-counters.js'
-import { coreOf } from '../internals.js'
+import { strongStoreAccess } from '../access/strong-store.js'
+import { type WriteAccess, writeAccess } from '../access/writes.js'
 import type { MeshNode } from '../mesh-node.js'
-import type { NodeCore } from '../node-core.js'
 import type { Patience } from './call-options.js'
 
 /** A provider's session with a node, which lasts from `connect` until `disconnect` or until the node stops. */
 export class Connection {
   readonly counters: SharedCounters
   readonly strongCounters: StrongCounters
-  readonly #core: NodeCore
+  readonly #core: WriteAccess
   /**
    * The active subscribers, each with the stream that it feeds, if any. Each is removed by `unsubscribe`, the end of its
    * loop, or `disconnect`.
@@ -23,10 +23,9 @@ export class Connection {
   #isOpen = true
 
   constructor(readonly node: MeshNode) {
-    this.#core = coreOf(node)
-    const { durableState, environment, registry } = this.#core
-    this.counters = new SharedCounters(durableState.partitions.shared, this.#core)
-    this.strongCounters = new StrongCounters({ store: registry.parts.store, environment })
+    this.#core = writeAccess(node)
+    this.counters = new SharedCounters(this.#core.durableState.partitions.shared, this.#core)
+    this.strongCounters = new StrongCounters(strongStoreAccess(node))
     node.on('stopped', this.end)
   }
 

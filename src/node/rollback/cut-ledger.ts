@@ -6,13 +6,13 @@ import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { type LedgerFilter, passes } from '../../durable/ledger/entry.js'
-import type { NodeCore } from '../node-core.js'
+import type { RollbackAccess } from '../access/rollback.js'
 
 /**
  * Fixes the end of this server's part in a rollback. The order matters: an operation that is no longer unsettled when the
  * list is made has its undo or compensation in the ledger after the flush.
  */
-export async function cutLedger(core: NodeCore, filter: LedgerFilter): Promise<LedgerCut> {
+export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Promise<LedgerCut> {
   const { clock, scheduler } = core.environment
   core.recorder?.writeSums()
   const untilMs = Math.min(filter.untilMs ?? Number.POSITIVE_INFINITY, Math.floor(clock.wallMs()) + 1)

@@ -1,7 +1,7 @@
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { sortInSlices } from '../../base/util/slices.js'
-import { coreOf } from '../internals.js'
+import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
 import { Piece, type Row } from './core/piece.js'
 import {
@@ -64,7 +64,7 @@ export class Drafting {
     private readonly limit: Limit,
     private readonly pieceRows: number,
   ) {
-    this.core = coreOf(node)
+    this.core = rollbackAccess(node)
     this.plans = recorded.map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
   }
 

@@ -6,7 +6,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import type { FreshRead } from '../../items/levels/fresh-reads.js'
 import type { BatchWrite } from '../../items/storage/batch.js'
 import { Room } from '../../items/storage/room.js'
-import { coreOf } from '../internals.js'
+import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { ItemHistory } from './core/item-history.js'
 import type { Row } from './core/piece.js'
@@ -46,7 +46,7 @@ export class PlanWork {
     /** The rows of a plan that is not recorded yet. */
     readonly newBatches?: readonly (readonly Row[])[],
   ) {
-    this.core = coreOf(node)
+    this.core = rollbackAccess(node)
     this.history = itemHistoryOf(this.core)
     this.shared = new PlanRecords(node, plan.id)
     const hosted = new Set([SHARED, ...node.worlds.list()])

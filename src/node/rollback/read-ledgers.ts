@@ -6,8 +6,8 @@ import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { type LedgerEntry, type LedgerGap, type LedgerLine, RESTORE_BY } from '../../durable/ledger/entry.js'
 import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
+import type { RollbackAccess } from '../access/rollback.js'
 import { askLedger } from '../ask-ledger.js'
-import type { NodeCore } from '../node-core.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import { type Restore, restoreOf } from './core/restores.js'
 import { cutLedger } from './cut-ledger.js'
@@ -38,7 +38,7 @@ export function isLeftForLater({ cause }: Doubt): boolean {
 
 /** Feeds the planner the ledgers of all servers. @throws AbortedError, NotRunningError, DiskError */
 export async function readLedgers(
-  core: NodeCore,
+  core: RollbackAccess,
   selection: Selection,
   planner: Planner,
   limit: Limit,
@@ -65,7 +65,7 @@ export async function readLedgers(
 }
 
 /** The restores in the ledgers of the servers that answer. @throws as `readLedgers` */
-export async function readRestores(core: NodeCore, sinceMs: number, limit: Limit): Promise<Restore[]> {
+export async function readRestores(core: RollbackAccess, sinceMs: number, limit: Limit): Promise<Restore[]> {
   const found: LedgerLine[][] = []
   await forEach(readingsOf(core, sinceMs, limit), limit, async (reading) => {
     found.push((await reading.restoreLines()) ?? [])
@@ -73,7 +73,7 @@ export async function readRestores(core: NodeCore, sinceMs: number, limit: Limit
   return found.flat().flatMap((line) => restoreOf(line) ?? [])
 }
 
-function readingsOf(core: NodeCore, sinceMs: number, limit: Limit): LedgerReading[] {
+function readingsOf(core: RollbackAccess, sinceMs: number, limit: Limit): LedgerReading[] {
   return core.view.knownServers().map((serverId) => new LedgerReading(core, serverId, sinceMs, limit))
 }
 
@@ -90,7 +90,7 @@ async function forEach(
   if (signal?.aborted) throw new AbortedError('the planning was aborted')
 }
 
-function departedServers({ directory, durableState, view }: NodeCore): string[] {
+function departedServers({ directory, durableState, view }: RollbackAccess): string[] {
   const { fenced, retired } = durableState.partitions.gone
   const names = new Set([...directory.all().keys(), ...fenced.keys(), ...retired.keys()])
   return [...names].filter((serverId) => view.hasDeparted(serverId))
@@ -101,7 +101,7 @@ class LedgerReading {
   readonly doubts = new Map<Doubt['cause'], Doubt>()
 
   constructor(
-    private readonly core: NodeCore,
+    private readonly core: RollbackAccess,
     readonly serverId: string,
     private readonly sinceMs: number,
     private readonly limit: Limit,

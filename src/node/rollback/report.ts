@@ -1,7 +1,7 @@
 import type { Limit } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { passes } from '../../durable/ledger/entry.js'
-import { coreOf } from '../internals.js'
+import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
 import { createdBy, type Outcome, type PlanState } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
@@ -40,7 +40,7 @@ export async function reportOn(
   const rows: ReportedRow[] = []
   let traced = 0
   for (const [index, outcome] of outcomes.entries()) {
-    if (index % ROWS_A_TURN === 0) await nextTurn(coreOf(node).environment.scheduler)
+    if (index % ROWS_A_TURN === 0) await nextTurn(rollbackAccess(node).environment.scheduler)
     if (outcome.change === 0n) continue
     const isTraced = outcome.obstacle === 'gone' && traced++ < MAX_ROWS_TRACED
     const sinceMs = isUndone ? plan.madeAtMs : outcome.sinceMs

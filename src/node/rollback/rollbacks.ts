@@ -3,7 +3,7 @@ import type { Lock } from '../../base/model/lock.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
-import { coreOf } from '../internals.js'
+import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
 import { MAX_ROLLBACK_ROWS } from './core/piece.js'
 import { endsOf, isResumedBy, type Outcome, type PlanState, progressOf, reconciled } from './core/plan.js'
@@ -42,7 +42,7 @@ export class Rollbacks {
     private readonly node: MeshNode,
     private readonly pieceRows = MAX_ROLLBACK_ROWS,
   ) {
-    this.core = coreOf(node)
+    this.core = rollbackAccess(node)
   }
 
   /** The recorded rollbacks, oldest first. @throws NoQuorumError, ReadLevelNotReachedError */

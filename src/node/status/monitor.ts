@@ -79,7 +79,7 @@ export class Monitor {
       },
       warnings: [...core.config.warnings, ...core.backends.flatMap(({ warnings }) => warnings)],
       packFaults: core.durableState.dormancy?.faults() ?? [],
-      saves: this.core.saveBacklog(),
+      saves: core.saves.backlog(),
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,

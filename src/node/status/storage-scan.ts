@@ -1,10 +1,15 @@
-import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { Wanted } from '../../state/partition/dormant/dormant-cells.js'
 import { type StorageTotals, storageTotals, visitStorages } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { type Namespace, type Transit, transitOf } from '../../state/table/namespace.js'
 import type { NodeCore } from '../node-core.js'
+
+/** What scans and searches of storages read. */
+export interface ScannedNode extends Pick<NodeCore, 'config' | 'environment' | 'partition' | 'partitions'> {
+  readonly settlements: Pick<NodeCore['settlements'], 'of'>
+}
 
 export interface ScannedStorage {
   readonly name: string
@@ -15,7 +20,7 @@ export interface ScannedStorage {
 
 /** Lists the storages without waking any. A caller may spread the walk over many turns of the event loop. */
 export function* listStorages(
-  core: NodeCore,
+  core: ScannedNode,
 ): IterableIterator<StorageTotals & Pick<ScannedStorage, 'world'>> {
   for (const partition of hostedPartitions(core)) {
     const world = worldOfPartition(partition.name)
@@ -26,7 +31,7 @@ export function* listStorages(
 
 /** Like `listStorages`, but each storage is awake for its turn. Dormant ones that are not `wanted` are left out. */
 export function* scanStorages(
-  core: NodeCore,
+  core: ScannedNode,
   wanted?: Wanted,
   onDamaged?: () => void,
 ): IterableIterator<ScannedStorage> {
@@ -37,15 +42,15 @@ export function* scanStorages(
   }
 }
 
-function* hostedPartitions(core: NodeCore): IterableIterator<Partition> {
+function* hostedPartitions(core: ScannedNode): IterableIterator<Partition> {
   for (const partition of [...core.partitions()]) if (partition.takes === 'everything') yield partition
 }
 
 /** Walks the namespaces of items in transit between worlds, which every server has. */
 export function* scanTransit(
-  core: NodeCore,
+  core: ScannedNode,
 ): IterableIterator<Transit & Omit<ScannedStorage, 'name' | 'world'>> {
-  const partition = core.durableState.partitions.shared
+  const partition = core.partition(SHARED_PARTITION)!
   for (const namespace of partition.table.awakeNamespaces()) {
     const transit = namespace.totalKinds > 0 ? transitOf(namespace.name) : undefined
     if (transit) yield { ...transit, partition, namespace }
@@ -63,7 +68,7 @@ export interface Holding {
 }
 
 /** Walks every item in transit, and in the storages that can be read. A caller may spread the walk over many turns. */
-export function* scanHoldings(core: NodeCore): IterableIterator<Holding> {
+export function* scanHoldings(core: ScannedNode): IterableIterator<Holding> {
   for (const scan of [scanStorages(core, undefined, () => undefined), scanTransit(core)])
     for (const scanned of scan) {
       const { namespace, partition } = scanned
@@ -77,7 +82,7 @@ export function* scanHoldings(core: NodeCore): IterableIterator<Holding> {
     }
 }
 
-export function countInTransit(core: NodeCore): bigint {
+export function countInTransit(core: ScannedNode): bigint {
   let items = 0n
   for (const { namespace } of scanTransit(core)) items += BigInt(namespace.totalItems)
   return items

@@ -3,8 +3,7 @@ import { canonicalItemKey } from '../../base/model/items/item-key.js'
 import { inSlices } from '../../base/util/slices.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
-import type { NodeCore } from '../node-core.js'
-import { listStorages } from './storage-scan.js'
+import { listStorages, type ScannedNode } from './storage-scan.js'
 
 export interface Place {
   readonly storage: string
@@ -21,7 +20,7 @@ const cursorOf = ({ storage, world = '' }: Place) => `${storage}\n${world}`
 
 /** Selects one page in a sliced pass over all storages, keeping no more than the page. */
 export async function pageOfStorages(
-  core: NodeCore,
+  core: ScannedNode,
   { search = '', after = '', limit }: { search?: string; after?: string; limit: number },
 ): Promise<{ storages: Listed[]; total: number; next: string | undefined }> {
   const wanted = search.normalize('NFC').toLowerCase()
@@ -46,7 +45,7 @@ export async function pageOfStorages(
 }
 
 /** The servers that hold the rights to an item, largest share first. */
-export function rightsByServer(core: NodeCore, { storage, world }: Place, item: string) {
+export function rightsByServer(core: ScannedNode, { storage, world }: Place, item: string) {
   const partition = partitionOf(core, world)
   const entry = partition?.table.findNamespace(CellKind.counter, storage)?.entries.get(item)
   const sums = new Map<string, bigint>()
@@ -60,11 +59,15 @@ export function rightsByServer(core: NodeCore, { storage, world }: Place, item: 
 }
 
 /** The keys under which a hosted storage counts these items, after all renames. @throws InvalidArgumentError */
-export function presentKeys(core: NodeCore, { storage, world }: Place, items: readonly string[]): string[] {
+export function presentKeys(
+  core: ScannedNode,
+  { storage, world }: Place,
+  items: readonly string[],
+): string[] {
   const { entries } = core.settlements.of(partitionOf(core, world)!)
   return items.map((item) => entries.presentKey(storage, canonicalItemKey(item, core.config.itemNamespace)))
 }
 
-function partitionOf(core: NodeCore, world: string | undefined) {
+function partitionOf(core: ScannedNode, world: string | undefined) {
   return core.partition(world === undefined ? SHARED_PARTITION : partitionOfWorld(world))
 }

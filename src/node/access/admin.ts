@@ -1,0 +1,51 @@
+import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { Ledger } from '../../durable/ledger/ledger.js'
+import { judgeMesh } from '../health/mesh-health.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import type { NodeCore } from '../node-core.js'
+import { hubsWithEdges } from '../status/hubs.js'
+import { Monitor } from '../status/monitor.js'
+import type { ScannedNode } from '../status/storage-scan.js'
+
+/** What the control API needs of a node beyond its public API. */
+export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | 'itemNames'> {
+  /** The argument of the read-only scans and searches in `node/status`. */
+  readonly storages: ScannedNode
+  readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
+  isWritable(): boolean
+  /** Undefined while the node runs. The promise gives the reason if a departure has remained incomplete. */
+  stopping(): Promise<string | undefined> | undefined
+  /** Decides for a stop that the program which owns the node will make. */
+  keepRightsAtStop(keepsRights: boolean): void
+  /** Resolves once this server has every strong write that was made before the call. @throws NoQuorumError */
+  catchUpWithStrongWrites(options: StrongOptions): Promise<unknown>
+  /** Starts the monitor, which also answers the `doctor` of other servers until it is stopped. */
+  startMonitor(): Monitor
+  judgeMesh(monitor: Monitor): ReturnType<typeof judgeMesh>
+  hubsWithEdges(facts: ReturnType<Monitor['facts']>): ReturnType<typeof hubsWithEdges>
+}
+
+export function adminAccess(node: MeshNode): AdminAccess {
+  const core = coreOf(node)
+  const { config, environment, itemNames } = core
+  return {
+    config,
+    environment,
+    itemNames,
+    storages: core,
+    ledger: core.durableState.ledger,
+    isWritable: () => core.isWritable,
+    stopping: () => core.stopping,
+    keepRightsAtStop: (keepsRights) => {
+      core.keepsRightsAtStop = keepsRights
+    },
+    catchUpWithStrongWrites: (options) => core.registry.parts.store.barrier(options),
+    startMonitor: () => {
+      core.monitor = new Monitor(core)
+      return core.monitor
+    },
+    judgeMesh: (monitor) => judgeMesh(core, monitor),
+    hubsWithEdges: (facts) => hubsWithEdges(core, facts),
+  }
+}

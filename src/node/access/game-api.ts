@@ -1,0 +1,18 @@
+import type { StorageHost } from '../../items/storage/storage-host.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import type { NodeCore } from '../node-core.js'
+
+/** What the game API needs of a node beyond its public API, to run each request once and to replay events. */
+export interface GameApiAccess
+  extends Omit<StorageHost, 'environment'>,
+    Readonly<
+      Pick<NodeCore, 'config' | 'environment' | 'off' | 'on' | 'partition' | 'partitions' | 'stopping'>
+    > {
+  readonly durableState: Pick<NodeCore['durableState'], 'partitions' | 'requests'>
+  readonly events: Pick<NodeCore['events'], 'server'>
+  readonly registry: Pick<NodeCore['registry'], 'containerFeed' | 'names'>
+  readonly settlements: Pick<NodeCore['settlements'], 'of'>
+}
+
+export const gameApiAccess: (node: MeshNode) => GameApiAccess = coreOf

@@ -1,0 +1,15 @@
+import type { Logger } from '../../base/model/logger.js'
+import { coreOf } from '../internals.js'
+import type { MeshNode } from '../mesh-node.js'
+import type { NodeCore } from '../node-core.js'
+
+/** The replicated key-value store, for what mirrors or counts in it. */
+export interface StrongStoreAccess extends Pick<NodeCore, 'environment'> {
+  readonly store: NodeCore['registry']['parts']['store']
+  readonly logger: Logger
+}
+
+export function strongStoreAccess(node: MeshNode): StrongStoreAccess {
+  const { config, environment, registry } = coreOf(node)
+  return { store: registry.parts.store, environment, logger: config.logger }
+}
