@@ -24,8 +24,6 @@ export interface SidecarPlayOptions {
 }
 
 const CUT_MS = 3_000
-/** Turns at the lock before the first fault. A short play does not wait for more, since each fault costs a lease. */
-const LEAST_TURNS = 8
 const PATIENCE_MS = 120_000
 
 /** Returns whether every item was found exactly once. */
@@ -178,19 +176,15 @@ class Stage {
 
   /** Waits until each game has made its part of this share of the moves, some of them out of the storage. */
   private async moves(share: number): Promise<void> {
+    const extraGoal = this.extra?.nextGoal()
     const goals = this.servers.map((server) => {
       const { fed, taken } = server
       const goal = fed + taken + (share * this.options.clicks) / this.servers.length
       return () => server.taken > taken && server.fed + server.taken >= goal
     })
-    const { extra } = this
-    const turns = Math.max(
-      LEAST_TURNS,
-      (extra?.progress() ?? 0) + Math.floor((share * this.options.clicks) / 10),
-    )
-    if (extra) goals.push(() => extra.progress() >= turns)
     const patienceMs = PATIENCE_MS + this.options.clicks * 1_000
     await this.until('the games to move items', () => goals.every((isReached) => isReached()), patienceMs)
+    if (extraGoal) await this.until(extraGoal.what, extraGoal.isReached)
   }
 
   private async judge(game: Game, lobby: Server, mine: Server): Promise<boolean> {

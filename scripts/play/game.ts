@@ -23,8 +23,8 @@ export interface GameMessage {
 
 /** A third party to the play, which reports like a game and adds to the verdict. */
 export interface Extra {
-  /** Grows while the games use what this party watches. */
-  progress(): number
+  /** What the games have to do from now on, before the play goes on to its next fault or to the count. */
+  nextGoal(): { readonly what: string; isReached(): boolean }
   finish(): Promise<{
     readonly kit: Counts
     readonly held: Counts

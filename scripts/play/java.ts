@@ -7,6 +7,8 @@ import type { Sidecar } from './sidecar.js'
 
 const DIAMOND = 'minecraft:diamond'
 const DIAMONDS = 500
+/** Turns at the lock between two faults. Both games must be among them, since the founder is alone at first. */
+const LEAST_TURNS = 8
 
 /** Java game loops that run their nodes from the jar and contend for a lock, beside a server that embeds its node. */
 export function java(directory: string): Game {
@@ -57,13 +59,22 @@ async function startNodeGame(founder: Sidecar, address: string): Promise<Extra> 
   }, 50)
   const lockLog = join(directory, 'lock.log')
   appendFileSync(lockLog, '')
-  const judge = () => judgeLock(readFileSync(lockLog, 'utf8'))
+  const lines = () => readFileSync(lockLog, 'utf8').split('\n').slice(0, -1)
   return {
-    progress: () => judge().turns,
+    nextGoal() {
+      const earlier = lines().length
+      return {
+        what: 'both games to get the lock',
+        isReached() {
+          const { holders, turns } = judgeLock(lines().slice(earlier))
+          return holders === 2 && turns >= LEAST_TURNS
+        },
+      }
+    },
     async finish() {
       clearInterval(ticks)
       await node.flush('STRONG', { timeoutMs: 120_000 })
-      const lock = judge()
+      const lock = judgeLock(lines())
       const passed = taken > 0 && lock.holders === 2 && lock.overlaps === 0
       return { kit: { [DIAMOND]: DIAMONDS }, held: { [DIAMOND]: diamonds }, passed, facts: { lock } }
     },
@@ -75,15 +86,16 @@ async function startNodeGame(founder: Sidecar, address: string): Promise<Extra> 
 }
 
 /** Each holder must have a higher token than the one before, and must leave before the next one enters. */
-function judgeLock(log: string): { turns: number; holders: number; overlaps: number } {
+function judgeLock(lines: readonly string[]): { turns: number; holders: number; overlaps: number } {
   const holders = new Set<string>()
   let [newest, turns, overlaps] = [0, 0, 0]
-  for (const line of log.split('\n').slice(0, -1)) {
+  for (const line of lines) {
     const [what, text, holder] = line.split(' ')
     const token = Number(text)
     if (what === 'enter' ? token <= newest : token !== newest) overlaps += 1
-    if (what === 'enter') turns += 1
     newest = Math.max(newest, token)
+    if (what !== 'enter') continue
+    turns += 1
     holders.add(holder!)
   }
   return { turns, holders: holders.size, overlaps }

@@ -153,8 +153,12 @@ public final class Game {
         }
         if (!isContending) {
             isContending = true;
-            mesh.withLock("auction", Duration.ofSeconds(2), this::bid)
-                    .whenComplete((done, failure) -> isContending = false);
+            mesh.withLock("auction", Duration.ofSeconds(2), this::bid).whenComplete((done, failure) -> {
+                isContending = false;
+                if (failure != null) {
+                    System.err.println(failure);
+                }
+            });
         }
     }
 
