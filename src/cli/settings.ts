@@ -6,12 +6,19 @@ import { snakeCase } from '../node/config/option-table.js'
 import type { CommandContext } from '../terminal/context.js'
 import { parseHostAndPort } from './address.js'
 import { parseBackend } from './backend-flag.js'
-import { checkConfig, FILE_OPTIONS, type FileConfig } from './config-file.js'
+import { CONFIG_KEYS, checkConfig, FILE_OPTIONS, type FileConfig } from './config-file.js'
 import { fileSchema, rowsInFile } from './config-keys.js'
 import { requireConfig } from './data-directory.js'
 
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
+const FORMS: Readonly<Record<string, string>> = {
+  boolean: 'true or false',
+  number: 'a number without a unit',
+  string: 'text',
+  Array: 'a list with commas',
+  Object: 'a JSON object',
+}
 
 /** The configuration with which a server runs: config.json, overridden by variables and then by flags. */
 export interface Settings {
@@ -68,7 +75,13 @@ function readVariable({ key, schema, variable }: (typeof ROWS)[number], text: st
   const value = readings.find((reading) => v.is(schema, reading))
   if (value !== undefined) return value
   // The text is not repeated, because a backend's settings may contain a password.
-  throw new ConfigError(`${variable} holds no valid value: see \`silo-mesh init --help\``)
+  throw new ConfigError(`${variable} holds no valid value: ${expectedForm(key, schema)}`)
+}
+
+function expectedForm(key: string, schema: v.GenericSchema): string {
+  const form = FORMS[schema.expects] ?? `one of ${schema.expects}`
+  const rows = Object.entries(CONFIG_KEYS).filter(([name]) => name.split('.')[0] === key)
+  return `expected ${form}. ${rows.map(([name, meaning]) => `${name}: ${meaning}`).join('. ')}`
 }
 
 function asJson(text: string): unknown[] {

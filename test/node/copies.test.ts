@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'
@@ -301,6 +301,35 @@ t.test(
     t.equal(second.status().replica, replica)
   },
 )
+
+t.test('with confirmMoves, a directory in another place is untouched until its owner answers', async (t) => {
+  const { servers, replica, save, options } = await copiedWithCheckpoint(t)
+  const { dataDir } = options
+  const start = (more = {}) => servers.start('b', { ...options, confirmMoves: true, ...more })
+  const files = () =>
+    readdirSync(dataDir, { withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ name }) => [name, readFileSync(join(dataDir, name), 'base64')])
+  const before = files()
+  await t.rejects(start(), { code: 'CONFIG_INVALID', message: /`moved` if.*`copy` if/ })
+  t.same(files(), before)
+
+  writeFileSync(join(dataDir, 'copy'), '')
+  cpSync(dataDir, `${dataDir}-second`, { recursive: true })
+  await t.rejects(start({ onlyCopy: true }), { message: /contradicts `onlyCopy`/ })
+  writeFileSync(join(dataDir, 'moved'), '')
+  await t.rejects(start(), { message: /contradicts the file `moved`/ })
+  rmSync(join(dataDir, 'copy'))
+  const moved = await start()
+  t.same((await moved.checkpoints.reconcile(save, 'undo', PATIENT)).remaining, [])
+  t.equal(moved.status().replica, replica)
+  await moved.stop()
+
+  const copy = await start({ dataDir: `${dataDir}-second` })
+  await until(() => copy.status().replica !== replica)
+  await t.rejects(copy.checkpoints.reconcile(save, 'undo'), { code: 'CHECKPOINT_UNKNOWN' })
+  t.notOk(readdirSync(`${dataDir}-second`).includes('copy'), 'the answer does not pass to a later copy')
+})
 
 t.test('onlyCopy is refused without a data directory', async (t) => {
   const options = { clusterId: 'c', serverId: 'a', secret: new Uint8Array(32).fill(1), onlyCopy: true }

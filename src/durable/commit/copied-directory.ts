@@ -1,3 +1,4 @@
+import { ConfigError } from '../../base/model/errors.js'
 import type { DirectoryPlace, Disk } from '../../base/ports/environment.js'
 
 /**
@@ -5,6 +6,8 @@ import type { DirectoryPlace, Disk } from '../../base/ports/environment.js'
  * the server goes on as the same replica. The next start removes the file, so it never applies to a later copy.
  */
 export const MOVED_FILE = 'moved'
+/** The other answer to `confirmMoves`: the original may still run. It too counts for one start. */
+export const COPY_FILE = 'copy'
 
 /**
  * What has happened to a data directory since its server last ran. With 'only-copy' that does not matter, because the
@@ -39,4 +42,27 @@ export async function findMove(
 ): Promise<Move> {
   if ((await disk.list(directory)).includes(MOVED_FILE)) return 'moved'
   return before !== undefined && isElsewhere(before, now) ? 'copied' : 'none'
+}
+
+/**
+ * With `confirmMoves`, a directory becomes a copy only on the operator's word, because that cannot be undone. Returns
+ * whether the directory holds `COPY_FILE`. @throws ConfigError
+ */
+export async function requireAnswer(disk: Disk, directory: string, move: Move): Promise<boolean> {
+  const saysCopy = (await disk.list(directory)).includes(COPY_FILE)
+  if (saysCopy && (move === 'moved' || move === 'only-copy')) {
+    const other = move === 'moved' ? `the file \`${MOVED_FILE}\`` : '`onlyCopy` (`only_copy` in config.json)'
+    throw new ConfigError(
+      `the file \`${COPY_FILE}\` in ${directory} contradicts ${other}: remove one of them`,
+    )
+  }
+  if (move === 'copied' && !saysCopy)
+    throw new ConfigError(
+      `${directory} was moved, copied or restored since the server last ran, and its data is unchanged. ` +
+        'Create an empty file in it, without an ending such as .txt, and start again. ' +
+        `Name it \`${MOVED_FILE}\` if the original will never run again: the server then keeps everything. ` +
+        `Name it \`${COPY_FILE}\` if the original may run: the server then gives up its rights to items, its checkpoints and its vote. ` +
+        'If no copy ever runs, as with the volume of a container, set `onlyCopy` (`only_copy` in config.json) instead',
+    )
+  return saysCopy
 }

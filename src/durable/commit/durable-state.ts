@@ -44,7 +44,7 @@ import { Ledger } from '../ledger/ledger.js'
 import { RequestLog } from '../requests/request-log.js'
 import { SubscriberLog } from '../subscribers/subscriber-log.js'
 import { Committer, type EncodedDelta } from './committer.js'
-import { findMove, MOVED_FILE, type Move } from './copied-directory.js'
+import { COPY_FILE, findMove, MOVED_FILE, type Move, requireAnswer } from './copied-directory.js'
 import { EarlierWriters } from './earlier-writers.js'
 import { hostConfigured } from './hosting.js'
 import { type Incarnation, incarnationToTuple, MAX_ELSEWHERE } from './journal-records.js'
@@ -68,6 +68,8 @@ export interface DurableStateOptions {
   readonly dataDir: string | undefined
   /** The operator's standing declaration that no other process runs on a copy of `dataDir`. */
   readonly onlyCopy?: boolean
+  /** Whether a start in another place is refused until the operator has said what happened. */
+  readonly confirmMoves?: boolean
   /** Whether storages that nobody uses sleep in `dataDir`. */
   readonly dormantStorages?: boolean
   readonly worlds: readonly string[]
@@ -352,6 +354,8 @@ export class DurableState {
     }
     const { dataDir } = this.config
     let wasStoppedCleanly = true
+    let move: Move = 'none'
+    let answer: string | undefined
     if (dataDir === undefined) {
       this.journal = new MemoryJournal(this.environment.scheduler, events)
     } else {
@@ -360,6 +364,13 @@ export class DurableState {
         environment: this.environment,
         directory: dataDir,
         replay: (records, source) => this.replayBatch(replay, records, source),
+        afterReplay: async () => {
+          this.requireOwnJournal(replay.incarnation)
+          move = await this.findMove(dataDir, replay.incarnation)
+          if (move === 'moved') answer = MOVED_FILE
+          if (this.config.confirmMoves && (await requireAnswer(this.environment.disk, dataDir, move)))
+            answer = COPY_FILE
+        },
       })
       this.journal = opened.journal
       wasStoppedCleanly = opened.recovery.cleanStop
@@ -374,13 +385,11 @@ export class DurableState {
       this.config.logger.info({ ...opened.recovery }, 'journal replayed')
     }
     try {
-      this.requireOwnJournal(replay.incarnation)
       await this.dormancy?.shelf.removeLeftovers(replay.incarnation !== undefined)
-      const move = await this.findMove(replay.incarnation)
       await this.openLedger(replay.incarnation !== undefined && !wasStoppedCleanly)
       if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)
       this.begin(replay, move)
-      if (move === 'moved') await this.endMove()
+      if (answer !== undefined) await this.endMove(answer)
     } catch (error) {
       this.committer.failed(new NotRunningError('the node did not start'), true)
       await this.ledger?.close()
@@ -419,20 +428,18 @@ export class DurableState {
   }
 
   /** Determines whether the directory was moved or copied since `before` was recorded. */
-  private async findMove(before: Incarnation | undefined): Promise<Move> {
-    const { dataDir } = this.config
+  private async findMove(dataDir: string, before: Incarnation | undefined): Promise<Move> {
     const { disk, machineMemory } = this.environment
-    if (dataDir === undefined) return 'none'
     this.place = await disk.placeOf(dataDir)
     this.earlier = new EarlierWriters(machineMemory, dataDir, this.place)
     const move = await findMove(disk, dataDir, before?.place, this.place)
     return move !== 'moved' && this.config.onlyCopy ? 'only-copy' : move
   }
 
-  /** Removes the operator's `moved` file once the journal has recorded the directory's new location. */
-  private async endMove(): Promise<void> {
+  /** Removes the operator's file once the journal has recorded this start. */
+  private async endMove(answer: string): Promise<void> {
     await this.openJournal.whenDurable(this.openJournal.appended)
-    await this.environment.disk.remove(`${this.config.dataDir}/${MOVED_FILE}`)
+    await this.environment.disk.remove(`${this.config.dataDir}/${answer}`)
   }
 
   private async openLedger(followsCrash: boolean): Promise<void> {

@@ -106,6 +106,8 @@ export interface JournalOptions extends JournalEvents {
    * are views of a read buffer: copy what is kept. A rejection ends the opening.
    */
   readonly replay: (records: readonly Uint8Array[], source: ReplaySource) => void | Promise<void>
+  /** Runs after the last batch, and before the first change to a file. A rejection ends the opening. */
+  readonly afterReplay?: () => Promise<void>
 }
 
 export type ReplaySource = 'snapshot' | 'journal'

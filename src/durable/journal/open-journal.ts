@@ -26,6 +26,7 @@ export async function openJournal(options: JournalOptions): Promise<OpenedJourna
   try {
     const replayer = new Replayer(environment.scheduler, options.replay)
     const recovered = await recover(environment.disk, directory, replayer)
+    await options.afterReplay?.()
     if (lock.mayHaveWriter) await detachSegment(environment.disk, directory, recovered)
     const segment = await prepareSegment(options, recovered)
     await tidy(environment.disk, directory, recovered).catch(async (error: unknown) => {

@@ -59,6 +59,11 @@ export interface MeshNodeOptions {
    */
   readonly onlyCopy?: boolean
   /**
+   * Refuses to start on a `dataDir` that turns up in another place, until the operator has put a file named `moved` or
+   * `copy` into it. Otherwise it is taken for a copy, which loses its checkpoints and its vote for good. Default false.
+   */
+  readonly confirmMoves?: boolean
+  /**
    * Lets storages that nobody uses sleep in `dataDir` instead of memory. Calls on them stay synchronous and exact.
    * Default true.
    */

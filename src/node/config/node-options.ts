@@ -239,6 +239,13 @@ export const NODE_OPTIONS = {
     meaning:
       'true if no other process ever runs on a copy of the data directory, as with the volume of a container',
   },
+  confirmMoves: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      'true to refuse a start in another place until the data directory holds a file named `moved` or `copy`',
+  },
   dormantStorages: {
     schema: v.boolean(),
     default: true,
