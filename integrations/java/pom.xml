@@ -99,4 +99,40 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- scripts/jar.ts sets these properties to the jar that brings its node, and to its platform. -->
+    <profile>
+      <id>node</id>
+      <activation>
+        <property>
+          <name>node.jar</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+            <version>3.6.0</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>attach-artifact</goal>
+                </goals>
+                <configuration>
+                  <artifacts>
+                    <artifact>
+                      <file>${node.jar}</file>
+                      <classifier>${node.platform}</classifier>
+                    </artifact>
+                  </artifacts>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

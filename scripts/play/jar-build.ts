@@ -1,13 +1,24 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename, dirname, join, relative, sep } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { VERSION } from '../../src/version.js'
-import { buildJava } from './java-build.js'
+import { buildJava, maven } from './java-build.js'
 import { ROOT } from './sidecar.js'
 
-const PLATFORM = `${process.platform}-${process.arch}`
+export const PLATFORM = `${process.platform}-${process.arch}`
 /** What the command line needs of this package at run time. */
 const OWN_FILES = [
   'package.json',
@@ -43,6 +54,7 @@ export function buildNodeJar(
   execFileSync('jar', ['--create', '--no-manifest', '--file', archive, '-C', runtime, '.'])
   const hash = createHash('sha256').update(readFileSync(archive)).digest('hex').slice(0, 16)
   writeFileSync(join(resources, 'silomesh', 'runtime.properties'), `platform=${PLATFORM}\nhash=${hash}\n`)
+  writeFileSync(join(resources, 'silomesh', 'runtime.checksums'), checksumsOf(runtime))
   mkdirSync(join(resources, 'META-INF'))
   cpSync(join(ROOT, 'LICENSE'), join(resources, 'META-INF', 'LICENSE-silo-mesh'))
   cpSync(join(runtime, 'LICENSE-nodejs'), join(resources, 'META-INF', 'LICENSE-nodejs'))
@@ -63,6 +75,19 @@ export function buildNodeJar(
   ])
   for (const used of [runtime, resources]) rmSync(used, { recursive: true })
   return { jar, classes }
+}
+
+/** Installs the client in the local Maven repository, and the jar with the node under the platform's classifier. */
+export function installNodeJar(jar: string): void {
+  maven('java', ['install', '-Dmaven.test.skip', `-Dnode.jar=${jar}`, `-Dnode.platform=${PLATFORM}`])
+}
+
+/** A line for each file, by which a start finds those that it has to unpack again. */
+function checksumsOf(runtime: string): string {
+  return readdirSync(runtime, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(runtime, name)).isFile())
+    .map((name) => `${crc32(readFileSync(join(runtime, name)))} ${name.replaceAll(sep, '/')}\n`)
+    .join('')
 }
 
 function copyNodeJs(runtime: string): void {

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { findProgram } from './program.js'
@@ -24,4 +24,19 @@ export function buildJava(directory: string, folders: readonly string[]): string
   run('javac', [...STRICT, '-d', classes, ...['src/main/java/silomesh', ...folders].flatMap(sources)])
   run('jar', ['--create', '--file', jar, '-C', classes, 'silomesh'])
   return [jar, classes].join(delimiter)
+}
+
+/** Runs Maven in a folder of integrations/. Its output goes to standard error. */
+export function maven(folder: string, words: readonly string[], variables = {}): void {
+  // On Windows, Maven is a batch file, which only a shell runs.
+  const shell = process.platform === 'win32'
+  const all = ['--batch-mode', '--quiet', ...words].map((word) => (shell ? `"${word}"` : word))
+  const { error, status } = spawnSync('mvn', all, {
+    cwd: join(ROOT, 'integrations', folder),
+    env: { ...process.env, ...variables },
+    stdio: ['ignore', 2, 2],
+    shell,
+  })
+  if (error) throw new Error('mvn is not installed; on Debian or Ubuntu, run `apt-get install maven`')
+  if (status !== 0) throw new Error(`Maven has failed in integrations/${folder}`)
 }

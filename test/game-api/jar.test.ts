@@ -2,10 +2,14 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
   appendFileSync,
+  chmodSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
@@ -82,6 +86,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
       'worlds: "nether" # the only one',
       'Only-Copy = True',
       'colour=red',
+      'keeper=true',
+      'data_dir=elsewhere',
     )
     const mine = host(t, 'mine', ` ${invite}\n`)
     t.equal(await mine.next(), 'started')
@@ -90,6 +96,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.ok(commandLine.startsWith(`${process.execPath}\0`))
     t.notOk(commandLine.includes(invite))
     t.match(await mine.ask('status'), /"server_id":"mine".*world:nether/)
+    t.match(await mine.ask('silo-mesh members --json'), /"keeper":true/)
+    t.match(mine.log, /data_dir in silo-mesh.properties has no effect/)
     t.match(mine.log, /colour in silo-mesh.properties has no effect/)
     t.notMatch(mine.log, /SILO_MESH_|Ctrl-C/)
     process.kill(mine.processId, 'SIGKILL')
@@ -99,9 +107,15 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.match(await host(t, 'mine', '').next(), /^CONFIG_INVALID: .*set server=mine in silo-mesh.properties/)
     // Without a line for it, the server keeps its name.
     write('cluster=other', 'listen=banana')
-    const refused = host(t, 'mine', '')
+    const refused = host(t, 'mine', 'found')
     t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
     await eventually(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
+    await eventually(() => /"found" has no effect/.test(refused.log))
+    write('keeper=maybe')
+    t.match(
+      await host(t, 'mine', '').next(),
+      /keeper in silo-mesh.properties holds no valid value: expected true or false/,
+    )
   })
 
   await t.test('a node that dies is restarted, and the calls wait for it', async (t) => {
@@ -115,12 +129,20 @@ t.test('the jar brings its node', { skip }, async (t) => {
   await t.test('the node does not outlive a game that is killed', async (t) => {
     const node = Number(await lobby.ask('node'))
     process.kill(lobby.processId, 'SIGKILL')
-    mkdirSync(join(runtimes, 'of-an-older-jar'))
+    mkdirSync(join(runtimes, '0123456789abcdef', 'silo-mesh'), { recursive: true })
+    mkdirSync(join(runtimes, 'own-nodejs', 'node'), { recursive: true })
+    writeFileSync(join(runtimes, unpacked!, 'silo-mesh', 'bin', 'silo-mesh.js'), '')
+    rmSync(join(runtimes, unpacked!, 'silo-mesh', 'package.json'))
+    const key = join(root, 'lobby of Zoe', 'data', 'mesh.key')
+    chmodSync(key, 0o644)
     lobby = host(t.parent as Test, 'lobby of Zoe', 'found')
     t.equal(await lobby.next(), 'started')
     await eventually(() => !isRunning(node))
     t.equal(await lobby.ask('quantity'), '2')
-    t.same(readdirSync(runtimes), [unpacked])
+    t.same(readdirSync(runtimes), [unpacked, 'own-nodejs'], 'only the runtime of an older jar is removed')
+    t.match(lobby.log, /repairing 2 of the files/)
+    t.notMatch(lobby.log, /has no effect/)
+    t.equal(statSync(key).mode & 0o777, 0o600)
     t.equal(statSync(join(runtimes, unpacked!)).birthtimeMs, unpackedAt, 'the runtime was unpacked once')
   })
 
@@ -132,6 +154,35 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.notOk(isRunning(node))
     t.notMatch(lobby.log, /restarts in/)
     t.notOk(existsSync(join(root, 'lobby of Zoe', 'data', 'control.sock')), 'it has stopped properly')
+  })
+
+  await t.test('a moved founder asks, and after the wrong answer its log leads back', async (t) => {
+    const open = `open ${join(root, 'chest')}`
+    const first = host(t, 'founder', 'found')
+    await first.next()
+    t.equal(await host(t, 'second', await first.ask('invite')).next(), 'started')
+    t.same([await first.ask('deposit'), await first.ask(open)], ['1', 'open'])
+    process.kill(first.processId, 'SIGTERM')
+    await first.exit
+    const data = join(root, 'founder', 'data')
+    renameSync(data, `${data}-old`)
+    cpSync(`${data}-old`, data, { recursive: true })
+    t.match(
+      await host(t, 'founder', 'found').next(),
+      /`moved`.*`copy`.*only_copy=true in silo-mesh.properties/,
+    )
+
+    writeFileSync(join(data, 'copy'), '')
+    const copy = host(t, 'founder', 'found')
+    t.equal(await copy.next(), 'started')
+    await eventually(() => copy.log.includes('is a copy'))
+    t.match(await copy.ask(open), /SAVE_UNVERIFIABLE/)
+    const steps = /is a copy.*/.exec(copy.log)![0].match(/(?<=`)silo-mesh [^`]+/g)!
+    for (const step of steps)
+      t.match(await copy.ask(step.replace('--yes', '--yes --world chest')), /^done/, step)
+    t.same([await copy.ask(open), await copy.ask('take')], ['open', '1'])
+    t.match(await copy.ask('invite'), /^silo-mesh-1/)
+    await eventually(async () => /learner\W+yes/.test(await copy.ask('silo-mesh raft peers')))
   })
 
   t.match(await host(t, 'plain', 'found', [classes]).next(), /holds only the client/)

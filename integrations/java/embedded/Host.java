@@ -1,10 +1,17 @@
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import silomesh.EmbeddedNode;
+import silomesh.Inventory;
+import silomesh.InventorySession;
 import silomesh.Item;
+import silomesh.Scope;
 import silomesh.SiloMeshClient;
 import silomesh.SiloMeshException;
 import silomesh.TickExecutor;
@@ -14,6 +21,44 @@ public final class Host {
     private static final Duration PATIENCE = Duration.ofMinutes(2);
     private static final TickExecutor GAME = new TickExecutor();
     private static final Item COAL = Item.of("coal");
+
+    /** A chest whose save is its stamp. */
+    private record EmptyChest(Path file) implements Inventory {
+        String open(SiloMeshClient mesh) throws Exception {
+            String stamp = Files.exists(file) ? Files.readString(file) : null;
+            InventorySession session = InventorySession.open(mesh, Scope.world("chest"), stamp, this);
+            return GAME.await(session.ready().handle((ready, failure) -> failure == null ? "open" : "" + failure), PATIENCE);
+        }
+
+        @Override
+        public long count(Item item) {
+            return 0;
+        }
+
+        @Override
+        public long extract(Item item, long most) {
+            return 0;
+        }
+
+        @Override
+        public long insert(Item item, long most) {
+            return 0;
+        }
+
+        @Override
+        public void keep(String stamp) {
+            try {
+                Files.writeString(file, stamp);
+            } catch (IOException failure) {
+                throw new UncheckedIOException(failure);
+            }
+        }
+
+        @Override
+        public CompletableFuture<?> save() {
+            return CompletableFuture.completedFuture(null);
+        }
+    }
 
     private Host() {}
 
@@ -45,10 +90,21 @@ public final class Host {
     }
 
     private static String answer(String line, EmbeddedNode node, SiloMeshClient mesh) throws Exception {
+        if (line.startsWith("open ")) {
+            return new EmptyChest(Path.of(line.substring("open ".length()))).open(mesh);
+        }
+        if (line.startsWith("silo-mesh ")) {
+            try {
+                return "done: " + node.command(line.substring("silo-mesh ".length()).split(" ")).replace('\n', ' ');
+            } catch (SiloMeshException refused) {
+                return refused.getMessage().replace('\n', ' ');
+            }
+        }
         return switch (line) {
             case "invite" -> node.invite();
             case "node" -> ProcessHandle.current().children().map(child -> child.pid() + "").toList().get(0);
             case "status" -> node.command("status", "--json").strip();
+            case "take" -> GAME.await(mesh.storage("vault").take(COAL, 1), PATIENCE).toString();
             case "deposit" -> {
                 mesh.storage("vault").deposit(COAL, 1);
                 yield answer("quantity", node, mesh);

@@ -46,6 +46,8 @@ public final class EmbeddedNode implements AutoCloseable {
     private final int port;
     /** By name. A client that takes the name of an earlier one replaces it here, as it does at the node. */
     private final Map<String, SiloMeshClient> clients = new ConcurrentHashMap<>();
+    /** Held while the node is stopped for a command. */
+    private final Object maintenance = new Object();
     private NodeProcess process;
     private Thread supervisor;
     private boolean isClosed;
@@ -68,7 +70,8 @@ public final class EmbeddedNode implements AutoCloseable {
      * Starts the node, and blocks until it serves the game API. That takes a few seconds, so call it while the game starts.
      *
      * @param folder a folder for this node alone, which gets its settings, its data and the unpacked runtime
-     * @param invite a token from {@link #invite()}, or {@link #FOUND}; it is ignored once the folder belongs to a mesh
+     * @param invite a token from {@link #invite()}, or {@link #FOUND}; once the folder belongs to a mesh, another
+     *     one only causes a warning
      * @param defaults settings that the owner can override in {@code silo-mesh.properties}, such as {@code server}
      * @throws SiloMeshException if the node cannot start or the mesh refuses it, with the cause and the remedy
      */
@@ -108,12 +111,48 @@ public final class EmbeddedNode implements AutoCloseable {
 
     /**
      * Runs a command of {@code silo-mesh} on this node, such as {@code doctor}, for an owner who has no shell. It blocks
-     * until the command ends, and returns its output. A command that would ask a question needs {@code --yes}.
+     * until the command ends, and returns its output. A command that would ask a question needs {@code --yes}. For
+     * one that needs a stopped server, such as {@code raft recover}, the node pauses while the clients' calls wait.
      *
      * @throws SiloMeshException if the command fails without an output
      */
     public String command(String... words) throws IOException, InterruptedException {
-        return run(List.of(words), "INVALID_ARGUMENT");
+        try {
+            return run(List.of(words), "INVALID_ARGUMENT");
+        } catch (SiloMeshException failure) {
+            // A second node would never end.
+            if (!failure.code().equals("DIRECTORY_IN_USE") || List.of("up", "join").contains(words[0])) {
+                throw failure;
+            }
+            return runWhileStopped(List.of(words));
+        }
+    }
+
+    private String runWhileStopped(List<String> words) throws IOException, InterruptedException {
+        synchronized (maintenance) {
+            endSupervisor().join();
+            try {
+                current().stop(STOP_TIMEOUT_MS);
+                return run(words, "INVALID_ARGUMENT");
+            } finally {
+                try {
+                    launchOnceFree();
+                } finally {
+                    startSupervisor();
+                }
+            }
+        }
+    }
+
+    private synchronized void startSupervisor() {
+        if (!isClosed) {
+            supervisor = Workers.startDaemon("supervisor", this::supervise);
+        }
+    }
+
+    private synchronized Thread endSupervisor() {
+        supervisor.interrupt();
+        return supervisor;
     }
 
     private String run(List<String> words, String usageCode) throws IOException, InterruptedException {
@@ -160,11 +199,17 @@ public final class EmbeddedNode implements AutoCloseable {
 
     private void enter(String invite) throws IOException, InterruptedException {
         String server = settings.values().get("server");
+        DataFolder data = new DataFolder(folder.resolve(DATA));
         if (Files.exists(config())) {
+            settings.checkNames(config());
+            data.checkInvite(invite);
+            data.protectSecrets();
             launchOnceFree();
         } else if (invite.equalsIgnoreCase(FOUND)) {
             String cluster = settings.values().getOrDefault("cluster", "games");
             run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0"), "CONFIG_INVALID");
+            data.recordInvite(invite);
+            Workers.LOG.log(Level.INFO, "this server founds the new mesh " + cluster + "; all others need an invite");
             launchOnceFree();
         } else if (invite.isEmpty()) {
             throw SiloMeshException.refused(
@@ -172,10 +217,10 @@ public final class EmbeddedNode implements AutoCloseable {
         } else {
             // A variable keeps the token out of the process list.
             launch(List.of("join", "--server", server), Map.of("SILO_MESH_TOKEN", invite));
+            data.recordInvite(invite);
+            settings.checkNames(config());
         }
-        synchronized (this) {
-            supervisor = Workers.startDaemon("supervisor", this::supervise);
-        }
+        startSupervisor();
     }
 
     /** The node of a game that was killed a moment ago may still be stopping. */
@@ -246,7 +291,7 @@ public final class EmbeddedNode implements AutoCloseable {
                 }
             }
         } catch (InterruptedException closed) {
-            // `close` stops the process.
+            // Whoever has ended the supervisor stops the process.
         }
     }
 }

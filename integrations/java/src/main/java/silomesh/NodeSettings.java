@@ -2,6 +2,7 @@ package silomesh;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +21,8 @@ record NodeSettings(Map<String, String> values) {
     static final String FILE = "silo-mesh.properties";
     /** The keys that the jar reads itself. All others are keys of the node's config.json. */
     private static final Set<String> OWN_KEYS = Set.of("server", "cluster", "nodejs");
+    /** Variables of the node that the jar sets itself. */
+    private static final Set<String> FIXED_KEYS = Set.of("data_dir", "token", "log_format");
     /** The file is not read by {@code Properties}, which would drop the backslashes of a path on Windows. */
     private static final Pattern LINE = Pattern.compile("([\\w.-]+)\\s*[=:](.*)");
     /** A comment begins with a space and a #, outside quotes. */
@@ -28,6 +31,10 @@ record NodeSettings(Map<String, String> values) {
     /** The token and the data directory are set by the jar. */
     private static final Pattern VARIABLE =
             Pattern.compile("(?:the variable )?\\bSILO_MESH_(?!TOKEN\\b|DATA_DIR\\b)([A-Z0-9_]+)");
+    private static final Pattern OPTION = Pattern.compile("`\\w+` \\(`(\\w+)` in config\\.json\\)");
+    private static final Pattern NAME = Pattern.compile("(?<=^silo-mesh: ).*config\\.json: (server|cluster)_id\\b");
+    private static final Pattern FLAG = Pattern.compile("(?<=^silo-mesh: |another )--(server|cluster|backend)\\b");
+    private static final Pattern OVERRIDDEN = Pattern.compile("(?<=^silo-mesh: ).*config\\.json(?=: .*\\(with SILO)");
 
     private static final String TEMPLATE = """
             # Settings of the silo-mesh node, which are read when the game starts. Any key of its config.json works here.
@@ -35,6 +42,9 @@ record NodeSettings(Map<String, String> values) {
             # Where other servers reach this one. The founder needs it before a server on another machine can join.
             #listen=0.0.0.0:7001
             #advertise=ws://example.org:7001
+            #
+            # After this folder was moved, copied or restored, the node asks which it was before it changes its data.
+            confirm_moves=%s
             #
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
             #only_copy=true
@@ -55,41 +65,63 @@ record NodeSettings(Map<String, String> values) {
     /** Writes the file at the first start, so that a join which is interrupted is repeated under the same name. */
     static NodeSettings load(Path folder, Path config, Map<String, String> defaults) throws IOException {
         Path file = folder.resolve(FILE);
-        String node = Files.exists(config) ? new String(Files.readAllBytes(config), StandardCharsets.UTF_8) : "";
+        String known = nameIn(config, "server");
+        String server = known != null
+                ? known
+                : defaults.getOrDefault("server", "server-" + UUID.randomUUID().toString().substring(0, 8));
+        if (!Files.exists(file)) {
+            Files.writeString(file, TEMPLATE.formatted(defaults.getOrDefault("confirm_moves", "true"),
+                    defaults.getOrDefault("server", server)));
+        }
+        byte[] bytes = Files.readAllBytes(file);
+        Charset charset = charsetOf(bytes);
         Map<String, String> values = new HashMap<>(defaults);
-        if (Files.exists(file)) {
-            read(file, values);
+        values.putAll(parse(file, new String(bytes, charset)));
+        if (values.putIfAbsent("server", server) == null) {
+            Files.writeString(file, "\nserver=" + server + "\n", charset, StandardOpenOption.APPEND);
         }
-        if (!Files.exists(file) || !values.containsKey("server")) {
-            values.computeIfAbsent("server", key -> nameIn(node, key));
-            values.putIfAbsent("server", "server-" + UUID.randomUUID().toString().substring(0, 8));
-            String text = (Files.exists(file) ? "\nserver=%s\n" : TEMPLATE).formatted(values.get("server"));
-            Files.writeString(file, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        for (String key : FIXED_KEYS) {
+            if (values.remove(key) != null) {
+                Workers.LOG.log(Level.WARNING, key + " in " + FILE + " has no effect, because the jar sets it");
+            }
         }
-        checkNames(values, node, config.getParent());
         return new NodeSettings(values);
     }
 
-    private static void read(Path file, Map<String, String> values) throws IOException {
-        byte[] bytes = Files.readAllBytes(file);
-        boolean isUtf16 = bytes.length >= 2 && (bytes[0] == (byte) 0xff || bytes[0] == (byte) 0xfe);
-        String text = new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8);
+    /** Editors on Windows write UTF-16, in which every other byte of a key is zero. */
+    private static Charset charsetOf(byte[] bytes) {
+        if (bytes.length >= 2 && (bytes[0] == (byte) 0xff || bytes[1] == 0)) {
+            return StandardCharsets.UTF_16LE;
+        }
+        boolean isBigEndian = bytes.length >= 2 && (bytes[0] == (byte) 0xfe || bytes[0] == 0);
+        return isBigEndian ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_8;
+    }
+
+    private static Map<String, String> parse(Path file, String text) {
+        Map<String, String> values = new HashMap<>();
         int number = 0;
-        for (String line : text.replace("\uFEFF", "").replace('\u00a0', ' ').lines().map(String::strip).toList()) {
+        for (String line : text.replaceAll("[\uFEFF\u200B\u001A]", "").replace('\u00a0', ' ').lines().toList()) {
             number += 1;
-            if (line.isEmpty() || line.startsWith("#")) {
+            if (line.isBlank() || "#!;".indexOf(line.strip().charAt(0)) >= 0) {
                 continue;
             }
-            Matcher setting = LINE.matcher(line);
+            // No message repeats the line, because it may hold a password.
+            String place = file + ", line " + number + ": ";
+            Matcher setting = LINE.matcher(line.strip());
             if (!setting.matches()) {
-                // The line is not repeated, because it may hold a password.
-                throw SiloMeshException.refused("CONFIG_INVALID", file + ", line " + number + ": key=value expected");
+                throw SiloMeshException.refused("CONFIG_INVALID", place + "key=value expected, such as keeper=true");
             }
+            String key = setting.group(1).toLowerCase(Locale.ROOT).replaceAll("[.-]", "_");
             String value = valueOf(setting.group(2));
-            if (!value.isEmpty()) {
-                values.put(setting.group(1).toLowerCase(Locale.ROOT).replaceAll("[.-]", "_"), value);
+            if (value.contains("\uFFFD")) {
+                Workers.LOG.log(Level.WARNING, place + "a letter of " + key + " is garbled; save the file as UTF-8");
+            }
+            String earlier = value.isEmpty() ? null : values.put(key, value);
+            if (earlier != null && !earlier.equals(value)) {
+                Workers.LOG.log(Level.WARNING, place + key + " is set again, so its earlier line has no effect");
             }
         }
+        return values;
     }
 
     private static String valueOf(String text) {
@@ -98,26 +130,34 @@ record NodeSettings(Map<String, String> values) {
                 .mapToInt(MatchResult::start)
                 .findFirst()
                 .orElse(text.length());
-        String value = text.substring(0, end).strip();
+        // A tool that rewrites the file with Properties escapes the colons of an address.
+        String value = text.substring(0, end).strip().replace("\\:", ":");
         Matcher quoted = QUOTED.matcher(value);
         return quoted.matches() ? quoted.group(2) : value;
     }
 
-    /** Puts the keys of the owner's file in place of the variables that a message of the node names. */
+    /** Puts the keys of the owner's file in place of the variables, options and flags that a message of the node names. */
     static String inOwnersTerms(String message) {
-        return VARIABLE.matcher(message).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);
+        String text = OPTION.matcher(message).replaceAll("$1=true in " + FILE);
+        text = NAME.matcher(text).replaceAll("$1 in " + FILE);
+        text = FLAG.matcher(text).replaceAll("$1 in " + FILE);
+        text = OVERRIDDEN.matcher(text).replaceAll(FILE);
+        text = text.replace("in config.json, or SILO_MESH_LISTEN and --http for one start", "in " + FILE);
+        // EmbeddedNode.command stops the node for a command that needs that.
+        text = text.replace("on one stopped server", "on one server");
+        return VARIABLE.matcher(text).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);
     }
 
     /**
      * Holds the names against those that the node got at its first start. A new server name is refused, because it
      * suggests a copy of another server's folder.
      */
-    private static void checkNames(Map<String, String> values, String config, Path data) {
+    void checkNames(Path config) throws IOException {
         String server = nameIn(config, "server");
         if (server != null && !server.equals(values.get("server"))) {
             throw SiloMeshException.refused("CONFIG_INVALID", "this folder belongs to the server " + server
                     + ", which cannot be renamed: set server=" + server + " in " + FILE
-                    + ". If the folder is a copy for a new server, delete " + data + " and give an invite");
+                    + ". If the folder is a copy for a new server, delete " + config.getParent() + " and give an invite");
         }
         String cluster = nameIn(config, "cluster");
         if (cluster != null && !cluster.equals(values.getOrDefault("cluster", cluster))) {
@@ -125,8 +165,9 @@ record NodeSettings(Map<String, String> values) {
         }
     }
 
-    private static String nameIn(String config, String key) {
-        Matcher name = Pattern.compile("(?m)^[\\s{]*\"" + key + "_id\"\\s*:\\s*\"([^\"]+)\"").matcher(config);
+    private static String nameIn(Path config, String key) throws IOException {
+        String text = Files.exists(config) ? new String(Files.readAllBytes(config), StandardCharsets.UTF_8) : "";
+        Matcher name = Pattern.compile("(?m)^[\\s{]*\"" + key + "_id\"\\s*:\\s*\"([^\"]+)\"").matcher(text);
         return name.find() ? name.group(1) : null;
     }
 
