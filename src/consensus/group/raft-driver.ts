@@ -333,11 +333,15 @@ export class RaftDriver {
     this.raft.provideSnapshotChunk({ to, snapshotIndex: snapshot.index, offset, data, last })
   }
 
+  /** The size of the log at which a snapshot is due. */
+  private get dueBytes(): number {
+    return Math.max(this.compactLogBytes, 2 * (this.options.disk.image?.bytes.length ?? 0))
+  }
+
   private considerCompaction(): void {
-    const { disk, logger } = this.options
-    const due = Math.max(this.compactLogBytes, 2 * (disk.image?.bytes.length ?? 0))
+    const { logger } = this.options
     const hasManyJoins = this.reconfigurations >= RECONFIGURATIONS_A_SNAPSHOT
-    if (this.compacting || (this.raft.logBytes < due && !hasManyJoins)) return
+    if (this.compacting || (this.raft.logBytes < this.dueBytes && !hasManyJoins)) return
     this.compacting = true
     this.reconfigurations = 0
     this.compact(hasManyJoins ? RECONFIGURATIONS_A_SNAPSHOT : this.retainedEntries).then(
@@ -361,7 +365,8 @@ export class RaftDriver {
     await whenDurable(append([...piecesOf(image, false)].map(pieceToRecord)))
     if (isObsolete()) return
     disk.setImage(image, false)
-    this.guard(() => this.raft.compact(image.metadata, retainedEntries))
+    // Large entries that stay behind the snapshot must not make the next one due at once.
+    this.guard(() => this.raft.compact(image.metadata, retainedEntries, this.dueBytes / 2))
     this.reports?.compacted(image.metadata.index)
   }
 

@@ -199,6 +199,17 @@ export class RaftLog {
     return entries
   }
 
+  /** The lowest base that keeps at most so many entries and bytes up to `index`. */
+  baseKeeping(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
+    const lowest = Math.max(this.#baseIndex, index - maxEntries)
+    let bytes = 0
+    for (let base = index; base > lowest; base--) {
+      bytes += entryBytes(this.#entries[base - this.#baseIndex - 1]!)
+      if (bytes > maxBytes) return base
+    }
+    return lowest
+  }
+
   /** Drops entries up to `index`, which must be applied. */
   compactTo(index: LogIndex): void {
     if (index <= this.#baseIndex) return

@@ -236,11 +236,15 @@ export class RaftNode {
   }
 
   /** The snapshot is durable: entries up to its index, but for the last `retainEntries`, are dropped. */
-  compact(snapshot: SnapshotMetadata, retainEntries: number): void {
+  compact(
+    snapshot: SnapshotMetadata,
+    retainEntries: number,
+    retainBytes: number = Number.POSITIVE_INFINITY,
+  ): void {
     const core = this.#core
     if (snapshot.index <= core.snapshot.index) return
     core.snapshot = snapshot
-    core.log.compactTo(Math.max(core.log.baseIndex, snapshot.index - retainEntries))
+    core.log.compactTo(core.log.baseKeeping(snapshot.index, retainEntries, retainBytes))
     core.membership.compactTo(core.log.baseIndex)
   }
 
