@@ -25,7 +25,12 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       const { ledger } = served.access
       const history = ledger ? await ledger.reach().then(toWire, () => undefined) : null
       const advice = [...advise(facts), ...(node.saves.acceptances.awaitsDecision ? [RESTORED_SAVES] : [])]
-      return { ...describeHealth(facts, health), advice, ...(history !== undefined && { history }) }
+      return {
+        ...describeHealth(facts, health),
+        advice,
+        ...(monitor.isCounting && { is_counting: true }),
+        ...(history !== undefined && { history }),
+      }
     },
     overview: async () => {
       const facts = monitor.facts()

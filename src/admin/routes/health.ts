@@ -50,6 +50,8 @@ export const healthRoutes = {
     { fresh: flag },
     v.object({
       ...health,
+      /** With `fresh`: the count of items has not ended, so their figures are those of the previous count, if any. */
+      is_counting: v.optional(v.boolean()),
       /** With `fresh`: the times before which this server's ledger has removed lines, or null if it keeps none. */
       history: v.optional(
         v.nullable(v.object({ players_since_ms: nullableNumber, machines_since_ms: nullableNumber })),

@@ -12,7 +12,7 @@ import { addClientOptions, ask, type CommonOptions } from './common.js'
 type Health = Pick<Given<'health'>, 'verdict' | 'findings' | 'advice'> & { readonly server_id?: string }
 
 const TONES = { healthy: 'good', warning: 'doubtful', failure: 'bad' } as const
-/** The time for a fresh count of a large state. */
+/** Enough for the answers of all peers, and for a server of an earlier version, which first counts its items. */
 const SURVEY_MS = 20_000
 const MOST_NAMED = 5
 
@@ -52,6 +52,10 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
     stdout.write(`\nadvice (${topic}): ${message}\n  ${remedy}\n`)
   const inTransit = ('servers' in health && health.in_transit) || '0'
   if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
+  if ('servers' in health && health.is_counting)
+    stdout.write(
+      '\nitems are still being counted, so findings about locked items may be missing or out of date\n',
+    )
   if ('servers' in health && health.history !== undefined)
     stdout.write(`\nhistory: ${describeHistory(health.history, context.environment.clock.wallMs())}\n`)
   const peers = 'servers' in health ? health.servers.filter(({ self }) => !self) : []

@@ -16,6 +16,7 @@ const DELAY_SECONDS = 30
 const SURVEY_EVERY_MS = 5_000
 /** A survey of a large state is followed by a pause this many times as long, which caps its share of a core. */
 const SURVEY_REST = 30
+const CENSUS_WAIT_MS = 500
 const CLOCK_TIMEOUT_MS = 900
 
 /** Measures in the background what is too slow to measure for each request. It exists only while a node is served or asked. */
@@ -29,6 +30,7 @@ export class Monitor {
   private census: Census | undefined
   private censusMs = 0
   private disk: DiskSpace | undefined
+  private counting: Promise<void> | undefined
   private surveying: Promise<void> | undefined
 
   constructor(private readonly core: NodeCore) {
@@ -44,7 +46,10 @@ export class Monitor {
     if (this.core.monitor === this) this.core.monitor = undefined
   }
 
-  /** Measures clocks, disk and storages now. Concurrent callers share one survey. */
+  /**
+   * Measures clocks, disk and storages now. A count of storages that takes long goes on in the background, and the previous
+   * one serves meanwhile. Concurrent callers share one survey.
+   */
   survey(): Promise<void> {
     this.surveying ??= this.measure()
       .catch((error: unknown) => this.core.config.logger.warn({ error }, 'the health survey failed'))
@@ -52,6 +57,10 @@ export class Monitor {
         this.surveying = undefined
       })
     return this.surveying
+  }
+
+  get isCounting(): boolean {
+    return this.counting !== undefined
   }
 
   /** The cost of this call does not depend on the number of storages. */
@@ -131,6 +140,7 @@ export class Monitor {
     const { signal } = this.stopped
     while (!signal.aborted) {
       await this.survey()
+      await this.counting
       await pause(scheduler, Math.max(SURVEY_EVERY_MS, SURVEY_REST * this.censusMs), signal)
     }
   }
@@ -143,9 +153,22 @@ export class Monitor {
     this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
     this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
     await this.core.durableState.dormancy?.findDeleted()
+    this.counting ??= this.count(new Set(unreachable))
+    const counted = new AbortController()
+    await Promise.race([this.counting, pause(environment.scheduler, CENSUS_WAIT_MS, counted.signal)])
+    counted.abort()
+  }
+
+  private async count(unreachable: ReadonlySet<string>): Promise<void> {
+    const { config, environment } = this.core
     const startMs = environment.clock.monotonicMs()
-    this.census = await takeCensus(this.core, new Set(unreachable), this.stopped.signal)
+    try {
+      this.census = await takeCensus(this.core, unreachable, this.stopped.signal)
+    } catch (error) {
+      config.logger.warn({ error }, 'counting the storages failed')
+    }
     this.censusMs = environment.clock.monotonicMs() - startMs
+    this.counting = undefined
   }
 
   /** Cristian's method: the peer read its clock at the middle of the round trip, give or take half of it. */
