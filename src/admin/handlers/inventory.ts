@@ -105,6 +105,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
         applied: await new PartitionImport(node, id, world).apply(batch, writes, `import:${id.slice(0, 12)}`),
       }
     },
+    pack: async () => ({ finished: await access.packImport() }),
     present_keys: async ({ storage: id, world, items }) => {
       const storage = openStorage(node, id, world)
       return { keys: presentKeys(storages, { storage: storage.id, world: storage.world }, items) }

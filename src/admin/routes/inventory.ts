@@ -54,6 +54,12 @@ export const inventoryRoutes = {
     },
     v.object({ applied: v.boolean() }),
   ),
+  pack: call(
+    'POST /v1/pack',
+    'Pack the storages that a bulk load has changed, if they are enough to slow the next start',
+    {},
+    v.object({ finished: v.boolean() }),
+  ),
   present_keys: call(
     'POST /v1/storages/{storage}/present-keys',
     'Get the keys under which a storage counts these items now, after all renames',

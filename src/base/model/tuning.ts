@@ -16,6 +16,8 @@ const dormancy = Object.freeze({
   longTailCells: 4_000_000,
   /** The pause after packing, as a multiple of the time that it took. It keeps packing to 5 % of the time. */
   pauseFactor: 20,
+  /** Packing at a stop is given up this long after the stop began. A Java host kills its node after 25 seconds. */
+  stopMs: 15_000,
   /** A delta with this many cells is a bulk load, whose cells join their dormant storages without waking them. */
   bulkCells: 256,
   /** With this many writes of a replica still to come, a load is not reported to subscribers change by change. */

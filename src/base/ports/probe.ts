@@ -82,6 +82,8 @@ export interface ProbeEvents {
   foldReleased: { readonly partition: string; readonly last: string }
   /** The journal was replaced by a snapshot of that size and what follows it. */
   journalSnapshotWritten: { readonly bytes: number }
+  /** A server that stops has begun to pack its storages. */
+  packingAtStop: { readonly partition: string }
   /** A partition reads a new pack of dormant storages, which no snapshot names yet. Its cells lie within `cellBytes`. */
   storagesPacked: {
     readonly partition: string

@@ -21,6 +21,7 @@ export const MAX_IMPORT_BYTES = 256 * 1024 * 1024
 const IN_FLIGHT = 2
 const LINES_SHOWN = 1_000
 const BATCH_MS = 60_000
+const PACK_MS = 600_000
 /** How long a mere hint waits for the Raft group. */
 const HINT_MS = 2_000
 
@@ -82,6 +83,23 @@ export async function importFile(
     if (!dryRun)
       context.stderr.write(`to reverse it: silo-mesh rollback --import ${batching.id.slice(0, 12)}\n`)
   }
+  if (!dryRun && added > 0) await pack(context, client)
+}
+
+/** The rows are durable by now, so a failure here is no failure of the import. */
+async function pack({ environment, stderr }: CommandContext, client: ControlClient<Routes>): Promise<void> {
+  const notice = environment.scheduler.after(HINT_MS, () =>
+    stderr.write('packing the storages, so that the next start is quick\n'),
+  )
+  const answer = await client
+    .call('pack', {}, PACK_MS)
+    .catch(unlessUnknown)
+    .catch(() => ({ finished: false }))
+  notice.cancel()
+  if (answer?.finished === false)
+    stderr.write(
+      "note: the rows are safe, but not packed yet, so the next start may be slow. See the server's log\n",
+    )
 }
 
 /** @throws UsageError */

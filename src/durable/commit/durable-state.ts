@@ -29,7 +29,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { changeMarks } from '../checkpoints/change-marks.js'
 import { CheckpointLog } from '../checkpoints/checkpoint-log.js'
-import { Dormancy } from '../dormant/dormancy.js'
+import { Dormancy, type PackOccasion } from '../dormant/dormancy.js'
 import { packRecordFromTuple } from '../dormant/pack-records.js'
 import {
   type Journal,
@@ -119,7 +119,7 @@ export class DurableState {
   private journalError: SiloMeshError | undefined
   private stopped = false
   private lastSnapshotBytes = 0
-  private snapshotting: Promise<void> | undefined
+  private snapshotting: Promise<unknown> | undefined
 
   private owner: DurableStateOwner | undefined
 
@@ -180,7 +180,7 @@ export class DurableState {
   /** From now on `owner` is notified of changes. It can read the result of the replay from the partitions. */
   serve(owner: DurableStateOwner): void {
     this.owner = owner
-    this.dormancy?.start(() => this.startSnapshot(true))
+    this.dormancy?.start(() => void this.ifFree(() => this.packAndSnapshot('routine')))
   }
 
   get incarnation(): Incarnation {
@@ -318,11 +318,21 @@ export class DurableState {
     return this.openJournal.append([encodeMessage(incarnationToTuple(incarnation, this.runningTime.nowMs()))])
   }
 
-  /** Flushes and closes. @throws DiskFullError, JournalFailedError when the last writes could not be made durable */
-  async close(): Promise<void> {
+  /** Packs what an import has written, if that is worth it. Resolves to false if it was, but has failed. */
+  async packImport(): Promise<boolean> {
+    if (!this.dormancy) return true
+    while (this.snapshotting && !this.stopped) await this.snapshotting
+    return this.ifFree(() => this.packAndSnapshot('import')) ?? false
+  }
+
+  /**
+   * Flushes and closes. Given the time at which the node's stop began, it may use the rest of that stop's time to pack.
+   * @throws DiskFullError, JournalFailedError when the last writes could not be made durable
+   */
+  async close(stopBeganMs?: number): Promise<void> {
     if (!this.stopped) {
       this.stopped = true
-      this.dormancy?.stop()
+      this.dormancy?.stop(stopBeganMs)
       if (this.openJournal.status === 'ok') await this.committer.whenIdle()
       this.committer.failed(new NotRunningError('the node stopped before this write was durable'), true)
       this.snapshotting = this.lastSnapshot(this.snapshotting)
@@ -519,30 +529,38 @@ export class DurableState {
 
   private considerSnapshot(): void {
     if (this.snapshotting || this.stopped) return
-    if (isSnapshotDue(this.journalBytes, this.lastSnapshotBytes, this.partitions)) this.startSnapshot(false)
+    if (isSnapshotDue(this.journalBytes, this.lastSnapshotBytes, this.partitions))
+      void this.ifFree(() => this.snapshot())
   }
 
   /** Packing and snapshots take turns, because a snapshot leaves out the cells of the pack that it named at its start. */
-  private startSnapshot(packsFirst: boolean): void {
-    if (this.snapshotting || this.stopped) return
-    const work = packsFirst ? this.packAndSnapshot() : this.snapshot()
-    this.snapshotting = work.finally(() => {
+  private ifFree<Result>(work: () => Promise<Result>): Promise<Result> | undefined {
+    if (this.snapshotting || this.stopped) return undefined
+    const working = work().finally(() => {
       if (!this.stopped) this.snapshotting = undefined
     })
+    this.snapshotting = working
+    return working
   }
 
-  private async packAndSnapshot(): Promise<void> {
-    await this.dormancy!.pack()
-    if (this.dormancy!.awaitsSnapshot) await this.snapshot()
+  private async packAndSnapshot(occasion: PackOccasion): Promise<boolean> {
+    const dormancy = this.dormancy!
+    const isPacked = await dormancy.pack(occasion)
+    // A stop may pack once more, and then writes the snapshot itself.
+    if (dormancy.awaitsSnapshot && !this.stopped) await this.snapshot()
+    return isPacked && !dormancy.awaitsSnapshot
   }
 
   /** With dormant storages a snapshot is small, and spares the next start the replay of a journal that is much longer. */
-  private async lastSnapshot(earlier: Promise<void> | undefined): Promise<void> {
+  private async lastSnapshot(earlier: Promise<unknown> | undefined): Promise<void> {
     await earlier
-    const { status } = this.openJournal
+    const { dormancy } = this
+    if (!dormancy || this.openJournal.status !== 'ok') return
+    const isPacked = await dormancy.pack('stop')
+    if (!isPacked)
+      this.config.logger.info({}, 'not all storages were packed; the next start replays the others')
     const isLong = this.journalBytes > Math.max(LAST_SNAPSHOT_MIN_BYTES, this.lastSnapshotBytes / 2)
-    if (status === 'ok' && (this.dormancy?.awaitsSnapshot || (isLong && this.dormancy?.packed.length)))
-      await this.snapshot()
+    if (dormancy.awaitsSnapshot || (isPacked && isLong && dormancy.packed.length > 0)) await this.snapshot()
   }
 
   private async snapshot(): Promise<void> {

@@ -36,6 +36,12 @@ export interface PackFault {
   readonly fault: 'deleted' | 'repaired' | 'damaged'
 }
 
+/** Why storages are packed. After an import and at a stop, the pack also takes those that are still in use. */
+export type PackOccasion = 'routine' | 'import' | 'stop'
+
+/** Copying a packed cell into a new pack costs about a tenth as much as replaying a cell. */
+const COPIES_A_REPLAY = 10
+
 /** Decides when storages fall asleep and when they are packed. Its owner follows each packing with a snapshot. */
 export class Dormancy {
   readonly shelf: PackShelf
@@ -48,6 +54,7 @@ export class Dormancy {
   /** After a failure, nothing is tried again before this time. */
   private retryAtMs = 0
   private isPacking = false
+  private packsUntilMs = Number.POSITIVE_INFINITY
 
   constructor(private readonly options: DormancyOptions) {
     this.shelf = new PackShelf(options)
@@ -65,7 +72,7 @@ export class Dormancy {
         if (signal.aborted) return
         await this.step()
         if (!this.isPacking) for (const partition of this.hosted) await this.scrub(partition)
-        const isDue = this.awaitsSnapshot || this.hosted.some((partition) => this.isDue(partition))
+        const isDue = this.awaitsSnapshot || this.hosted.some((partition) => this.isDue(partition, 'routine'))
         if (isDue && !signal.aborted && this.nowMs >= this.retryAtMs) onDue()
       }
     }
@@ -87,16 +94,21 @@ export class Dormancy {
 
   private faultOf(partition: Partition): PackFault | undefined {
     const file = this.shelf.fileOf(partition)
-    const { layers, pack } = partition.sleepers.cells
+    const { cells, isDamaged } = partition.sleepers
     if (!file) return undefined
-    if (layers.isDamaged) return { file: file.path, fault: 'damaged' }
+    if (isDamaged) return { file: file.path, fault: 'damaged' }
     if (this.deleted.has(file)) return { file: file.path, fault: 'deleted' }
-    return pack?.health === 'repaired' ? { file: file.path, fault: 'repaired' } : undefined
+    return cells.pack?.health === 'repaired' ? { file: file.path, fault: 'repaired' } : undefined
   }
 
-  /** Abandons a packing that is under way. */
-  stop(): void {
+  /**
+   * Ends the routine. Packing may go on until the deadline of a stop that began at `beganMs`, if that spares the next
+   * start a long replay. Otherwise a packing that is under way is abandoned.
+   */
+  stop(beganMs = Number.NEGATIVE_INFINITY): void {
     this.stopped.abort()
+    const isWorthIt = this.hosted.some((partition) => this.isDue(partition, 'stop'))
+    this.packsUntilMs = isWorthIt ? beganMs + this.options.limits.stopMs : Number.NEGATIVE_INFINITY
   }
 
   /** Keeps memory bounded while a journal is replayed. The packs that it writes count from the next snapshot on. */
@@ -104,39 +116,52 @@ export class Dormancy {
     if (!this.options.isEnabled || this.nowMs < this.steppedAtMs + this.options.limits.crowdedIdleMs) return
     await this.step()
     for (const partition of this.hosted) this.scheduleOf(partition).isLoading = true
-    await this.pack()
+    await this.pack('routine')
     await this.shelf.tidy(this.hosted)
   }
 
-  /** Packs the partitions for which that is due. It logs a failure and does not throw. */
-  async pack(): Promise<void> {
+  /** Packs the partitions for which that is due, and returns whether it finished. It logs a failure and does not throw. */
+  async pack(occasion: PackOccasion): Promise<boolean> {
+    let isFinished = true
+    for (const partition of this.hosted)
+      if (this.isDue(partition, occasion) && !(await this.repack(partition, occasion))) isFinished = false
+    return isFinished
+  }
+
+  private async repack(partition: Partition, occasion: PackOccasion): Promise<boolean> {
     const { environment, logger, partitions } = this.options
-    for (const partition of this.hosted) {
-      if (this.nowMs < this.retryAtMs || !this.isDue(partition)) continue
-      const beganMs = this.nowMs
-      const mayGoOn = () => !this.stopped.signal.aborted && partitions.get(partition.name) === partition
-      this.isPacking = true
-      try {
-        const file = await this.shelf.repack(partition, mayGoOn)
-        if (!file) continue
-        const { cells, index } = partition.sleepers.cells.pack!
-        const facts = { partition: partition.name, file: file.path }
-        logger.info(
-          { ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) },
-          'dormant storages packed',
-        )
-        environment.probe?.storagesPacked?.({
-          ...facts,
-          cellBytes: [index.blocks.starts[0]!, file.name.indexStart],
-        })
-        this.scheduleOf(partition).packed = { atMs: this.nowMs, tookMs: this.nowMs - beganMs }
-        await inSlices(environment, partition.sleepers.rest(false), () => undefined, this.stopped.signal)
-      } catch (error) {
-        logger.warn({ error }, 'packing dormant storages failed; they stay in memory')
-        this.failed(this.nowMs - beganMs)
-      } finally {
-        this.isPacking = false
-      }
+    const beganMs = this.nowMs
+    const mayGoOn = () => this.nowMs < this.packsUntilMs && partitions.get(partition.name) === partition
+    if (beganMs < this.retryAtMs || !mayGoOn()) return false
+    if (occasion === 'stop') {
+      logger.info({ partition: partition.name }, 'packing storages, so that the next start is quick')
+      environment.probe?.packingAtStop?.({ partition: partition.name })
+    }
+    this.isPacking = true
+    try {
+      const file = await this.shelf.repack(partition, occasion === 'routine' ? 'idle' : 'all', mayGoOn)
+      if (!file) return false
+      const { cells, index } = partition.sleepers.cells.pack!
+      const facts = { partition: partition.name, file: file.path }
+      logger.info(
+        { ...facts, cells, bytes: file.size, tookMs: Math.round(this.nowMs - beganMs) },
+        'dormant storages packed',
+      )
+      environment.probe?.storagesPacked?.({
+        ...facts,
+        cellBytes: [index.blocks.starts[0]!, file.name.indexStart],
+      })
+      this.scheduleOf(partition).packed = { atMs: this.nowMs, tookMs: this.nowMs - beganMs }
+      const { signal } = this.stopped
+      if (!signal.aborted)
+        await inSlices(environment, partition.sleepers.rest(false), () => undefined, signal)
+      return true
+    } catch (error) {
+      logger.warn({ error }, 'packing dormant storages failed; they stay in memory')
+      this.failed(this.nowMs - beganMs)
+      return false
+    } finally {
+      this.isPacking = false
     }
   }
 
@@ -174,12 +199,22 @@ export class Dormancy {
     this.steppedAtMs = this.nowMs
   }
 
-  private isDue(partition: Partition): boolean {
+  private isDue(partition: Partition, occasion: PackOccasion): boolean {
+    const { isEnabled, limits } = this.options
+    const { sleepers } = partition
+    if (!isEnabled || sleepers.isDamaged || this.shelf.isInDoubt) return false
+    if (this.faultOf(partition)) return true
+    if (occasion === 'routine') return this.isRoutineDue(partition)
+    if (occasion === 'import') return sleepers.countUnpacked() >= sleepers.worthPacking
+    const copying = (sleepers.cells.pack?.cells ?? 0) / COPIES_A_REPLAY
+    return sleepers.countUnpacked() >= Math.max(limits.worthPackingCells, copying)
+  }
+
+  private isRoutineDue(partition: Partition): boolean {
     const { cells, crowdedFrom, idleEntries, isCrowded, worthPacking } = partition.sleepers
     const { isLoading, packed } = this.scheduleOf(partition)
     const { pack, tailCells } = cells
-    if (!this.options.isEnabled || cells.layers.isDamaged || this.shelf.isInDoubt) return false
-    if (isCrowded || this.faultOf(partition)) return true
+    if (isCrowded) return true
     // Packs that grow by half each time keep the cost of a long load proportional to its size.
     if (isLoading)
       return (

@@ -4,6 +4,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { Pack } from '../../state/packed/pack.js'
 import { Packing } from '../../state/partition/dormant/packing.js'
+import type { PackScope } from '../../state/partition/dormant/sleepers.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { newMark } from '../journal/header.js'
 import { isPackFile, PackFile, type PackName, PackWriter } from './pack-file.js'
@@ -70,7 +71,11 @@ export class PackShelf {
    * Nothing has changed then, nor after an error.
    * @throws DiskFullError, DiskError, StorageDamagedError
    */
-  async repack(partition: Partition, mayGoOn: () => boolean): Promise<PackFile | undefined> {
+  async repack(
+    partition: Partition,
+    scope: PackScope,
+    mayGoOn: () => boolean,
+  ): Promise<PackFile | undefined> {
     const { directory, environment } = this.options
     const { cells } = partition.sleepers
     const old = this.inUse.get(partition)
@@ -88,7 +93,7 @@ export class PackShelf {
     }
     let file: PackFile | undefined
     try {
-      const packing = new Packing(partition, writer).run()
+      const packing = new Packing(partition, writer).run(scope)
       let step = packing.next()
       for (; !step.done; step = packing.next()) if (!(await pause(step.value))) return undefined
       const indexStart = writer.end

@@ -137,9 +137,7 @@ export class FoldDriver {
       const isClaiming =
         rights.isScanningFormers && fold.formers().length > 0 && this.options.formerWrites.areKnown(partition)
       const hasWork = fold.isScanning || isClaiming || partition.folds.hasLeaving
-      return (
-        hasWork && canWrite() && !partition.sleepers.isCrowded && !partition.sleepers.cells.layers.isDamaged
-      )
+      return hasWork && canWrite() && !partition.sleepers.isCrowded && !partition.sleepers.isDamaged
     })
   }
 

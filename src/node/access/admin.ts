@@ -14,6 +14,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** Resolves to false if a pack was due but could not be written. */
+  packImport(): Promise<boolean>
   /** Undefined while the node runs. The promise gives the reason if a departure has remained incomplete. */
   stopping(): Promise<string | undefined> | undefined
   /** Decides for a stop that the program which owns the node will make. */
@@ -36,6 +38,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,
     keepRightsAtStop: (keepsRights) => {
       core.keepsRightsAtStop = keepsRights

@@ -63,6 +63,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   const { depart = false, keepRights = core.keepsRightsAtStop } = options
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
+  // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
+  const beganMs = core.environment.clock.monotonicMs()
   if (awaitsNumbering(core)) await untilNumbering(core)
   for (const part of [
     startupCheck,
@@ -107,7 +109,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   await core.returned.recorded
   await core.events.stop()
   core.recorder?.writeSums()
-  const failure = await durableState.close().catch((error: unknown) => error)
+  const failure = await durableState.close(beganMs).catch((error: unknown) => error)
   consistency.stop()
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
   core.emitter.emit('stopped')

@@ -1,7 +1,12 @@
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { Wanted } from '../../state/partition/dormant/dormant-cells.js'
-import { type StorageTotals, storageTotals, visitStorages } from '../../state/partition/dormant/scans.js'
+import {
+  type StorageTotals,
+  storageContents,
+  storageTotals,
+  visitStorages,
+} from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { type Namespace, type Transit, transitOf } from '../../state/table/namespace.js'
 import type { NodeCore } from '../node-core.js'
@@ -69,17 +74,37 @@ export interface Holding {
 
 /** Walks every item in transit, and in the storages that can be read. A caller may spread the walk over many turns. */
 export function* scanHoldings(core: ScannedNode): IterableIterator<Holding> {
-  for (const scan of [scanStorages(core, undefined, () => undefined), scanTransit(core)])
-    for (const scanned of scan) {
-      const { namespace, partition } = scanned
-      const place = 'world' in scanned ? { storage: namespace.name, world: scanned.world } : undefined
-      const { entries } = core.settlements.of(partition)
-      for (const entry of namespace.entries.values()) {
-        // The entry of the present name has the sum of all names.
-        const quantity = entries.current(entry) === entry ? entries.total(entry) : 0
-        yield { place, item: partition.table.keyOf(entry), quantity }
-      }
+  for (const partition of hostedPartitions(core)) {
+    const world = worldOfPartition(partition.name)
+    const { entries } = core.settlements.of(partition)
+    for (const storage of storageContents(partition)) {
+      const place = { storage: storage.name, world }
+      if ('totals' in storage)
+        for (const [item, quantity] of entries.underPresentKeys(storage.totals))
+          yield { place, item, quantity }
+      else yield* awakeHoldings(core, { partition, namespace: storage }, place)
     }
+  }
+  for (const transit of scanTransit(core)) yield* awakeHoldings(core, transit, undefined)
+}
+
+function* awakeHoldings(
+  core: ScannedNode,
+  { namespace, partition }: Pick<ScannedStorage, 'namespace' | 'partition'>,
+  place: Holding['place'],
+): IterableIterator<Holding> {
+  const { entries } = core.settlements.of(partition)
+  // The storage must not fall asleep between two turns, which would free the rows that are still to be read.
+  namespace.keepers += 1
+  try {
+    for (const entry of namespace.entries.values()) {
+      // The entry of the present name has the sum of all names.
+      const quantity = entries.current(entry) === entry ? entries.total(entry) : 0
+      yield { place, item: partition.table.keyOf(entry), quantity }
+    }
+  } finally {
+    namespace.keepers -= 1
+  }
 }
 
 export function countInTransit(core: ScannedNode): bigint {

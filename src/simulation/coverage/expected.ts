@@ -156,6 +156,7 @@ export const EXPECTED = {
   },
 
   dormancy: {
+    'crash while packing at a stop': 'must occur',
     'dormant storage judged': 'must occur',
     'pack damaged': 'must occur',
   },
@@ -179,6 +180,7 @@ export const EXPECTED = {
     foldBegun: 'must occur',
     foldReleased: 'must occur',
     journalSnapshotWritten: 'must occur',
+    packingAtStop: 'must occur',
     storagesPacked: 'must occur',
     rightsRequested: 'must occur',
     rightsAnswered: 'must occur',

@@ -1,7 +1,7 @@
 import { Pack } from '../../state/packed/pack.js'
 import { NO_BYTES } from '../../state/packed/packed-cells.js'
 import { DormantCells } from '../../state/partition/dormant/dormant-cells.js'
-import { Sleepers } from '../../state/partition/dormant/sleepers.js'
+import { type PackScope, Sleepers } from '../../state/partition/dormant/sleepers.js'
 import type { RunOptions } from '../run/options.js'
 import { RESTLESS } from '../run/sleep-sooner.js'
 import type { Mutant } from './mutant.js'
@@ -24,8 +24,8 @@ export const dormancyMutants: readonly Mutant[] = [
         Sleepers.prototype,
         'capture',
         (original) =>
-          function* (this: Sleepers) {
-            const blocks: Map<number, Buffer> = yield* original.call(this)
+          function* (this: Sleepers, scope: PackScope) {
+            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
             return blocks.set(0, NO_BYTES)
           },
       )
@@ -42,9 +42,28 @@ export const dormancyMutants: readonly Mutant[] = [
         Sleepers.prototype,
         'capture',
         (original) =>
-          function* (this: Sleepers) {
-            const blocks: Map<number, Buffer> = yield* original.call(this)
+          function* (this: Sleepers, scope: PackScope) {
+            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
             return new Map([...blocks].filter(([ordinal]) => !this.cells.layers.has(ordinal)))
+          },
+      )
+    },
+  },
+  {
+    // The last snapshot leaves out the storages that were in use, although the pack lacks them.
+    name: 'a-stop-loses-the-storages-in-use',
+    ...CELLS_ARE_WRONG,
+    withinSeeds: 6,
+    weather: { stop: 8 },
+    replaceOptions: () => ({ dormancy: { ...RESTLESS, idleMs: 500 } }),
+    apply: (run) => {
+      run.override(
+        Sleepers.prototype,
+        'capture',
+        (original) =>
+          function* (this: Sleepers, scope: PackScope) {
+            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
+            return scope === 'all' ? new Map() : blocks
           },
       )
     },

@@ -14,6 +14,7 @@ export const RESTLESS: DormancyLimits = {
   crowdedCells: 1_000,
   longTailCells: 10,
   pauseFactor: 0,
+  stopMs: DEFAULT_TUNING.dormancy.stopMs,
   bulkCells: 1,
   unreportedWrites: DEFAULT_TUNING.dormancy.unreportedWrites,
   pageBytes: 32,
@@ -33,6 +34,7 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
     bulkCells: random.pick([1, 1, 4, 256]),
     unreportedWrites: RESTLESS.unreportedWrites,
     pageBytes: random.pick([32, 16_384]),
+    stopMs: random.pick([50, RESTLESS.stopMs, RESTLESS.stopMs]),
   }
 }
 
@@ -50,6 +52,21 @@ export function damageSomePacks(run: Run): void {
       random.integer(0, 7),
     )
     run.coverage.count('dormancy', 'pack damaged')
+  })
+}
+
+/** Cuts the power of some servers while they pack at a stop, or write the snapshot that names that pack. */
+export function crashSomeStops(run: Run): void {
+  const random = run.cluster.kernel.random.fork('crashed stops')
+  run.probes.on('packingAtStop', (_, number) => {
+    const server = run.cluster.servers[number]!
+    // Only a server that a fault holds down is sure to be started again.
+    if (!server.heldDown || !random.chance(0.5)) return
+    run.cluster.after(random.uniform() * random.pick([2, 10, 50]), () => {
+      if (server.state !== 'stopping') return
+      server.losePower()
+      run.coverage.count('dormancy', 'crash while packing at a stop')
+    })
   })
 }
 

@@ -45,7 +45,18 @@ export class ItemEntries {
     return this.presentIn(namespace?.entries, key)
   }
 
-  private presentIn(entries: Namespace['entries'] | undefined, key: string): string {
+  /** Adds up the quantities of one storage under the current names of its items. */
+  underPresentKeys(totals: ReadonlyMap<string, Quantity>): ReadonlyMap<string, Quantity> {
+    if (this.arePlain) return totals
+    const sums = new Map<string, Quantity>()
+    for (const [key, total] of totals) {
+      const present = this.presentIn(totals, key)
+      sums.set(present, addQuantities(sums.get(present) ?? 0, total))
+    }
+    return sums
+  }
+
+  private presentIn(entries: Pick<Namespace['entries'], 'has'> | undefined, key: string): string {
     const present = this.names.current(key)
     if (this.spellings.isEmpty) return present
     const respelled = this.names.current(this.spellings.present(key))

@@ -1,7 +1,9 @@
+import { assertInvariant } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { definitionHash } from '../../../base/model/items/large-item.js'
 import { hashString } from '../../../base/util/text-hash.js'
 import { CellKind, type CounterCell } from '../../model/cell.js'
+import type { Quantity } from '../../model/rights.js'
 import { haveSameValue } from '../../model/same-cell.js'
 import { KeyFilter } from '../../packed/key-filter.js'
 import { Layers } from '../../packed/layers.js'
@@ -17,7 +19,7 @@ import { addToSums, emptySums, totalOf } from '../bucket-sums.js'
 import type { Definitions } from '../definitions.js'
 import type { ReplicaState } from '../replica-state.js'
 import type { Replicas } from '../replicas.js'
-import { bitOf, IS_ZEROING, summarize } from './summary.js'
+import { bitOf, IS_ZEROING, itemTotals, summarize } from './summary.js'
 
 /** Finding a cell takes a scan of its storage. A larger storage than this is woken instead. */
 const MAX_SCANNED_BYTES = 4_096
@@ -163,6 +165,11 @@ export class DormantCells {
     return summary.writers === 0 ? undefined : summary
   }
 
+  /** The quantities in a dormant storage, by the keys under which they were written. @throws StorageDamagedError */
+  totalsOf(ordinal: number): Map<string, Quantity> {
+    return itemTotals(this.cellsOf(ordinal), (writer) => this.writerAt(writer).state)
+  }
+
   summarize(cells: PackedCells): Summary {
     return summarize(cells, (writer) => this.writerAt(writer).state, this.vocabulary.receivers)
   }
@@ -278,6 +285,7 @@ export class DormantCells {
 
   /** Switches to the pack that was written from the frozen layers. */
   adopt(pack: Pack, used: UsedNames): void {
+    assertInvariant(this.layers.tails.length > 1, 'Z2', 'a pack must be written from frozen layers')
     const { tail } = this
     for (const key of pack.index.largeKeys) this.definitions.added(key)
     this.releaseDefinitions(this.layers.tails.slice(0, -1))

@@ -16,6 +16,7 @@ import { storageHash } from '../../table/storage-names.js'
 import { addToSums, emptySums } from '../bucket-sums.js'
 import type { Partition } from '../partition.js'
 import type { DormantCells, UsedNames } from './dormant-cells.js'
+import type { PackScope } from './sleepers.js'
 import { bitOf } from './summary.js'
 
 /** The work between two pauses, each two or three milliseconds: copying cells, decoding them, and sorting them. */
@@ -43,7 +44,7 @@ export type Packed = PackIndex & UsedNames
 type Slices<Result> = Generator<number | undefined, Result>
 
 /**
- * Writes the blocks and pages of a new pack, from the old one, the tail and the rows of the idle storages. The partition
+ * Writes the blocks and pages of a new pack, from the old one, the tail and the rows of changed storages. The partition
  * goes on meanwhile. Once the rows are captured, every input is immutable, so the pages hold exactly the cells of the
  * blocks. The storages may be of different moments: the snapshot that names the pack has everything that is newer.
  */
@@ -67,8 +68,8 @@ export class Packing {
   }
 
   /** @throws StorageDamagedError */
-  *run(): Slices<Packed> {
-    const captured = yield* this.partition.sleepers.capture()
+  *run(scope: PackScope): Slices<Packed> {
+    const captured = yield* this.partition.sleepers.capture(scope)
     const layers = this.cells.freeze()
     const blocks = new BlockIndex(this.partition.table.storages.count)
     const fates = new Uint8Array(blocks.count)

@@ -9,6 +9,7 @@ import { steps } from '../../../base/util/steps.js'
 import { CellKind } from '../../model/cell.js'
 import type { Quantity } from '../../model/rights.js'
 import type { CellRow } from '../../model/rows.js'
+import { despiteDamage } from '../../packed/damage.js'
 import { READING_COST, WAKING_COST } from '../../packed/limits.js'
 import type { Summary } from '../../packed/pack.js'
 import type { Namespace } from '../../table/namespace.js'
@@ -36,6 +37,26 @@ export function* storageTotals({ sleepers, table }: Partition): IterableIterator
       name: table.storages.nameOf(ordinal),
       totalItems: summary.totalItems,
       totalKinds: summary.totalKinds,
+    }
+  }
+}
+
+export interface DormantContents {
+  readonly name: string
+  readonly totals: ReadonlyMap<string, Quantity>
+}
+
+/** Yields each storage once and wakes none: an awake one as it is, a dormant one summed from its block unless damaged. */
+export function* storageContents({
+  sleepers: { cells },
+  table,
+}: Partition): IterableIterator<Namespace | DormantContents> {
+  for (let ordinal = 0; ordinal < table.storages.count; ordinal++) {
+    const awake = table.awakeStorage(ordinal)
+    if (awake) yield awake
+    else if (cells.layers.has(ordinal)) {
+      const totals = despiteDamage(() => cells.totalsOf(ordinal))
+      if (totals) yield { name: table.storages.nameOf(ordinal), totals }
     }
   }
 }

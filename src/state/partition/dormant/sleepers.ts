@@ -7,7 +7,7 @@
  * must wait until a new pack holds it. docs/internals/dormant-storages.md describes the whole design.
  */
 
-import { StorageDamagedError } from '../../../base/model/errors.js'
+import { assertInvariant, StorageDamagedError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { DormancyLimits } from '../../../base/model/tuning.js'
 import { steps } from '../../../base/util/steps.js'
@@ -44,6 +44,9 @@ const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.provisional,
   CellKind.duplicate,
 ])
+
+/** Which of the changed storages a new pack takes in. Those in use would usually change again at once. */
+export type PackScope = 'idle' | 'all'
 
 type CellTest = (cell: CounterCell, ordinal: number) => boolean
 
@@ -119,6 +122,22 @@ export class Sleepers {
     return this.idleEntries >= this.crowdedFrom
   }
 
+  /** Whether some storage cannot be read, which also rules out a new pack. */
+  get isDamaged(): boolean {
+    return this.cells.layers.isDamaged
+  }
+
+  /** About how many cells a start would have to replay that a new pack could hold instead. */
+  countUnpacked(): number {
+    let cells = this.cells.tailReplayCost
+    for (const namespace of this.table.awakeNamespaces()) {
+      const { entries, keepers, ordinal } = namespace
+      const isPackable = ordinal !== NO_ORDINAL && keepers === 0 && entries.size <= MAX_DORMANT_KINDS
+      if (isPackable && !this.isPacked(namespace)) cells += entries.size
+    }
+    return cells
+  }
+
   /** Returns undefined if no cell of the delta may join its storage asleep. */
   admissionOf(delta: Delta, state: ReplicaState): Admission | undefined {
     const admits = this.cellTestOf(delta, state)
@@ -137,8 +156,9 @@ export class Sleepers {
     const isReported = watchers.areFollowingChanges && horizon - to < this.limits.unreportedWrites
     const { self } = folds
     const isTakenOver = state.coveredBy.some(({ by }) => by === self)
-    const takesNew =
-      this.isEnabled && isLarge && cells.length >= this.limits.bulkCells && !isReported && !isTakenOver
+    // A small delta shows that its storages are in use, except in a replay, whose players may have left long ago.
+    const isLoad = cells.length >= this.limits.bulkCells || (!self && this.cells.pack !== undefined)
+    const takesNew = this.isEnabled && isLarge && isLoad && !isReported && !isTakenOver
     // The old cells of a repair are only compared, unless they differ.
     if (!takesNew) return repair && !this.cells.isEmpty ? ({ number }) => number <= state.known : undefined
     if (folds.isEmpty || !self || (!this.cells.findWriter(self) && self.folds.length === 0)) return () => true
@@ -188,6 +208,11 @@ export class Sleepers {
   wake(ordinal: number): Namespace {
     const { cells, table } = this
     const { folds, watchers } = this.partition
+    assertInvariant(
+      !table.awakeStorage(ordinal),
+      'Z1',
+      'a storage that is awake must not get its packed cells again',
+    )
     const cell = cells.cellsOf(ordinal)
     const namespace = table.addNamespace(CellKind.counter, table.storages.nameOf(ordinal))
     const toRecount = new Set<EntryRow>()
@@ -324,10 +349,10 @@ export class Sleepers {
   }
 
   /**
-   * Packs the rows of the idle storages that have changed, and returns their blocks by ordinal. They count as packed
+   * Packs the rows of the changed storages, and returns their blocks by ordinal. They count as packed
    * once the next pack is adopted, unless they change again.
    */
-  *capture(): Generator<undefined, Map<number, Buffer>> {
+  *capture(scope: PackScope): Generator<undefined, Map<number, Buffer>> {
     const blocks = new Map<number, Buffer>()
     const block = new ByteWriter()
     let written = this.beingWritten()
@@ -336,7 +361,8 @@ export class Sleepers {
       if (namespace.ordinal !== NO_ORDINAL && !this.isPacked(namespace)) {
         // An attempt that failed may have captured the storage too.
         namespace.packedIn = CHANGED
-        if (this.isIdle(namespace) && !written.has(namespace) && this.mayPack(namespace)) {
+        const isInScope = scope === 'all' || this.isIdle(namespace)
+        if (isInScope && !written.has(namespace) && this.mayPack(namespace)) {
           this.captureInto(block, namespace)
           blocks.set(namespace.ordinal, Buffer.from(block.written))
           entries += namespace.entries.size

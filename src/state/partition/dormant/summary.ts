@@ -17,6 +17,7 @@ export function bitOf(number: number): number {
 }
 
 interface SummedCell {
+  readonly writer: number
   readonly state: ReplicaState
   readonly number: number
   readonly value: CounterValue
@@ -24,31 +25,24 @@ interface SummedCell {
   readonly isMain: boolean
 }
 
-export function summarize(
-  cells: PackedCells,
-  stateOf: (writer: number) => ReplicaState,
-  receiverNames: Dictionary,
-): Summary {
-  const byItem = new Map<string, SummedCell[]>()
-  let writers = 0
-  while (cells.next()) {
-    const key = cells.key()
-    const item = itemKeyOf({ kind: CellKind.counter, key })
-    const state = stateOf(cells.writer)
-    const cell = { state, number: cells.number, value: cells.value(), isMain: item === key }
-    if (!byItem.get(item)?.push(cell)) byItem.set(item, [cell])
-    writers |= bitOf(cells.writer)
-  }
+type StateOf = (writer: number) => ReplicaState
+
+export function itemTotals(cells: PackedCells, stateOf: StateOf): Map<string, Quantity> {
+  const totals = new Map<string, Quantity>()
+  for (const [item, ofItem] of groupByItem(cells, stateOf)) totals.set(item, totalOf(ofItem))
+  return totals
+}
+
+export function summarize(cells: PackedCells, stateOf: StateOf, receiverNames: Dictionary): Summary {
   let totalItems: Quantity = 0
   let totalKinds = 0
+  let writers = 0
   let receivers = 0
-  for (const ofItem of byItem.values()) {
-    let total: Quantity = 0
+  for (const ofItem of groupByItem(cells, stateOf).values()) {
+    const total = totalOf(ofItem)
     let hasGrants = false
-    for (const cell of ofItem) {
-      const { value } = cell
-      if (!isFolded(cell, ofItem))
-        total = addQuantities(total, counterContribution(valueInFull(cell, ofItem)))
+    for (const { value, writer } of ofItem) {
+      writers |= bitOf(writer)
       for (const [receiver, amount] of value.granted) {
         receivers |= bitOf(receiverNames.numberOf(receiver))
         hasGrants ||= amount > 0
@@ -63,6 +57,25 @@ export function summarize(
     totalKinds += 1
   }
   return { totalItems, totalKinds, writers, receivers }
+}
+
+function groupByItem(cells: PackedCells, stateOf: StateOf): Map<string, SummedCell[]> {
+  const byItem = new Map<string, SummedCell[]>()
+  while (cells.next()) {
+    const { number, writer } = cells
+    const key = cells.key()
+    const item = itemKeyOf({ kind: CellKind.counter, key })
+    const cell = { writer, state: stateOf(writer), number, value: cells.value(), isMain: item === key }
+    if (!byItem.get(item)?.push(cell)) byItem.set(item, [cell])
+  }
+  return byItem
+}
+
+function totalOf(ofItem: readonly SummedCell[]): Quantity {
+  let total: Quantity = 0
+  for (const cell of ofItem)
+    if (!isFolded(cell, ofItem)) total = addQuantities(total, counterContribution(valueInFull(cell, ofItem)))
+  return total
 }
 
 /** Like `FoldIndex.valueInFull`, it counts the items that were passed and not yet taken. */
