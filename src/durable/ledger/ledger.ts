@@ -77,7 +77,7 @@ export class Ledger {
   static async open(options: LedgerHome): Promise<Ledger> {
     const { directory, environment } = options
     const machines = new Machines()
-    if (directory === undefined) return new Ledger(options, new MemoryStore(), machines)
+    if (directory === undefined) return new Ledger(options, new MemoryStore(machines), machines)
     const store = await FileStore.open({ ...options, ...environment, directory, machines })
     const ledger = new Ledger(options, store, machines)
     if (store.endedInCrash || options.followsCrash) ledger.add(ledger.gap('crash', undefined))

@@ -1,66 +1,98 @@
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
+import type { Machines } from './machines.js'
 import type { LedgerCursor, LedgerStore, PlacedEntry } from './store.js'
 
-/** Entries that a server without a disk keeps. */
+/** Entries that a server without a disk keeps, and as many again of machines. */
 export const MAX_ENTRIES_IN_MEMORY = 10_000
 const ENTRIES_A_READ = 256
 
+/** The entries under one budget, oldest first. */
+class Series {
+  /** At most `MAX_ENTRIES_IN_MEMORY` after each `trim`. */
+  readonly kept: PlacedEntry[] = []
+  lastRemoved: PlacedEntry | undefined
+
+  /** Removes what exceeds the budget, and everything up to a position. */
+  trim(upTo = 0): void {
+    const count = Math.max(this.kept.length - MAX_ENTRIES_IN_MEMORY, this.countUpTo(upTo))
+    this.lastRemoved = this.kept.splice(0, count).at(-1) ?? this.lastRemoved
+  }
+
+  after(position: number, most: number): PlacedEntry[] {
+    const from = this.countUpTo(position)
+    return this.kept.slice(from, from + most)
+  }
+
+  /** The wall time before which entries have been removed, if any has. */
+  get sinceMs(): number | undefined {
+    return this.lastRemoved && (this.kept[0] ?? this.lastRemoved).entry.timeMs
+  }
+
+  private countUpTo(position: number): number {
+    const index = this.kept.findIndex((placed) => placed.position > position)
+    return index < 0 ? this.kept.length : index
+  }
+}
+
 /** The last entries, in memory. */
 export class MemoryStore implements LedgerStore {
-  private entries: LedgerEntry[] = []
-  /** The number of entries that have been dropped from the front. */
-  private dropped = 0
+  private readonly main = new Series()
+  private readonly ofMachines = new Series()
+  private lastPosition = 0
+
+  constructor(private readonly machines: Machines) {}
 
   async append(entries: readonly LedgerEntry[]): Promise<void> {
-    this.entries.push(...entries)
-    // Trim in batches, because dropping the front of an array copies the rest.
-    if (this.entries.length <= 2 * MAX_ENTRIES_IN_MEMORY) return
-    const excess = this.entries.length - MAX_ENTRIES_IN_MEMORY
-    this.entries = this.entries.slice(excess)
-    this.dropped += excess
+    for (const entry of entries) {
+      const series = this.machines.wrote(entry) ? this.ofMachines : this.main
+      series.kept.push({ entry, position: ++this.lastPosition })
+    }
+    this.main.trim()
+    // A machine's line must not outlast its undo, which may be in the main series.
+    this.ofMachines.trim(this.main.lastRemoved?.position)
   }
 
   async sync(): Promise<void> {}
 
   oldest(): LedgerCursor {
-    return this.cursorAt(Math.max(this.dropped, this.end - MAX_ENTRIES_IN_MEMORY))
+    return this.cursorAfter(this.after(0))
   }
 
   atEnd(): LedgerCursor {
-    return this.cursorAt(this.end)
+    return this.cursorAfter([])
   }
 
   async *backwards(filter: LedgerFilter, before: number): AsyncGenerator<PlacedEntry[]> {
-    const kept = this.entries.slice(-MAX_ENTRIES_IN_MEMORY)
-    const first = this.end - kept.length + 1
-    yield kept
-      .map((entry, index) => ({ entry, position: first + index }))
-      .filter(({ entry, position }) => position < before && passes(entry, filter))
+    yield this.after(0).filter(({ entry, position }) => position < before && passes(entry, filter))
   }
 
-  async keptSinceMs(): Promise<number | undefined> {
-    return this.end > MAX_ENTRIES_IN_MEMORY ? this.entries.at(-MAX_ENTRIES_IN_MEMORY)!.timeMs : undefined
+  async keptSinceMs(withMachines: boolean): Promise<number | undefined> {
+    const series = withMachines ? [this.main, this.ofMachines] : [this.main]
+    const times = series.flatMap(({ sinceMs }) => sinceMs ?? [])
+    return times.length > 0 ? Math.max(...times) : undefined
   }
 
   async close(): Promise<void> {}
 
-  private get end(): number {
-    return this.dropped + this.entries.length
+  private after(position: number, most = Number.POSITIVE_INFINITY): PlacedEntry[] {
+    return [...this.main.after(position, most), ...this.ofMachines.after(position, most)]
+      .sort((one, other) => one.position - other.position)
+      .slice(0, most)
   }
 
-  private cursorAt(start: number): LedgerCursor {
-    let position = start
+  /** Gives the `past` entries and then those to come, with a gap wherever some were removed before they were read. */
+  private cursorAfter(past: PlacedEntry[]): LedgerCursor {
+    let readTo = this.lastPosition
     return {
       next: async () => {
-        if (position < this.dropped) {
-          const missing = this.dropped - position
-          position = this.dropped
-          const timeMs = this.entries[0]?.timeMs ?? 0
-          return [{ type: 'gap', timeMs, reason: 'removed', missing }]
+        if (past.length > 0) return past.splice(0, ENTRIES_A_READ).map(({ entry }) => entry)
+        const read: LedgerEntry[] = []
+        for (const { entry, position } of this.after(readTo, ENTRIES_A_READ)) {
+          const missing = position - readTo - 1
+          if (missing > 0) read.push({ type: 'gap', timeMs: entry.timeMs, reason: 'removed', missing })
+          read.push(entry)
+          readTo = position
         }
-        const from = position - this.dropped
-        const read = this.entries.slice(from, from + ENTRIES_A_READ)
-        position += read.length
         return read.length > 0 ? read : undefined
       },
     }

@@ -621,3 +621,19 @@ t.test('a block that reaches only one series is not written twice', async (t) =>
     t.same(await home.all(), [line(0, HOPPER), line(1)])
   }
 })
+
+t.test('without a disk, machines also displace only their own lines', async (t) => {
+  const home = new Home()
+  await home.open({ directory: undefined })
+  await home.written(0, 1)
+  const end = MAX_ENTRIES_IN_MEMORY + 500
+  for (let number = 1; number < end; number++) home.ledger.record(line(number, HOPPER))
+  await home.written(end, end + 1)
+  t.same(told(await home.all()), [0, ...numbers(500, end + 1)])
+  t.same(await home.run(home.ledger.reach()), {
+    playersSinceMs: undefined,
+    machinesSinceMs: line(500).timeMs,
+  })
+  await home.written(end + 1, end + 1 + MAX_ENTRIES_IN_MEMORY)
+  t.same(await home.all(HOPPER), [], 'no line outlasts a later one that may be its undo')
+})
