@@ -99,4 +99,6 @@ export const MessageType = {
   pack: 81,
   /** Snapshot only: the number up to which garbage collection has removed a replica's cells, which that file may still have. */
   pruned: 82,
+  /** Journal only: the checkpoints of a scope whose save an operator has settled. */
+  settledCheckpoints: 83,
 } as const

@@ -445,7 +445,8 @@ export class CheckpointLog {
 
   /** Replays a journal record. Returns false if the record is not about checkpoints. */
   replay(type: number, tuple: WireTuple): boolean {
-    if (type === MessageType.checkpoints) this.apply(marksFromTuple(tuple))
+    if (type === MessageType.checkpoints || type === MessageType.settledCheckpoints)
+      this.apply(marksFromTuple(tuple))
     else if (type === MessageType.scopedOperation) this.replayOperation(operationFromTuple(tuple))
     else return false
     return true

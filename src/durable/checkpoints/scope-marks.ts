@@ -65,7 +65,9 @@ export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
     ...(stage ? [STAGES.indexOf(stage)] : []),
   ])
   const finalBelow = finalBelowOf(marks)
-  return encodeMessage([MessageType.checkpoints, scope, rows, ...(finalBelow > 0 ? [finalBelow] : [])])
+  // Earlier versions would skip a further field and undo settled moves, whereas they refuse a record of an unknown type.
+  if (finalBelow > 0) return encodeMessage([MessageType.settledCheckpoints, scope, rows, finalBelow])
+  return encodeMessage([MessageType.checkpoints, scope, rows])
 }
 
 /** @throws FrameError */

@@ -24,6 +24,7 @@ type LinkMessage = Exclude<
   | 'hosting'
   | 'scopedOperation'
   | 'checkpoints'
+  | 'settledCheckpoints'
   | 'subscriber'
   | 'requestPart'
   | 'pack'
@@ -155,6 +156,7 @@ export const EXPECTED = {
     'hand-over completed': 'must occur',
   },
 
+  rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {
     'crash while packing at a stop': 'must occur',
     'dormant storage judged': 'must occur',

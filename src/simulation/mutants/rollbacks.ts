@@ -1,3 +1,4 @@
+import { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { Plan } from '../../node/rollback/core/plan.js'
 import { PlanRecords } from '../../node/rollback/plan-records.js'
 import type { Mutant } from './mutant.js'
@@ -30,6 +31,13 @@ export const rollbackMutants: readonly Mutant[] = [
     name: 'a-resumed-rollback-starts-over',
     apply(run) {
       run.override(PlanRecords.prototype, 'runs', () => () => [])
+    },
+  },
+  {
+    ...ofRollbacks,
+    name: 'settling-makes-no-move-final',
+    apply(run) {
+      run.override(CheckpointLog.prototype, 'isFinal', () => () => false)
     },
   },
 ]

@@ -5,11 +5,13 @@ import { type Cheat, checkReversedOnce, HONEST_AMOUNT, LOOT } from '../checkers/
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { attempt, pauseOf } from './attempt.js'
+import { BannedPlayer, crashSoon } from './banned-player.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
 const CHEATER = { by: 'player:steve' }
 const CHEATS = 40
+const BANNED_PLAYERS = 3
 const COMMANDS = 12
 const PIECE_ROWS = 12
 const LIMIT = { timeoutMs: 5_000 }
@@ -20,10 +22,11 @@ const LOCK_ERRORS = new Set(['LOCK_LOST', 'LOCK_TIMEOUT'])
 const LAST_ROUNDS = 20
 
 const cheatsOfRuns = new WeakMap<Run, Cheat[]>()
+const bannedOfRuns = new WeakMap<Run, BannedPlayer[]>()
 
 /**
  * A cheater deposits and withdraws, while operators on all servers roll that back with overlapping selections, repeat their
- * commands and undo them. Some servers are killed in the middle of a run.
+ * commands and undo them. Some servers are killed in the middle of a run. Some cheats are in saves, which return in the end.
  */
 export const rollbacks: Workload = {
   name: 'rollbacks',
@@ -41,12 +44,22 @@ export const rollbacks: Workload = {
         else attempt(run, server, 'a rollback', (node) => command(run, server, node, draw))
       })
     }
-    run.plannedEvents += CHEATS + COMMANDS
+    const banned = Array.from({ length: BANNED_PLAYERS }, (_, number) => {
+      const draw = random.fork(`banned-${number}`)
+      const server = draw.pick(cluster.servers)
+      const player = new BannedPlayer(run, server, `banned-${number}`)
+      cluster.after((draw.uniform() * options.safetyMs) / 2, () =>
+        attempt(run, server, 'a cheat in a save', (node) => player.cheat(node, CHEATER.by, draw)),
+      )
+      return player
+    })
+    bannedOfRuns.set(run, banned)
+    run.plannedEvents += CHEATS + COMMANDS + BANNED_PLAYERS
   },
   finish(run) {
     const server = run.members[0]!
     run.cluster.within(server, (node) =>
-      run.ask(server, 'the last rollback', finishAll(run, node), (error) => {
+      run.ask(server, 'the last rollback', finishAndReturn(run, node), (error) => {
         if (error !== undefined) run.fail('G3', `the last rollback: ${textOf(error)}`, server.number)
       }),
     )
@@ -78,22 +91,22 @@ async function command(
   const listed = await operator.list(limit)
   if (listed.length > 0) requests.push({ undo: draw.pick(listed).id }, { resume: draw.pick(listed).id })
   const draft = await operator.draft(draw.pick(requests), limit)
-  const { generation } = server
-  const crash = () => {
-    if (server.generation !== generation || !server.node || run.nowUs >= run.options.safetyMs * 1_000) return
-    server.kill()
-    server.start()
-  }
   try {
-    await draft.run(limit, () => draw.chance(0.25) && run.cluster.after(draw.integer(0, 60), crash))
+    await draft.run(limit, () => draw.chance(0.25) && crashSoon(run, server, draw.integer(0, 60)))
   } catch (error) {
     if (!hasCode(error, LOCK_ERRORS)) throw error
   }
 }
 
+async function finishAndReturn(run: Run, node: MeshNode): Promise<void> {
+  const banned = bannedOfRuns.get(run)!.filter(({ hasDeposited }) => hasDeposited)
+  await finishAll(run, node, [...cheatsOfRuns.get(run)!, ...banned.filter(({ isSettled }) => isSettled)])
+  for (const player of banned) await player.comeBack(node)
+  await finishAll(run, node, banned)
+}
+
 /** A crash may lose the last lines of a ledger, so only the cheats that have one must be reversed in the end. */
-async function finishAll(run: Run, node: MeshNode): Promise<void> {
-  const cheats = cheatsOfRuns.get(run)!
+async function finishAll(run: Run, node: MeshNode, cheats: readonly Cheat[]): Promise<void> {
   const operator = new Rollbacks(node, PIECE_ROWS)
   checkReversedOnce(run, node, cheats, [])
   for (let round = 0; round < LAST_ROUNDS; round++) {
