@@ -103,12 +103,19 @@ async function caughtUp(goal: Readonly<Record<string, number>>): Promise<void> {
   while (Object.entries(goal).some(isBehind)) await delay(POLL_MS)
 }
 
-/** The sum over all storages, for which each of them wakes and falls asleep again. */
+/** The sum over all storages. */
 async function supply(): Promise<number> {
   const { coreOf } = await import('../../src/node/internals.js')
   const { countSupply } = await import('../../src/node/status/supply-count.js')
   const { items } = await countSupply(coreOf(node), new AbortController().signal)
   return [...items.values()].reduce((sum, { total }) => sum + Number(total), 0)
+}
+
+/** Returns the seconds on the clock, since the deadline of a stop is in those. */
+async function stop(): Promise<number> {
+  const beganMs = performance.now()
+  await node.stop()
+  return (performance.now() - beganMs) / 1_000
 }
 
 const handlers = {
@@ -121,7 +128,7 @@ const handlers = {
   caughtUp,
   supply,
   cpuSeconds,
-  stop: () => node.stop(),
+  stop,
   residentMb: (): number => process.memoryUsage.rss() / 1e6,
   peakMb: (): number => (process.resourceUsage().maxRSS * 1024) / 1e6,
   watchTurns(limitMs: number): void {

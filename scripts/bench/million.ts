@@ -54,19 +54,14 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   figures.cells = await writeFormerDirectory(holder, STORAGES)
   report.line(
     `${STORAGES.toLocaleString('en')} storages of ${KINDS} kinds, a third of them written by two servers: ` +
-      `${figures.cells.toLocaleString('en')} cells. All times but that of a first touch are CPU time.`,
+      `${figures.cells.toLocaleString('en')} cells. All times but those of stops and a first touch are CPU time.`,
   )
 
   let { server } = await start(holder)
-  await server.ask('untilPacked')
-  note(
-    'upgrade_cpu_s',
-    'the first start after an upgrade, until all is packed',
-    await server.ask('cpuSeconds'),
-  )
-  note('upgrade_peak_mb', '  its peak memory', await server.ask('peakMb'))
+  note('upgrade_cpu_s', 'the first start after an upgrade', await server.ask('cpuSeconds'))
   await server.ask('play', online)
-  await server.ask('stop')
+  note('loaded_stop_s', '  the stop that follows at once', await server.ask('stop'))
+  note('upgrade_peak_mb', '  their peak memory', await server.ask('peakMb'))
   await server.stop()
 
   ;({ server } = await start(holder, true))
@@ -88,11 +83,18 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   )
   note('first_touch_ms', 'first touch of a storage, median', await server.ask('touch', share(1, 2)))
 
-  await server.ask('stop')
+  note('stop_s', 'a stop after ordinary play', await server.ask('stop'))
   await server.stop()
 
   const restarted = await start(holder)
   server = restarted.server
+  const beforeSupply = await server.ask('cpuSeconds')
+  await server.ask('supply')
+  note(
+    'supply_cpu_s',
+    'counting the supply right after a start',
+    (await server.ask('cpuSeconds')) - beforeSupply,
+  )
   const changed = share(10, 3)
   await server.ask('play', { players: changed, operations: changed.count })
   const beforePacking = await server.ask('cpuSeconds')
@@ -125,9 +127,7 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
     (await server.ask('turns')).longestMs,
   )
 
-  const beforeSupply = await fresh.ask('cpuSeconds')
   const held = await fresh.ask('supply')
-  note('supply_cpu_s', 'counting the supply of all items', (await fresh.ask('cpuSeconds')) - beforeSupply)
   let expected = 2 * online.operations + changed.count - 2
   for (let storage = 0; storage < STORAGES; storage++)
     for (let kind = 0; kind < KINDS; kind++) expected += quantityOf(storage, kind)

@@ -475,6 +475,10 @@ t.test('compaction keeps what is asked for and never more than is applied', asyn
   t.equal(member.status().snapshotIndex, 21, 'an older snapshot changes nothing')
   t.equal(member.isLeader, true)
   t.equal(member.logBytes, member.status().logBytes)
+  for (let at = 0; at < 10; at++) member.propose(new Uint8Array(1_000))
+  settle(member)
+  member.compact(member.snapshotMetadata(31), 5, 2_500)
+  t.equal(member.status().firstIndex, 30, 'of large entries, fewer are kept')
 })
 
 t.test('the membership follows the log, back as well as forth', async (t) => {
