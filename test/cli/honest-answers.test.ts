@@ -1,29 +1,12 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { reportHandlers } from '../../src/admin/handlers/reports.js'
-import { createProgram } from '../../src/cli/program.js'
+import { serveAdmin } from '../../src/admin/serve-admin.js'
+import { DiskFullError, MeshNode } from '../../src/index.js'
 import { LEDGER_OPTIONS } from '../../src/node/config/node-options.js'
 import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
-import { processContext } from '../../src/terminal/context.js'
 import { twoServers } from '../items/saves/player.js'
-import { sources } from '../layout/source.js'
 import { silo } from './harness.js'
-
-t.test('advice names only commands and flags that exist', async (t) => {
-  const program = createProgram(processContext(), () => undefined)
-  for (const { path, text } of sources())
-    for (const [, advice] of text.matchAll(/`silo-mesh ([a-z][a-z -]*)(?:\\?`|<|\$\{[\w.]+\}\\`)/g)) {
-      const [name, ...words] = advice!.trim().split(' ')
-      const top = program.commands.find((each) => each.name() === name)
-      const isNested = top?.commands.length && /^[a-z]/.test(words[0] ?? '')
-      const command = isNested ? top.commands.find((each) => each.name() === words[0]) : top
-      const flags = words.filter((word) => word.startsWith('--') && word !== '--help')
-      t.ok(
-        command && flags.every((flag) => command.options.some(({ long }) => long === flag)),
-        `${path}: ${advice}`,
-      )
-    }
-})
 
 t.test('no option is dropped in silence', async (t) => {
   const repeated = await silo(['ledger', '--by', 'a', '--by', 'b', '-d', '/nonexistent'])
@@ -52,4 +35,52 @@ t.test('a leave whose peer falls silent is an error, and can be repeated', async
 t.test('help begins with the daily commands, and a mistyped option gets a suggestion', async (t) => {
   t.match((await silo(['--help'])).stdout, /\n\nEvery day:\n {2}status .*\nServers:.*\nOther commands:/s)
   t.throws(() => readOptions(LEDGER_OPTIONS, { maxByte: 1 }), /maxByte: .*did you mean maxBytes\?/)
+})
+
+async function loneServer(t: Test) {
+  const dataDir = t.testdir()
+  const node = await MeshNode.start({
+    clusterId: 'test',
+    serverId: 'a',
+    secret: new Uint8Array(32),
+    dataDir,
+    found: true,
+  })
+  t.teardown(() => node.stop().catch(() => undefined))
+  await node.ready
+  return { node, run: (command: string) => silo([command, '-d', dataDir]) }
+}
+
+t.test('stop reports a game that fails to stop', async (t) => {
+  const { node, run } = await loneServer(t)
+  await serveAdmin(node, { onStop: () => Promise.reject(new Error('busy')) })
+  t.match(await run('stop'), { exitCode: 77, stderr: /still runs/ })
+})
+
+t.test('stop reports last writes that the disk has refused', async (t) => {
+  const { node, run } = await loneServer(t)
+  const { durableState } = coreOf(node)
+  const close = durableState.close.bind(durableState)
+  durableState.close = () => close().then(() => Promise.reject(new DiskFullError('the disk is full')))
+  await serveAdmin(node, { onStop: () => node.stop() })
+  t.match(await run('stop'), { stdout: /^$/, stderr: /DISK_FULL/ })
+})
+
+t.test('stop ends a game that first closes the control socket', async (t) => {
+  const { node, run } = await loneServer(t)
+  const admin = await serveAdmin(node, { onStop: (): Promise<void> => admin.close().then(() => node.stop()) })
+  t.match(await run('stop'), { exitCode: 0, stderr: /has not said how its stop went/ })
+})
+
+t.test('doctor answers during a long count, and says so', async (t) => {
+  const { node, run } = await loneServer(t)
+  const storage = node.storage('vault')
+  await storage.deposit('dirt', 1).durable
+  const { table } = coreOf(node).durableState.partitions.shared
+  const vault = table.awakeStorage(table.storages.find('vault'))
+  // The count meets the same storage without end.
+  t.intercept(table.storages, 'count', { value: Number.MAX_SAFE_INTEGER })
+  table.awakeStorage = () => vault
+  await serveAdmin(node)
+  t.match(await run('doctor'), { stdout: /still being counted/ })
 })

@@ -233,7 +233,7 @@ t.test('an import is remembered by other servers, and for much longer than opera
   t.equal(vault.quantity('diamond'), 5n)
 })
 
-t.test('doctor, the audit and an export count items in transit', async (t) => {
+t.test('doctor, the audit, a backup and an export count items in transit', async (t) => {
   const { a, b } = await servedThree(t, (name) => ({ worlds: [name] }))
   await b.node.storages.create({ id: 'box', world: 'b', capacity: { items: 1 } })
   const end = { storage: 'box', ownWorld: true, position: { x: 0, y: 0, z: 0 } }
@@ -249,6 +249,8 @@ t.test('doctor, the audit and an export count items in transit', async (t) => {
   await eventually(async () => (await b.json(['doctor'])).in_transit === '5')
   for (const command of ['doctor', 'audit'])
     t.match(await b.run([command]), { stdout: /^5 items are in transit/m }, command)
+  t.match(await b.run(['backup', 'create', t.testdir()]), { stdout: /1 items in .*, and 5 in transit/ })
+  t.match(await b.run(['storage', 'list']), { stderr: /not included.*the worlds a, c/ })
   const exported = async ({ run }: typeof a) => {
     const { stderr, stdout } = await run(['storage', 'export', '--format', 'jsonl'])
     return [stdout.match(/(?<="quantity":")\d+/g), /5 items in transit/.test(stderr)]

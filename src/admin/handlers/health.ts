@@ -16,7 +16,7 @@ import { toWire } from '../wire.js'
 const PROGRESS_MS = 200
 
 export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes> {
-  const { environment, monitor, node, onStop } = served
+  const { environment, monitor, node } = served
   return {
     health: async ({ fresh }) => {
       if (!fresh) return describeHealth(monitor.facts())
@@ -60,18 +60,45 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       }
     },
     stop: async ({ keep_rights: keepRights }) => {
-      if (!onStop)
-        throw new RefusedError(
-          'this node is embedded in a game: stop the game, or let it pass `onStop` to serveAdmin()',
-        )
-      const { logger } = served.access.config
-      served.access.keepRightsAtStop(keepRights)
-      environment.scheduler.soon(() =>
-        callHost(onStop, [], (error) => logger.error({ error }, 'onStop failed')),
-      )
+      askToStop(served, keepRights)
       return { server_id: node.identity.serverId }
     },
+    stop_and_wait: async ({ keep_rights: keepRights }) => {
+      await new Promise<void>((resolve, reject) => {
+        askToStop(served, keepRights, (cause) => {
+          // The failure of a stop that has begun is reported below.
+          if (!served.access.stopping())
+            reject(
+              new RefusedError("the server still runs, because the game's `onStop` has failed: see its log", {
+                cause,
+              }),
+            )
+        })
+        node.on('stopped', resolve)
+      })
+      await served.access.stopping()
+      return { hand_over_unfinished: served.access.isHandOverUnfinished() }
+    },
   }
+}
+
+/** @throws RefusedError */
+function askToStop(
+  { access, environment, onStop }: ServedNode,
+  keepRights: boolean,
+  onFailure?: (error: unknown) => void,
+): void {
+  if (!onStop)
+    throw new RefusedError(
+      'this node is embedded in a game: stop the game, or let it pass `onStop` to serveAdmin()',
+    )
+  access.keepRightsAtStop(keepRights)
+  environment.scheduler.soon(() =>
+    callHost(onStop, [], (error) => {
+      access.config.logger.error({ error }, 'onStop failed')
+      onFailure?.(error)
+    }),
+  )
 }
 
 function describeHealth(

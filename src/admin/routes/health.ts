@@ -96,4 +96,10 @@ export const healthRoutes = {
     { keep_rights: flag },
     v.object({ server_id: v.string() }),
   ),
+  stop_and_wait: call(
+    'POST /v1/stop-and-wait',
+    'Stop this server, and answer with the outcome once its journal is closed',
+    { keep_rights: flag },
+    v.object({ hand_over_unfinished: v.boolean() }),
+  ),
 }

@@ -6,7 +6,7 @@ import type { Disk } from '../../base/ports/environment.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { listStorages } from '../../node/status/storage-scan.js'
+import { countInTransit, listStorages } from '../../node/status/storage-scan.js'
 import { hashFile } from '../../platform/file-listing.js'
 import { emptyDirectory } from '../../platform/temporary-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -125,5 +125,6 @@ function contentsOf(node: MeshNode) {
   }
   const everywhere = new Set(node.members.list().flatMap((member) => member.worlds))
   const worlds_elsewhere = [...everywhere].filter((world) => !worlds.includes(world))
-  return { storages, items: items.toString(), worlds, worlds_elsewhere }
+  const in_transit = countInTransit(adminAccess(node).storages).toString()
+  return { storages, items: items.toString(), in_transit, worlds, worlds_elsewhere }
 }

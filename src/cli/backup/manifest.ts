@@ -17,6 +17,8 @@ const schema = v.object({
   server_id: v.string(),
   storages: v.number(),
   items: v.string(),
+  /** Items between two worlds, which are in no storage. Backups before version 0.4 hold them too, but do not say so. */
+  in_transit: v.exactOptional(v.string()),
   worlds: v.array(v.string()),
   /** The worlds that only other servers host, which this backup therefore lacks. */
   worlds_elsewhere: v.array(v.string()),

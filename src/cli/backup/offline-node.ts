@@ -1,4 +1,5 @@
 import { DialError, DiskFullError } from '../../base/model/errors.js'
+import { DEFAULT_TUNING } from '../../base/model/tuning.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { MOVED_FILE } from '../../durable/commit/copied-directory.js'
@@ -55,7 +56,9 @@ export async function withBackupNode<Result>(
   try {
     const names = (await disk.list(backup)).filter((name) => /^(journal-|snapshot-|server\.key$)/.test(name))
     await copyFiles(disk, backup, scratch, names)
-    const node = await startOffline(environment, scratch, identity)
+    // The copy is thrown away, so packing it at the stop would only cost time.
+    const tuning = { dormancy: { ...DEFAULT_TUNING.dormancy, stopMs: 0 } }
+    const node = await startOffline({ ...environment, tuning }, scratch, identity)
     return await use(node).finally(() => node.stop())
   } catch (error) {
     if (!(error instanceof DiskFullError)) throw error

@@ -115,8 +115,17 @@ function describe(
   manifest: Manifest,
   more = {},
 ): void {
-  const { cluster_id, items, made_at, server_id, storages, worlds_elsewhere: elsewhere } = manifest
-  const summary = `${outcome}: ${server_id} of ${cluster_id} at ${made_at}, ${items} items in ${storages} storages`
+  const {
+    cluster_id,
+    in_transit = '0',
+    items,
+    made_at,
+    server_id,
+    storages,
+    worlds_elsewhere: elsewhere,
+  } = manifest
+  const transit = in_transit === '0' ? '' : `, and ${in_transit} in transit between worlds`
+  const summary = `${outcome}: ${server_id} of ${cluster_id} at ${made_at}, ${items} items in ${storages} storages${transit}`
   if (json) printJson(context.stdout, { ...manifest, ...more })
   else context.stdout.write(`${plain(summary)}\n`)
   if (elsewhere.length > 0)

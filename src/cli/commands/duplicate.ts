@@ -56,4 +56,6 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
       '`silo-mesh storage import <file> --dry-run` lists every row that an import has doubled\n',
     )
   context.stderr.write('correct the items, then: silo-mesh duplicate resolve <storage> <operation-id>\n')
+  if (duplicates.some(({ world }) => world !== null))
+    context.stderr.write('for a storage in a world, add --world <id>\n')
 }

@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
+import { ReportedError, unlessUnknown } from '../../admin/problem.js'
+import type { Given } from '../../admin/routes.js'
 import { OverloadedError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -35,16 +37,39 @@ export function addStop(program: Command, context: CommandContext): void {
 
 async function stop(context: CommandContext, options: StopOptions): Promise<void> {
   const { clock, scheduler } = context.environment
-  const { server_id } = await ask(context, options, 'stop', { keep_rights: options.keepRights })
+  const { server_id } = await ask(context, options, 'status', {})
   const endMs = clock.monotonicMs() + STOP_MS
+  const outcome = await askToStop(context, options)
   // The socket closes only after the journal, so the directory is free once nothing answers.
   while (await isRunning(context, options)) {
     if (clock.monotonicMs() > endMs)
       throw new OverloadedError(`${server_id} is still stopping after ${STOP_MS} ms: check its log`)
     await pause(scheduler, LOOK_MS)
   }
-  if (options.json) printJson(context.stdout, { server_id, stopped: true })
+  const isUnfinished = outcome?.hand_over_unfinished
+  if (isUnfinished)
+    context.stderr.write(
+      `warning: the time for handing over ran out, so items may stay locked until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
+    )
+  if (options.json) printJson(context.stdout, { server_id, stopped: true, ...(isUnfinished && outcome) })
   else context.stdout.write(`${server_id} has stopped\n`)
+}
+
+/** There is no outcome from a server of an earlier version, or from a game that ends its process before the answer. */
+async function askToStop(
+  context: CommandContext,
+  options: StopOptions,
+): Promise<Given<'stop_and_wait'> | undefined> {
+  const input = { keep_rights: options.keepRights }
+  try {
+    const outcome = await ask(context, options, 'stop_and_wait', input, STOP_MS).catch(unlessUnknown)
+    if (!outcome) await ask(context, options, 'stop', input)
+    return outcome
+  } catch (error) {
+    if (error instanceof ReportedError) throw error
+    context.stderr.write('the server has not said how its stop went: see its log\n')
+    return undefined
+  }
 }
 
 function isRunning(context: CommandContext, options: CommonOptions): Promise<boolean> {

@@ -17,6 +17,7 @@ import { plain } from '../../terminal/visible.js'
 import { UsageError } from '../errors.js'
 import { displayOf } from '../item-display.js'
 import { adviceOnStorage } from '../unknown-storage.js'
+import { noteWorldsElsewhere } from '../worlds-elsewhere.js'
 import { addClientOptions, ask, askAll, type CommonOptions, wholeNumber } from './common.js'
 import { addInventory } from './inventory.js'
 import { addItemFilter, type FilterOptions, filterOf } from './item-filter.js'
@@ -151,6 +152,7 @@ function addWorld(command: Command): Command {
 
 async function listStorages(context: CommandContext, options: CommonOptions): Promise<void> {
   const all = await askAll(context, options, 'storages', {})
+  await noteWorldsElsewhere(context, options)
   all.sort(
     (left, right) => compare(left.storage, right.storage) || compare(left.world ?? '', right.world ?? ''),
   )

@@ -7,9 +7,10 @@ import type { Disk } from '../../base/ports/environment.js'
 import { removeIfThere } from '../../base/util/text-file.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { plain } from '../../terminal/visible.js'
-import { askAll, type CommonOptions } from '../commands/common.js'
+import type { CommonOptions } from '../commands/common.js'
 import { findDataDir } from '../data-directory.js'
 import { adviceOnStorage } from '../unknown-storage.js'
+import { noteWorldsElsewhere } from '../worlds-elsewhere.js'
 import { COLUMNS } from './read-rows.js'
 import { protectName, protectQuantity } from './spreadsheet-text.js'
 
@@ -33,9 +34,6 @@ export async function exportStorages(
   const isCsv = options.format
     ? options.format === 'csv'
     : !options.json && !/\.(jsonl?|ndjson)$/i.test(output ?? '')
-  const elsewhere = (await askAll(context, { ...options, json: false }, 'worlds', {})).filter(
-    ({ hosted }) => !hosted,
-  )
   let rows = 0
   let inTransit = 0n
   async function* texts(): AsyncGenerator<string> {
@@ -55,10 +53,7 @@ export async function exportStorages(
   )
   if (inTransit > 0n)
     stderr.write(`${inTransit} items in transit are listed with the storages that they are heading for\n`)
-  if (world === undefined && elsewhere.length > 0)
-    stderr.write(
-      `not included, because only other servers host them: the worlds ${elsewhere.map((each) => each.world).join(', ')}\n`,
-    )
+  if (world === undefined) await noteWorldsElsewhere(context, options)
 }
 
 /** @throws NotFoundError for a storage that was named and does not exist */

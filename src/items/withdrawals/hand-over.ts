@@ -134,19 +134,20 @@ export class HandOver {
     return isGiven
   }
 
-  /** Hands over what the time allows. The awake storages go first, because players are most likely to want them. */
-  async giveBeforeStop(): Promise<void> {
+  /** Returns whether the time was enough. The awake storages go first, because players are most likely to want them. */
+  async giveBeforeStop(): Promise<boolean> {
     const { environment, logger } = this.options
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
     await this.spreadAnnouncement()
     const given = await this.give(({ table }) => table.awakeNamespaces())
     await this.giveAll()
     await this.delivered(given)
-    if (this.leftMs > DELIVERY_MS) return
+    if (this.leftMs > DELIVERY_MS) return true
     logger.warn(
       { handedOver: this.counts.handedOver },
       'the time for handing over is up, so items may stay locked until this server returns. Run `silo-mesh hand-over` before a long downtime',
     )
+    return false
   }
 
   /**

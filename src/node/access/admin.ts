@@ -18,6 +18,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   packImport(): Promise<boolean>
   /** Undefined while the node runs. The promise gives the reason if a departure has remained incomplete. */
   stopping(): Promise<string | undefined> | undefined
+  /** Whether the stop ran out of time while it handed rights to the keepers. */
+  isHandOverUnfinished(): boolean
   /** Decides for a stop that the program which owns the node will make. */
   keepRightsAtStop(keepsRights: boolean): void
   /** Resolves once this server has every strong write that was made before the call. @throws NoQuorumError */
@@ -40,6 +42,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     isWritable: () => core.isWritable,
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,
+    isHandOverUnfinished: () => core.keepers.ranOutOfTime,
     keepRightsAtStop: (keepsRights) => {
       core.keepsRightsAtStop = keepsRights
     },
