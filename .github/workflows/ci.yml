@@ -14,8 +14,12 @@ concurrency:
 
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: [lint nodes, tests, released java, chaos plays, simulator, mutants]
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 75
     # Debian 12 has the versions of the backends that the manual names. The tests start private servers as well, so
     # the programs must be in this container. The NAT test creates network namespaces, which needs --privileged, and
     # --init reaps the processes that tests kill.
@@ -48,10 +52,10 @@ jobs:
             until (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null; do sleep 1; done
           done'
 
-      - name: Run all checks
+      - name: Run the checks
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          .ci/run
+          .ci/run ${{ matrix.parts }}
 
   jar:
     strategy:
