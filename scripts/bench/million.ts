@@ -72,7 +72,7 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   )
   await server.ask('play', online)
   note('resident_mb', 'resident memory with 1 % of the storages in use', await server.ask('residentMb'))
-  server.kill()
+  await server.kill()
   await server.stop()
 
   ;({ server } = await start(holder, true))

@@ -1,6 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
+import { redisProgram } from '../../src/platform/database-programs.js'
 import { freePort } from '../../src/platform/free-port.js'
 import { RedisClient } from './redis-client.js'
 import type { Workplace } from './workplace.js'
@@ -22,38 +22,21 @@ export async function startRedis(
   durability: RedisDurability,
   formerDirectory?: string,
 ): Promise<RedisServer | undefined> {
+  if (spawnSync('redis-server', ['--version']).error) return undefined
   const port = await freePort()
   const directory = formerDirectory ?? (await workplace.directory('redis'))
   const append =
     durability === 'none'
       ? ['--appendonly', 'no']
       : ['--appendonly', 'yes', '--appendfsync', durability.slice('fsync-'.length)]
-  const fixed = ['--port', String(port), '--bind', '127.0.0.1', '--dir', directory, '--save', '']
-  const server = spawn('redis-server', [...fixed, ...append, '--loglevel', 'warning'], { stdio: 'ignore' })
-  if (!(await hasStarted(server))) return undefined
-  const killAtExit = () => server.kill('SIGKILL')
-  process.once('exit', killAtExit)
-  workplace.onClose(async () => {
-    process.off('exit', killAtExit)
-    if (server.exitCode !== null) return
-    const ended = once(server, 'exit')
-    server.kill('SIGKILL')
-    await ended
-  })
+  const program = redisProgram(directory, port, append)
+  workplace.onClose(() => program.kill())
+  await program.start()
   await answers(port)
   return { port, directory }
 }
 
-async function hasStarted(server: ChildProcess): Promise<boolean> {
-  try {
-    await once(server, 'spawn')
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    throw error
-  }
-}
-
+/** Redis listens before it has loaded its data. */
 async function answers(port: number): Promise<void> {
   const limitMs = performance.now() + START_TIMEOUT_MS
   for (;;) {

@@ -176,7 +176,7 @@ export async function startOurs({ workplace }: BenchmarkContext, program = SERVE
         const leader = await leaderOf(servers)
         const other = servers[(leader + 1) % SERVERS]!
         const killedMs = monotonicMs()
-        servers[leader]!.kill()
+        void servers[leader]!.kill()
         times.push((await other.ask('nextWrite')) - killedMs)
         servers[leader] = Child.start<StrongServerChild>(workplace, program)
         await servers[leader].ask('start', { ...options[leader]!, found: false })

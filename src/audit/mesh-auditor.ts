@@ -9,6 +9,7 @@ import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
+import { PeerRequests } from '../mesh/link/peer-requests.js'
 import type { MeshView } from '../mesh/membership/mesh-view.js'
 import { Comparison } from './core/comparison.js'
 import type { AuditSources } from './core/item-sums.js'
@@ -67,8 +68,6 @@ const ROWS_A_STEP = 200
 
 interface Asked {
   readonly comparison: Comparison
-  askedMs: number
-  isAnswered: boolean
   linkedMs: number
 }
 
@@ -83,6 +82,8 @@ interface Audit {
 export class MeshAuditor {
   readonly reportRequests: ReportRequests
   private readonly sessions: AuditSessions
+  /** A question may get several answers, so these requests only tell when the next one may be asked. */
+  private readonly questions: PeerRequests<undefined>
   private audit: Audit | undefined
   private lastId = 0
   private isWorking = false
@@ -99,6 +100,7 @@ export class MeshAuditor {
       unnumbered: (partition) => durableState.committer.unnumberedGenerations(partition),
       undecided: (partition, entry) => settlements.of(partition).undecided(entry),
     }
+    this.questions = new PeerRequests(options.environment.scheduler)
     this.sessions = new AuditSessions(this.sources)
     this.reportRequests = new ReportRequests({
       environment: options.environment,
@@ -158,7 +160,7 @@ export class MeshAuditor {
       const asked = this.audit?.servers.get(server)
       const answer = answerFromTuple(tuple)
       if (!asked || !answer) return
-      if (answer.id === this.audit!.id) asked.isAnswered = true
+      this.questions.answered(server, answer.id, undefined)
       asked.comparison.take(answer)
       // The answer may require a scan of local cells.
       this.workSoon()
@@ -189,27 +191,21 @@ export class MeshAuditor {
     const names = view.otherServers().sort()
     const servers = names.map((server): [string, Asked] => [
       server,
-      {
-        comparison: new Comparison(server, id, own),
-        askedMs: Number.NEGATIVE_INFINITY,
-        isAnswered: true,
-        linkedMs: nowMs,
-      },
+      { comparison: new Comparison(server, id, own), linkedMs: nowMs },
     ])
     return { id, own, servers: new Map(servers), finish }
   }
 
-  private ask({ servers }: Audit, nowMs: number): void {
+  private ask({ id, servers }: Audit, nowMs: number): void {
     for (const [server, asked] of servers) {
       const link = this.linkTo(server)
       asked.comparison.advance()
       if (!link) continue
       asked.linkedMs = nowMs
       const question = asked.comparison.next()
-      if (!question || (!asked.isAnswered && nowMs - asked.askedMs < REASK_MS)) continue
-      asked.askedMs = nowMs
-      asked.isAnswered = false
-      link.sendControl(encodeMessage(askToTuple(question)))
+      if (!question || this.questions.isOpen(server, id)) continue
+      const send = () => link.sendControl(encodeMessage(askToTuple(question)))
+      void this.questions.ask({ server, key: id, send, timeoutMs: REASK_MS })
     }
   }
 
@@ -232,6 +228,7 @@ export class MeshAuditor {
 
   private end({ id, own, servers }: Audit): void {
     own.close()
+    this.questions.abandon()
     const end = encodeMessage(askToTuple({ id, type: 'end' }))
     for (const server of servers.keys()) this.linkTo(server)?.sendControl(end)
   }

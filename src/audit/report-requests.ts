@@ -1,11 +1,12 @@
 import { encodeMessage } from '../base/codec/encode.js'
 import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
-import type { Environment, Timer } from '../base/ports/environment.js'
-import { armLimit, type Limit } from '../base/util/deadline.js'
+import type { Environment } from '../base/ports/environment.js'
+import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
+import { PeerRequests } from '../mesh/link/peer-requests.js'
 import {
   type Inquiry,
   inquiryFromTuple,
@@ -35,18 +36,19 @@ export interface ReportRequestsOptions {
 
 /** Asks other servers for their clock, their health or their ledger, and answers the same questions. */
 export class ReportRequests {
-  /** The open questions of this server by id. Each ends with its answer or its timeout. */
-  private readonly open = new Map<number, { server: string; end: (reply?: Reply) => void }>()
+  private readonly requests: PeerRequests<Reply | undefined>
   /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
   private readonly searchingFor = new Set<string>()
   /** The health check under way, which answers every question that arrives meanwhile. */
   private checking: Promise<string> | undefined
   private lastId = 0
 
-  constructor(private readonly options: ReportRequestsOptions) {}
+  constructor(private readonly options: ReportRequestsOptions) {
+    this.requests = new PeerRequests(options.environment.scheduler)
+  }
 
   /** Resolves to undefined if no answer arrives in time. Servers of earlier versions never answer. */
-  ask<Asked extends Inquiry>(
+  async ask<Asked extends Inquiry>(
     server: string,
     inquiry: Asked,
     limit: Limit,
@@ -56,31 +58,16 @@ export class ReportRequests {
     const id = Math.max(this.lastId + 1, Math.floor(environment.clock.wallMs()))
     this.lastId = id
     const message = encodeMessage(inquiryToTuple(id, inquiry))
-    return new Promise((resolve) => {
-      let timer: Timer | undefined
-      let disarm: (() => void) | undefined
-      const end = (reply?: Reply) => {
-        timer?.cancel()
-        disarm?.()
-        this.open.delete(id)
-        resolve(reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined)
-      }
-      const send = () => {
-        linkTo(server)?.sendControl(message)
-        timer = environment.scheduler.after(REASK_MS, send)
-      }
-      this.open.set(id, { server, end })
-      send()
-      disarm = armLimit(environment.scheduler, limit, () => end())
-    })
+    const send = () => linkTo(server)?.sendControl(message)
+    const reply = await this.requests.ask({ ...limit, server, key: id, send, repeatMs: REASK_MS })
+    return reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined
   }
 
   /** Returns false for a message that belongs to an audit. @throws FrameError */
   receive(server: string, type: number, tuple: WireTuple): boolean {
     if (type === MessageType.auditAnswer) {
       const answered = replyFromTuple(tuple)
-      const asked = answered && this.open.get(answered.id)
-      if (asked?.server === server) asked.end(answered?.reply)
+      if (answered) this.requests.answered(server, answered.id, answered.reply)
       return answered !== undefined
     }
     const asked = inquiryFromTuple(tuple)
@@ -102,7 +89,7 @@ export class ReportRequests {
   }
 
   stop(): void {
-    for (const { end } of [...this.open.values()]) end()
+    this.requests.abandon()
   }
 
   private async checkHealth(server: string, id: number): Promise<void> {

@@ -1,6 +1,7 @@
 /**
  * Seeds that once failed, each with what happened in it. `npm run sim -- --past` runs them, and so does CI. A change of
- * the product may give a seed another history. So a defect also gets a test of its own where one can be written.
+ * the product may give a seed another history. A seed is therefore no guard of its fix: it stays only until a scenario
+ * or a mutant is.
  */
 export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, what: string])[] = [
   // The mesh was called healed while its one link was dead and nobody could know: that takes half a minute.
@@ -88,10 +89,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [126513460629823, 'partial-view-hunt', 'the ledger lacks a durable deposit'],
   [13514052544329, 'membership-hunt', 'writes never get a number'],
   [20755022293151, 'withdrawals', 'the ledger is judged after a freeze'],
-  [4, 'membership', 'a founder in a mesh with tiers is refused by the members that it knows'],
   [115383540350976, 'lost-disk-hunt', 'a new incarnation reports its anchors as deleted and created'],
-  [59584747077632, 'renames', 'an edge takes a server for departed although its feeder hears it'],
-  [7, 'backends', 'a state that is put back at a lower index gives a live session to another server'],
   [41892008780895, 'lock-hunt', 'an edge that is cut off after its first entry gives the group up for good'],
   [98742668296192, 'altered-cells', "an edge's copy of another edge's cell is never repaired"],
   [70212414498349, 'chests', 'a capacity is changed while the outcome of its creation is unknown'],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Backend, BackendSession, CellPiece } from '../base/ports/backend.js'
-import { pause } from '../base/util/deadline.js'
+import { holdsWithin } from '../base/util/deadline.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
@@ -71,12 +71,8 @@ export class BackendBench {
     condition: () => boolean | Promise<boolean>,
     timeoutMs = this.timeoutMs,
   ): Promise<void> {
-    const { clock, scheduler } = this.environment
-    const endMs = clock.monotonicMs() + timeoutMs
-    while (!(await condition())) {
-      if (clock.monotonicMs() > endMs) assert.fail(`not within ${timeoutMs} ms: ${what}`)
-      await pause(scheduler, STEP_MS)
-    }
+    if (!(await holdsWithin(this.environment, condition, timeoutMs, STEP_MS)))
+      assert.fail(`not within ${timeoutMs} ms: ${what}`)
   }
 
   /**

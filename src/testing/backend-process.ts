@@ -1,43 +1,31 @@
 import type { Backend } from '../base/ports/backend.js'
 import { MeshNode } from '../node/mesh-node.js'
+import { serveParent } from '../platform/serve-parent.js'
 import { TEST_TIMINGS } from './backend-bench.js'
-
-/** A request from the test to a server in another process. Answers are strings. */
-export interface Question {
-  readonly id: number
-  readonly what: keyof typeof ANSWERS
-  readonly amount: number
-}
-
-export interface Answer {
-  readonly id: number
-  readonly value?: string
-  readonly error?: string
-}
 
 const ITEM = 'minecraft:diamond'
 
-const ANSWERS = {
-  met: async (node: MeshNode) =>
-    String(node.members.list().filter(({ status }) => status === 'alive').length),
-  deposit: async (node: MeshNode, amount: number) => {
+const handlersOf = (node: MeshNode) => ({
+  met: async () => String(node.members.list().filter(({ status }) => status === 'alive').length),
+  deposit: async (amount: number) => {
     await node.storage('vault').deposit(ITEM, amount).durable
-    return 'done'
   },
-  withdraw: async (node: MeshNode, amount: number) => {
+  withdraw: async (amount: number) => {
     const taken = await node.storage('vault').withdraw(ITEM, amount)
     return taken.settled
   },
-  quantity: async (node: MeshNode) => String(node.storage('vault').quantity(ITEM)),
-  audit: async (node: MeshNode) => {
+  quantity: async () => String(node.storage('vault').quantity(ITEM)),
+  audit: async () => {
     const { outcome, servers } = await node.audit.mesh()
     return `${outcome} ${servers.length}`
   },
-  stop: async (node: MeshNode) => {
+  stop: async () => {
     await node.stop()
-    return 'done'
   },
-}
+})
+
+/** @internal */
+export type BackendProcessHandlers = ReturnType<typeof handlersOf>
 
 /**
  * The program of one server in a process of its own, for the option `program` of `backendConformance`. It ends with the process
@@ -59,12 +47,5 @@ export async function backendProcess(open: (place: string) => Backend | Promise<
     backend,
     ...TEST_TIMINGS,
   })
-  process.on('message', ({ amount, id, what }: Question) => {
-    ANSWERS[what](node, amount).then(
-      (value) => process.send?.({ id, value }),
-      (error: unknown) => process.send?.({ id, error: String(error) }),
-    )
-  })
-  process.once('disconnect', () => process.exit())
-  process.send?.({ id: 0, value: 'runs' })
+  serveParent(handlersOf(node))
 }

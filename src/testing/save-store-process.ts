@@ -1,10 +1,11 @@
+import { nextTurn } from '../base/util/next-turn.js'
 import type { SaveStore } from '../items/saves/save-options.js'
+import { createRealEnvironment } from '../platform/real-environment.js'
+import { reportToParent, serveParent } from '../platform/serve-parent.js'
 
-/** What the suite sends to a process once all have started. */
-export interface RaceOrder {
-  readonly place: string
-  readonly id: string
-  readonly racer: number
+export type RacerHandlers = {
+  started(): void
+  race(order: { readonly place: string; readonly id: string; readonly racer: number }): Promise<never>
 }
 
 /**
@@ -20,12 +21,16 @@ export interface RaceOrder {
 export async function saveStoreProcess(
   open: (place: string, id: string) => SaveStore<unknown> | Promise<SaveStore<unknown>>,
 ): Promise<void> {
-  const report = (message: string) => new Promise((resolve) => process.send?.(message, resolve))
-  process.once('disconnect', () => process.exit())
-  const ordered = new Promise<RaceOrder>((resolve) => process.once('message', resolve))
-  await report('started')
-  const { id, place, racer } = await ordered
-  const store = await open(place, id)
+  serveParent({
+    started: () => undefined,
+    race: async ({ id, place, racer }) => race(await open(place, id), racer),
+  } satisfies RacerHandlers)
+  // The caller may close its pool after this call, so the call lasts as long as the process.
+  await new Promise(() => undefined)
+}
+
+async function race(store: SaveStore<unknown>, racer: number): Promise<never> {
+  const { scheduler } = createRealEnvironment()
   const { signal } = new AbortController()
   for (let attempt = 0; ; attempt++) {
     const stored = await store.read({ signal })
@@ -33,7 +38,9 @@ export async function saveStoreProcess(
     const mark = `${racer}:${attempt}`
     try {
       await store.write({ state: [...((stored?.state ?? []) as string[]), mark], mark }, { replaces, signal })
-      await report(mark)
+      reportToParent(mark)
+      // A store that answers at once would otherwise never let the report leave.
+      await nextTurn(scheduler)
     } catch (error) {
       const latest = await store.read({ signal })
       const hasLostRace = latest && latest.mark !== replaces && !(latest.state as string[]).includes(mark)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
 import type { SaveStore } from '../items/saves/save-options.js'
-import type { RaceOrder } from './save-store-process.js'
+import { ForkedProgram } from '../platform/forked-program.js'
+import type { RacerHandlers } from './save-store-process.js'
 
 const PROCESSES = 3
 const WRITES_BEFORE_KILL = 50
@@ -16,14 +16,20 @@ export async function raceProcesses(
   place: string,
   storeOf: (id: string) => SaveStore<unknown>,
 ): Promise<void> {
-  const children = Array.from({ length: PROCESSES }, () => fork(program))
+  const children = Array.from({ length: PROCESSES }, () =>
+    new ForkedProgram<RacerHandlers, string>({ id: 'a racing process', module: program }).launch(),
+  )
   try {
-    await Promise.all(children.map((child) => nextMessages(child, 1)))
+    await Promise.all(children.map((child) => child.ask('started')))
     const acknowledged = await Promise.all(
       children.map(async (child, racer) => {
-        child.send({ place, id: ID, racer } satisfies RaceOrder)
-        const marks = await nextMessages(child, WRITES_BEFORE_KILL)
-        await kill(child)
+        const marks: string[] = []
+        child.onNews = (mark) => {
+          if (marks.push(mark) === WRITES_BEFORE_KILL) void child.kill()
+        }
+        await child.ask('race', { place, id: ID, racer }).catch((error: unknown) => {
+          if (marks.length < WRITES_BEFORE_KILL) throw error
+        })
         return marks
       }),
     )
@@ -33,21 +39,6 @@ export async function raceProcesses(
     assert.deepEqual(lost, [], 'writes that had succeeded were overwritten')
     assert.equal(stored?.mark, history.at(-1), 'the state and the mark come from different writes')
   } finally {
-    await Promise.all(children.map(kill))
+    await Promise.all(children.map((child) => child.kill()))
   }
-}
-
-function nextMessages(child: ChildProcess, count: number): Promise<string[]> {
-  return new Promise((resolve, reject) => {
-    const messages: string[] = []
-    child.on('message', (message: string) => {
-      if (messages.push(message) === count) resolve(messages)
-    })
-    child.once('error', reject)
-    child.once('exit', (code) => reject(new Error(`a racing process has ended with ${code}; see its output`)))
-  })
-}
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.kill('SIGKILL')) await new Promise((resolve) => child.once('exit', resolve))
 }

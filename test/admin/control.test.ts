@@ -17,6 +17,7 @@ import { InsufficientQuantityError } from '../../src/base/model/errors.js'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { temporaryDirectory } from '../cli/harness.js'
+import { until } from '../until.js'
 
 const { scheduler } = createRealEnvironment()
 
@@ -259,7 +260,7 @@ t.test('a reader that does not read stops the stream until it does', async (t) =
   }
   t.ok(flooded * 16 < 16 * 1024, `${flooded} lines of 16 KiB were sent to nobody`)
   response.resume()
-  while (flooded === before) await new Promise((resolve) => setTimeout(resolve, 10))
+  await until(() => flooded !== before)
   response.destroy()
 })
 

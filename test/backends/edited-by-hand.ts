@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { type BackendSession, MeshNode } from '../../src/index.js'
 import type { BackendUnderTest } from '../../src/testing.js'
+import { until } from '../until.js'
 
 const ITEM = 'minecraft:diamond'
 const DEPOSITS = 4
@@ -39,21 +39,21 @@ export async function checkEdit(
   const ids: string[] = []
   for (let count = 0; count < DEPOSITS; count++) {
     await one.storage('vault').deposit(ITEM, 10).durable
-    while (!(await hasAllCells(operator, one))) await delay(20)
+    await until(async () => await hasAllCells(operator, one))
   }
   for (const x of [1, 2]) ids.push((await one.anchors.create(anchorAt(x), { timeoutMs: TIMEOUT_MS })).id)
 
   await edit()
-  while (!(await hasAllCells(operator, one))) await delay(20)
+  await until(async () => await hasAllCells(operator, one))
   const two = await start('two')
-  while (ids.some((id) => two.anchors.peek(id) === undefined)) await delay(20)
+  await until(() => !ids.some((id) => two.anchors.peek(id) === undefined))
   await two.ready
   t.equal(
     await two.storage('vault').read(ITEM, { level: 'STRONG', timeoutMs: TIMEOUT_MS }),
     BigInt(10 * DEPOSITS),
   )
   const { id } = await two.anchors.create(anchorAt(3), { timeoutMs: TIMEOUT_MS })
-  while (one.anchors.peek(id) === undefined) await delay(20)
+  await until(() => one.anchors.peek(id) !== undefined)
   t.pass('strong writes go on')
 }
 

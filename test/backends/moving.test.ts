@@ -3,14 +3,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { MeshNode, type MeshNodeOptions, SiloMeshError } from '../../src/index.js'
 import { temporaryDirectory } from '../cli/harness.js'
+import { until } from '../until.js'
 import { PrivateRedis, withoutRedisServer } from './redis/private-redis.js'
 import { postgresUnderTest, withoutPostgres } from './sql/postgres-server.js'
 
 const NAMES = ['a', 'b', 'c']
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await delay(20)
-}
 
 /** Three servers whose players deposit, withdraw and place anchors all the time. */
 class Network {
@@ -64,7 +61,7 @@ class Network {
     }
   }
 
-  each(condition: (node: MeshNode) => boolean): Promise<void> {
+  each(condition: (node: MeshNode) => boolean): Promise<unknown> {
     return until(() => [...this.nodes.values()].every(condition))
   }
 }

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { PrivateRedis, withoutRedisServer } from '../backends/redis/private-redis.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -10,10 +11,6 @@ async function json(words: readonly string[]): Promise<Record<string, never>> {
   const { exitCode, stdout, stderr } = await silo([...words, '--json'])
   if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
   return JSON.parse(stdout)
-}
-
-async function until(isTrue: () => Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 50))
 }
 
 t.test('an operator moves the strong keys to a second Redis', { skip: withoutRedisServer }, async (t) => {
@@ -75,8 +72,8 @@ t.test('two processes without a link between them, on one Redis', { skip: withou
   const held = async () => (await silo(['storage', 'show', 'vault', ...two])).stdout.includes('diamond')
   await until(held)
   await until(
-    async () =>
-      (await silo(['storage', 'withdraw', 'vault', 'minecraft:diamond', '4', ...two])).exitCode === 0,
+    async () => (await silo(['storage', 'withdraw', 'vault', 'minecraft:diamond', '4', ...two])).exitCode,
+    { is: 0 },
   )
   await until(async () => (await silo(['storage', 'show', 'vault', ...one])).stdout.includes(' 5 '))
   const place = ['--world', 'overworld', '--at', '1,2,3']

@@ -5,8 +5,9 @@ import type { MeshNode } from '../../src/index.js'
 import { haveDiverged, restoreFeatures } from '../../src/mesh/link/restores.js'
 import { flipMiddleByte } from '../../src/platform/temporary-directory.js'
 import { RAFT } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
-import { contentsOf, eventually, type Served, serve, servedAlone, servedThree } from './served.js'
+import { contentsOf, type Served, serve, servedAlone, servedThree } from './served.js'
 
 const PLACE = { storage: 'vault', world: 'overworld', position: { x: 1, y: 2, z: 3 } }
 const PATIENT = { timeoutMs: 60_000 }
@@ -21,7 +22,7 @@ async function fill(...servers: Served[]): Promise<void> {
 
 /** All diamonds can be withdrawn with their rights, so none are left with a server that is gone. */
 const takeAll = (node: MeshNode, amount: number) =>
-  eventually(() =>
+  until(() =>
     node
       .storage('vault')
       .withdraw('diamond', amount, { mode: 'backed' })
@@ -57,11 +58,11 @@ t.test('a mesh whose directories are all destroyed comes back from one backup', 
   const restored = await serve(await mesh.start('b', { raft: RAFT }))
   const joined = await mesh.start('a', { raft: RAFT, peers: [restored.node.address] })
   await joined.ready
-  await eventually(() => contentsOf(joined).length === before.length)
+  await until(() => contentsOf(joined).length === before.length)
   t.same([contentsOf(restored.node), contentsOf(joined)], [before, before])
   t.match(await restored.node.anchors.get(anchor.id, { linearizable: true, ...PATIENT }), PLACE)
   await takeAll(joined, 30)
-  await eventually(async () => (await restored.run(['audit'])).exitCode === 0)
+  await until(async () => (await restored.run(['audit'])).exitCode, { is: 0 })
 })
 
 t.test('two restores of one mesh refuse each other, unless one descends from the other', async (t) => {
@@ -80,7 +81,7 @@ t.test('two restores of one mesh refuse each other, unless one descends from the
   }
   const first = await serve(await mesh.start('a', { raft: RAFT }))
   const second = await mesh.start('b', { raft: RAFT, peers: [first.node.address] })
-  await eventually(async () => /failure.*other-restore/.test((await first.run(['doctor'])).stdout))
+  await until(async () => /failure.*other-restore/.test((await first.run(['doctor'])).stdout))
   t.same(
     [first.node, second].map((node) => node.storage('vault').quantity('diamond')),
     [30n, 30n],
@@ -116,15 +117,13 @@ t.test('a mesh whose servers host different worlds comes back from the backups o
     )
   }
   for (const server of restored) {
-    await eventually(() => !server.node.status().numberingHeld)
-    await eventually(async () => (await server.run(['take-over'])).exitCode === 0)
+    await until(() => !server.node.status().numberingHeld)
+    await until(async () => (await server.run(['take-over'])).exitCode, { is: 0 })
   }
-  await eventually(() =>
-    restored.every(({ node }, index) => contentsOf(node).join() === before[index]!.join()),
-  )
+  await until(() => restored.every(({ node }, index) => contentsOf(node).join() === before[index]!.join()))
   await restored[2]!.node.anchors.create(PLACE, PATIENT)
   await takeAll(restored[1]!.node, 30)
-  await eventually(async () => (await restored[0]!.run(['audit'])).exitCode === 0)
+  await until(async () => (await restored[0]!.run(['audit'])).exitCode, { is: 0 })
 })
 
 t.test('one server comes back from a backup that was taken under load', async (t) => {
@@ -141,11 +140,11 @@ t.test('one server comes back from a backup that was taken under load', async (t
 
   t.match(await c.run(['backup', 'restore', backup]), { exitCode: 0, stderr: /take-over/ })
   const restored = await serve(await mesh.start('c', { raft: RAFT }))
-  await eventually(() => !restored.node.status().numberingHeld)
-  await eventually(async () => (await restored.run(['take-over'])).exitCode === 0)
-  await eventually(() => contentsOf(restored.node).join() === contentsOf(a.node).join())
+  await until(() => !restored.node.status().numberingHeld)
+  await until(async () => (await restored.run(['take-over'])).exitCode, { is: 0 })
+  await until(() => contentsOf(restored.node).join() === contentsOf(a.node).join())
   await takeAll(restored.node, 26)
-  await eventually(async () => (await a.run(['audit'])).exitCode === 0)
+  await until(async () => (await a.run(['audit'])).exitCode, { is: 0 })
 
   await flipMiddleByte(join(backup, readdirSync(backup).find((name) => name.startsWith('journal-'))!))
   rmSync(join(backup, 'server.key'))
@@ -163,7 +162,7 @@ t.test('one storage goes back after showing the difference and asking, also acro
   const backup = join(await temporaryDirectory(t), 'backup')
   await a.run(['backup', 'create', backup])
   await a.node.renames.create('grass', 'short_grass', PATIENT)
-  await eventually(() => vault.quantity('short_grass') === 10n)
+  await until(() => vault.quantity('short_grass'), { is: 10n })
   const before = contentsOf(a.node)
   await vault.withdraw('diamond', 9)
   await vault.withdraw(book, 10)

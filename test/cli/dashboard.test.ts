@@ -2,8 +2,9 @@ import t from 'tap'
 import type { Given } from '../../src/admin/routes.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { withoutChromium } from '../chaos/chromium.js'
+import { until } from '../until.js'
 import { DESKTOP, openPage, PHONE } from './browser.js'
-import { eventually, servedAlone, servedThree } from './served.js'
+import { servedAlone, servedThree } from './served.js'
 
 const MARKUP = '<img src=x>'
 const PATIENT = { timeoutMs: 60_000 }
@@ -64,7 +65,7 @@ t.test(
     await row('Transfers', /end-1\s*end-2/)
     t.equal(await page.locator('img').count(), 0)
     const [transfer] = (await a.node.transfers.list()).entries
-    const owner = await eventually(() => a.node.transfers.status(transfer!.id).owner)
+    const owner = await until(() => a.node.transfers.status(transfer!.id).owner)
     const elsewhere = await openPage(t)
     await elsewhere.page.goto((owner === 'a' ? b : a).admin.dashboardUrl!)
     await elsewhere.open('Anchors')
@@ -239,7 +240,7 @@ t.test(
   async (t) => {
     const { a, b, c } = await servedThree(t, () => ({ itemScales: { 'shop:coins': 2 } }))
     const supply = () => a.json(['storage', 'supply'])
-    await eventually(async () => (await supply()).hour_ms !== null)
+    await until(async () => (await supply()).hour_ms !== null)
     a.node.storage('bank').deposit('shop:coins', '310.50', { by: 'Alex' })
     a.node.storage('bank').deposit('diamond', 12, { by: 'Alex' })
     b.node.storage('stash').deposit('diamond', 2_304, { by: 'Mallory' })

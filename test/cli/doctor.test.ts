@@ -6,8 +6,9 @@ import { serveAdmin } from '../../src/admin.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { silo } from './harness.js'
-import { eventually, type Served, servedAlone, servedThree } from './served.js'
+import { type Served, servedAlone, servedThree } from './served.js'
 
 interface Finding {
   readonly check: string
@@ -15,9 +16,7 @@ interface Finding {
 }
 
 const finding = (server: Served, name: string) =>
-  eventually(async () =>
-    (await server.json(['doctor'])).findings.find(({ check }: Finding) => check === name),
-  )
+  until(async () => (await server.json(['doctor'])).findings.find(({ check }: Finding) => check === name))
 const tokenOf = ({ admin }: Served) => ({ authorization: `Bearer ${admin.dashboardUrl!.split('=')[1]}` })
 
 t.test('doctor, status, the probes and the dashboard agree when two of three servers are gone', async (t) => {
@@ -25,7 +24,7 @@ t.test('doctor, status, the probes and the dashboard agree when two of three ser
   b.node.storage('vault').deposit('diamond', 40)
   await b.node.flush('STRONG')
   // A loaded machine may cause a warning about the event loop or the disk, and nothing else.
-  await eventually(async () =>
+  await until(async () =>
     (await a.json(['doctor'])).findings.every(({ check }: Finding) => ['event_loop', 'disk'].includes(check)),
   )
   t.equal((await fetch(`${a.admin.url}/readyz`)).status, 200)
@@ -38,7 +37,7 @@ t.test('doctor, status, the probes and the dashboard agree when two of three ser
     exitCode: 2,
     stdout: /^failure: no majority: 1 of 3 voters.*Bring back b, c.*members retire b/s,
   })
-  const { lag } = await eventually(async () =>
+  const { lag } = await until(async () =>
     (await a.json(['doctor'])).servers.find(({ lag }: { lag?: { ms: number } }) => lag && lag.ms > 0),
   )
   t.ok(lag.writes >= 1)
@@ -76,7 +75,7 @@ t.test(
     t.match(await a.run(['duplicate', 'list']), { stdout: /vault +│ order-1 +│ unresolved │ a .*│ b /s })
     t.match(await a.run(['duplicate', 'resolve', 'vault', 'other']), { exitCode: 77 })
     t.match(await a.run(['duplicate', 'resolve', 'vault', 'order-1']), { exitCode: 0 })
-    await eventually(async () => (await b.json(['duplicate', 'list'])).duplicates.length === 0)
+    await until(async () => (await b.json(['duplicate', 'list'])).duplicates.length, { is: 0 })
     t.equal(a.node.storage('vault').quantity('diamond'), 6n)
   },
 )
@@ -141,12 +140,10 @@ t.test('the ledgers of all servers show who took the diamonds', async (t) => {
   )
 
   cutLinks(a.node, ['b'])
-  await eventually(() => a.node.status().links === 1)
+  await until(() => a.node.status().links, { is: 1 })
   t.match(await a.run([...search, '--all']), { exitCode: 0, stdout: /Steve/ }, 'c relays the question')
   await b.node.stop()
-  await eventually(
-    () => !a.node.members.list().some((each) => each.serverId === 'b' && each.status === 'alive'),
-  )
+  await until(() => !a.node.members.list().some((each) => each.serverId === 'b' && each.status === 'alive'))
   t.match(await a.run([...search, '--all']), { exitCode: 75, stdout: /Alex/, stderr: /^b did not answer/ })
 })
 

@@ -1,9 +1,10 @@
 import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { labelOf } from '../../src/base/model/items/item-label.js'
+import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
-import { eventually, servedAlone } from './served.js'
+import { servedAlone } from './served.js'
 
 const STEVE = { by: 'player:steve' }
 const FILLING = `lore=["${'x'.repeat(2_000)}"]`
@@ -119,7 +120,7 @@ t.test('rollback: skips what a save can undo, or waits for the save', async (t) 
   })
   // In a process of its own, which nothing but the wait keeps alive.
   const waiting = new Running(t, [...words, '--wait', '2m', '--data-dir', dataDir])
-  await eventually(() => waiting.stderr.includes('waiting'))
+  await until(() => waiting.stderr.includes('waiting'))
   const { durable, mark } = node.checkpoints.begin(scope)
   await durable
   node.checkpoints.commit(mark)

@@ -9,9 +9,10 @@ import { PartitionImport } from '../../src/node/imports.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { ROOT } from '../project.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
-import { contentsOf, eventually, serve, servedAlone, servedThree } from './served.js'
+import { contentsOf, serve, servedAlone, servedThree } from './served.js'
 
 async function saved(t: Test, content: string | Uint8Array): Promise<string> {
   const path = join(await temporaryDirectory(t), 'items.csv')
@@ -186,7 +187,7 @@ t.test('an import whose server is killed halfway takes effect once', async (t) =
   const first = new Running(t, ['up', '--json', ...words])
   await first.next()
   const importing = silo(['storage', 'import', path, ...words])
-  await eventually(
+  await until(
     async () => JSON.parse((await silo(['status', '--json', ...words])).stdout).partitions[0].entries > 1_000,
   )
   first.child.kill('SIGKILL')
@@ -226,9 +227,7 @@ t.test('an import is remembered by other servers, and for much longer than opera
   await vault.deposit('dirt', 1, { operationId: 'ordinary' }).durable
   t.match(await alone.json(['storage', 'import', path]), { rows_added: 1 })
   skippedMs = 8 * 24 * 3_600_000
-  await eventually(
-    () => vault.deposit('dirt', 1, { operationId: 'ordinary' }) && vault.quantity('dirt') === 2n,
-  )
+  await until(() => vault.deposit('dirt', 1, { operationId: 'ordinary' }) && vault.quantity('dirt') === 2n)
   t.match(await alone.json(['storage', 'import', path]), { rows_added: 0 })
   t.equal(vault.quantity('diamond'), 5n)
 })
@@ -244,9 +243,9 @@ t.test('doctor, the audit, a backup and an export count items in transit', async
   const { id, leave_in_storage } = await a.json(words)
   t.equal(leave_in_storage, 4)
   t.match(await a.run(['transfer', 'show', id]), { stdout: /leaving 4 of each/ })
-  await eventually(() => a.node.storageOf(from).quantity('stone') === 4n)
-  await eventually(() => b.node.storageOf(to).quantity('stone') === 1n)
-  await eventually(async () => (await b.json(['doctor'])).in_transit === '5')
+  await until(() => a.node.storageOf(from).quantity('stone'), { is: 4n })
+  await until(() => b.node.storageOf(to).quantity('stone'), { is: 1n })
+  await until(async () => (await b.json(['doctor'])).in_transit, { is: '5' })
   for (const command of ['doctor', 'audit'])
     t.match(await b.run([command]), { stdout: /^5 items are in transit/m }, command)
   t.match(await b.run(['backup', 'create', t.testdir()]), { stdout: /1 items in .*, and 5 in transit/ })
@@ -337,7 +336,7 @@ t.test('an import at two servers at once counts once, and a doubled one names it
   await Promise.all(
     [a, b].map(({ node }) => new PartitionImport(node, id, undefined).apply(0, writes, 'import')),
   )
-  await eventually(() => a.node.duplicates.list().length > 0)
+  await until(() => a.node.duplicates.list().length > 0)
   t.match(await a.run(['duplicate', 'list']), { stdout: /5 minecraft:coal in vault/, stderr: /--dry-run/ })
   t.match(await a.run(['storage', 'import', small, '--local']), {
     stderr: /warning: --local.*\n.*Withdraw the surplus:\n {2}5 minecraft:coal in vault/,

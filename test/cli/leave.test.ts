@@ -6,7 +6,8 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { Login, SaveFile } from '../items/saves/player.js'
-import { LoopbackMesh, RAFT, until } from '../node/loopback-mesh.js'
+import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { silo } from './harness.js'
 
 const environment = createRealEnvironment()
@@ -22,9 +23,9 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   const mesh = new LoopbackMesh(t)
   const raft = RAFT
   const { a, b, c } = await mesh.linked({ a: { found: true, raft }, b: { raft }, c: { raft } })
-  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
   c.storage('vault').deposit('dirt', 3)
-  await until(() => a.storage('vault').quantity('dirt') === 3n)
+  await until(() => a.storage('vault').quantity('dirt'), { is: 3n })
   const [dirA, dirB] = [`${mesh.directory}/a`, `${mesh.directory}/b`]
   await served(t, a, dirA)
   await served(t, b, dirB)
@@ -32,10 +33,10 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   t.equal(alive.exitCode, 77)
   t.match(alive.stderr, /it is still running/)
   await c.stop()
-  await until(() => a.members.list().find(({ serverId }) => serverId === 'c')?.status === 'left')
+  await until(() => a.members.list().find(({ serverId }) => serverId === 'c')?.status, { is: 'left' })
   const retired = await silo(['members', 'retire', 'c', '-d', dirA])
   t.equal(retired.exitCode, 0, retired.stderr)
-  await until(() => a.status().retiring.length === 0)
+  await until(() => a.status().retiring.length, { is: 0 })
   const steve = await new Login(b, new SaveFile()).open()
   steve.isFailing = true
   await t.rejects(steve.session.close())

@@ -6,9 +6,10 @@ import { redeemInvite } from '../../src/index.js'
 import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
 import { coreOf } from '../../src/node/internals.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
-import { eventually, type Served, serve, servedThree } from './served.js'
+import { type Served, serve, servedThree } from './served.js'
 
 interface Finding {
   readonly check: string
@@ -16,14 +17,14 @@ interface Finding {
 }
 
 const finding = (server: Served, name: string, message = /./) =>
-  eventually(async () =>
+  until(async () =>
     (await server.json(['doctor'])).findings.find(
       (each: Finding) => each.check === name && message.test(each.message),
     ),
   )
 /** A loaded machine may cause a warning about the event loop or the disk, and nothing else. */
 const healthy = (server: Served) =>
-  eventually(async () =>
+  until(async () =>
     (await server.json(['doctor'])).findings.every(({ check }: Finding) => /event_loop|disk/.test(check)),
   )
 
@@ -82,7 +83,7 @@ t.test('the items of a retired server are reported as locked until they have pas
   const listen = { host: '127.0.0.1', port: c.node.identity.port }
   await Promise.all([c.node.stop(), d.stop()])
   t.match(
-    await eventually(async () => {
+    await until(async () => {
       const ran = await a.run(['members', 'retire', 'd'])
       return ran.exitCode === 0 && ran
     }),
@@ -109,7 +110,7 @@ t.test('a server that joins inherits the settings, and one that differs is named
     item_scales: { 'mygame:coins': 2 },
     tiers_above: 8,
   })
-  await eventually(() => a.node.raft.view()?.peers.length === 2)
+  await until(() => a.node.raft.view()?.peers.length, { is: 2 })
   await healthy(a)
 
   const directory = `${mesh.directory}/c`

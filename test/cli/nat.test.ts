@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import t, { type Test } from 'tap'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -97,7 +98,7 @@ t.test(
     const second = inside(t, HOMES[1]!.host, ['join', '-', '--server', 'two', ...two], `${token}\n`)
     await second.next()
     const links = async () => JSON.parse((await silo(['status', '--json', ...two])).stdout).links
-    while ((await links()) !== 1) await new Promise((resolve) => setTimeout(resolve, 200))
+    await until(async () => await links(), { is: 1, stepMs: 200 })
     const deposit = ['storage', 'deposit', 'vault', 'diamond', '3', '--level', 'STRONG', ...two]
     t.match(await silo(deposit), { exitCode: 0, stdout: /now holds 3/ })
     for (const running of [first, second, dht]) running.child.kill('SIGTERM')

@@ -1,13 +1,10 @@
 import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { freePort } from '../../src/platform/free-port.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { RunningHere } from './running-here.js'
-
-async function until(isTrue: () => Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 50))
-}
 
 async function json(words: readonly string[]): Promise<Record<string, never>> {
   const { exitCode, stdout, stderr } = await silo([...words, '--json'])
@@ -29,9 +26,9 @@ t.test('two servers on one machine, as an operator runs them', async (t) => {
   const { token } = await json(['invite', ...one])
   const second = new Running(t, ['join', '-', '--server', 'two', '--json', ...two], {}, `${token}\n`)
   t.match(await second.next(), { server_id: 'two', cluster_id: 'sky' })
-  await until(async () => (await json(['status', ...one])).links === 1)
+  await until(async () => (await json(['status', ...one])).links, { is: 1 })
   const membersOf = async (): Promise<unknown[]> => (await json(['members', ...two])).members ?? []
-  await until(async () => (await membersOf()).length === 2)
+  await until(async () => (await membersOf()).length, { is: 2 })
   t.match(await membersOf(), [
     { server_id: 'one', self: false, linked: true },
     { server_id: 'two', self: true },
@@ -53,8 +50,8 @@ t.test('two servers on one machine, as an operator runs them', async (t) => {
   t.match(deposit, { storage: 'vault', world: null, amount: huge, quantity: huge, level: 'STRONG' })
   t.match(await watch.next(), { type: 'change', storage: 'vault', item: 'minecraft:diamond', quantity: huge })
   await until(
-    async () =>
-      (await silo(['storage', 'withdraw', 'vault', 'minecraft:diamond', '7', ...two])).exitCode === 0,
+    async () => (await silo(['storage', 'withdraw', 'vault', 'minecraft:diamond', '7', ...two])).exitCode,
+    { is: 0 },
   )
   const left = (BigInt(huge) - 7n).toString()
   t.strictSame(await json(['storage', 'show', 'vault', '--level', 'QUORUM', ...one]), {

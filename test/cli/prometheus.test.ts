@@ -6,8 +6,9 @@ import { FAMILIES, METRIC_PREFIX } from '../../src/admin/http/metrics.js'
 import { freePort } from '../../src/platform/free-port.js'
 import { ServerProgram } from '../../src/platform/server-program.js'
 import { ROOT } from '../project.js'
+import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
-import { eventually, servedAlone, servedThree } from './served.js'
+import { servedAlone, servedThree } from './served.js'
 
 const skip = spawnSync('promtool', ['--version']).error
   ? 'service missing: prometheus is not installed'
@@ -49,7 +50,7 @@ t.test(
         if (body.error) throw new Error(`${text}: ${body.error}`)
         return body.data.result
       }
-      const hasData = (text: string) => eventually(async () => (await query(text)).length > 0)
+      const hasData = (text: string) => until(async () => (await query(text)).length > 0)
 
       await b.node.storage('vault').deposit('diamond', 5).reached('STRONG', { timeoutMs: 60_000 })
       const input = await (await fetch(`${b.admin.url}/metrics`)).text()
@@ -91,7 +92,7 @@ t.test(
     }
     const before = await scrape()
     for (let index = 0; index < 5_000; index++) a.node.storage(`player-${index}`).deposit('dirt', 2)
-    const after = await eventually(async () => /.*^silo_mesh_items 10000$.*/ms.exec(await scrape())?.[0])
+    const after = await until(async () => /.*^silo_mesh_items 10000$.*/ms.exec(await scrape())?.[0])
     t.equal(after.split('\n').length, before.split('\n').length)
     const manual = read('docs/operations/monitoring.md')
     for (const name of Object.keys(FAMILIES)) t.ok(manual.includes(`\`${name}\``), METRIC_PREFIX + name)

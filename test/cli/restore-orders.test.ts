@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { RAFT } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
-import { eventually, type Served, serve, servedThree } from './served.js'
+import { type Served, serve, servedThree } from './served.js'
 
 type Name = 'a' | 'b' | 'c'
 const NAMES = ['a', 'b', 'c'] as const
@@ -24,7 +25,7 @@ async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
   for (const [x, name] of oldestFirst.entries()) {
     for (const { node } of Object.values(servers)) {
       node.storage('vault').deposit('diamond', 10)
-      await eventually(() =>
+      await until(() =>
         node
           .storage('vault')
           .withdraw('diamond', 3, { mode: 'backed' })
@@ -53,8 +54,8 @@ async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
 
 async function takeOver(servers: readonly Served[]): Promise<void> {
   for (const server of servers) {
-    await eventually(() => !server.node.status().numberingHeld)
-    await eventually(async () => (await server.run(['take-over'])).exitCode === 0)
+    await until(() => !server.node.status().numberingHeld)
+    await until(async () => (await server.run(['take-over'])).exitCode, { is: 0 })
   }
 }
 
@@ -66,15 +67,15 @@ async function expectWorking(
   diamonds: bigint,
 ) {
   for (const { node } of servers) {
-    await eventually(() => node.raft.view()?.peers.length === servers.length)
+    await until(() => node.raft.view()?.peers.length === servers.length)
     for (const id of anchors) t.match(await node.anchors.get(id, { linearizable: true, ...PATIENT }), { id })
   }
   const vault = servers[0]!.node.storage('vault')
-  await eventually(() => vault.withdraw('diamond', diamonds, { mode: 'backed' }).catch(() => undefined))
-  await eventually(async () => (await servers[0]!.run(['audit'])).exitCode === 0)
+  await until(() => vault.withdraw('diamond', diamonds, { mode: 'backed' }).catch(() => undefined))
+  await until(async () => (await servers[0]!.run(['audit'])).exitCode, { is: 0 })
   t.equal(vault.quantity('diamond'), 0n)
   // A loaded machine may cause a warning about the event loop or the disk, and nothing else.
-  await eventually(async () =>
+  await until(async () =>
     (await servers[0]!.json(['doctor'])).findings.every(({ check }: { check: string }) =>
       /event_loop|disk/.test(check),
     ),
@@ -143,7 +144,7 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
         servers.set(chosen, recovered)
         const lost = NAMES.filter((name) => !startOrder.includes(name))
         if (lost.length > 0)
-          await eventually(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode === 0)
+          await until(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode, { is: 0 })
       }
       await takeOver([...servers.values()])
       const logOf = way === 'together' ? oldestFirst.at(-1)! : chosen

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { freePort } from '../../src/platform/free-port.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -64,7 +65,7 @@ t.test('a server behind a reverse proxy with TLS and a path', { skip }, async (t
   const second = new Running(t, ['join', '-', '--server', 'two', '--json', ...two!], trust, `${token}\n`)
   await second.next()
   const isLinked = async () => JSON.parse((await silo(['status', '--json', ...two!])).stdout).links === 1
-  while (!(await isLinked())) await new Promise((resolve) => setTimeout(resolve, 100))
+  await until(async () => await isLinked())
   const deposit = ['storage', 'deposit', 'vault', 'diamond', '3', '--level', 'STRONG', ...two!]
   t.match(await silo(deposit), { exitCode: 0, stdout: /now holds 3/ })
 

@@ -2,7 +2,8 @@ import type { Test } from 'tap'
 import { type AdminServer, serveAdmin } from '../../src/admin.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { LoopbackMesh, RAFT, until } from '../node/loopback-mesh.js'
+import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
 import { type Ran, type RunOptions, silo } from './harness.js'
 
 /** An embedded node that operators can reach. */
@@ -29,7 +30,7 @@ export async function serve(node: MeshNode): Promise<Served> {
 
 export async function servedAlone(t: Test, options: Partial<MeshNodeOptions> = {}): Promise<Served> {
   const node = await new LoopbackMesh(t).start('a', { found: true, raft: RAFT, ledger: {}, ...options })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   return serve(node)
 }
 
@@ -41,21 +42,10 @@ export async function servedThree(
   const mesh = new LoopbackMesh(t)
   const of = (name: string) => ({ raft: { ...RAFT, electionMs: 600 }, ledger: {}, ...options(name) })
   const { a, b, c } = await mesh.linked({ a: { found: true, ...of('a') }, b: of('b'), c: of('c') })
-  await eventually(() =>
+  await until(() =>
     [a, b, c].every((node) => node.raft.view()?.peers.filter(({ voter }) => voter).length === 3),
   )
   return { a: await serve(a), b: await serve(b), c: await serve(c), mesh }
-}
-
-/** Polls until the result is truthy, with a limit that suits a loaded machine. */
-export async function eventually<Value>(look: () => Value | Promise<Value>): Promise<NonNullable<Value>> {
-  const endMs = performance.now() + 90_000
-  for (;;) {
-    const value = await look()
-    if (value) return value
-    if (performance.now() > endMs) throw new Error(`it never held: ${look}`)
-    await new Promise((resolve) => setTimeout(resolve, 50))
-  }
 }
 
 /** Every item of a node, as sorted lines. */

@@ -12,6 +12,7 @@ import { MeshNode, manualResolver, NoQuorumError, OutcomeUnknownError } from '..
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { RunningHere } from './running-here.js'
@@ -49,10 +50,6 @@ async function json(words: readonly string[]): Promise<Record<string, never>> {
   return JSON.parse(stdout)
 }
 
-async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 20))
-}
-
 t.test('what is certain and what is not have exit codes of their own', async (t) => {
   t.equal(exitCodeOf(new NoQuorumError('')), 75)
   t.equal(exitCodeOf(new OutcomeUnknownError('')), 75)
@@ -61,7 +58,7 @@ t.test('what is certain and what is not have exit codes of their own', async (t)
 t.test('anchors and transfers from the command line', async (t) => {
   const home = await temporaryDirectory(t)
   const node = await serveNode(t, home, { found: true })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   const here = ['--data-dir', home]
   const one = await json(['anchor', 'create', 'vault', '--world', 'overworld', '--at=-1,64,0', ...here])
   t.match(one, { storage: 'vault', position: { x: -1, y: 64, z: 0 }, created_by: 'one', metadata: {} })
@@ -97,7 +94,7 @@ t.test('anchors and transfers from the command line', async (t) => {
     transfers: [{ id: transfer.id }],
   })
   node.storage('vault').deposit('minecraft:iron_ore', 5)
-  await until(() => node.storage('larder').quantity('minecraft:iron_ore') === 5n)
+  await until(() => node.storage('larder').quantity('minecraft:iron_ore'), { is: 5n })
   t.match(await json(['transfer', 'show', transfer.id!, ...here]), {
     id: transfer.id,
     owner: 'one',
@@ -208,7 +205,7 @@ t.test('withdrawals: backed or provisional, parked, decided, acknowledged', asyn
   t.match(provisional, { kind: 'provisional', withdrawal_id: /-7/ })
   t.match(await silo(withdraw(b, '5')), { exitCode: 0, stdout: /provisional .*compensation list/ })
   cutLinks(one, [])
-  await until(() => two.withdrawals.conflicts().length === 2)
+  await until(() => two.withdrawals.conflicts().length, { is: 2 })
   const id = String(provisional.withdrawal_id)
   const there = ['--data-dir', b]
   const { conflicts } = await json(['conflict', 'list', ...there])
@@ -238,7 +235,7 @@ t.test('withdrawals: backed or provisional, parked, decided, acknowledged', asyn
   t.strictSame(await json(['compensation', 'list', ...there]), { compensations: [] })
 
   const audit = ['audit', '--data-dir', a]
-  await until(async () => (await silo(audit)).exitCode === 0)
+  await until(async () => (await silo(audit)).exitCode, { is: 0 })
   t.match(await silo(audit), { exitCode: 0, stdout: /two +│ equal[\s\S]*balanced/ })
   t.match(await json(audit), {
     outcome: 'balanced',
@@ -256,7 +253,7 @@ t.test('withdrawals: backed or provisional, parked, decided, acknowledged', asyn
     servers: [{}, { state: 'unreachable', books: null }],
   })
   cutLinks(one, [])
-  await until(() => one.status().links === 1)
+  await until(() => one.status().links, { is: 1 })
   const { table } = coreOf(two).partition('')!
   table.addToTotal(table.namespace(0, 'vault').entries.get(item)!, 1)
   const wrong = await silo(audit)
@@ -285,7 +282,7 @@ t.test('init founds the strong group at the first start and never again', async 
   const second = new RunningHere(t, ['join', '--json', ...here])
   await second.next()
   await until(() => !existsSync(mark))
-  await until(async () => (await json(['raft', 'peers', ...here])).leader === 'one')
+  await until(async () => (await json(['raft', 'peers', ...here])).leader, { is: 'one' })
   t.equal((await json(['raft', 'peers', ...here])).group_id, groupId, 'the same group')
   t.match(await json(['anchor', 'show', anchor.id!, '--linearizable', ...here]), { id: anchor.id })
 
@@ -313,7 +310,7 @@ t.test('a voter that is left alone recovers, and says what was given up', async 
   const one = await MeshNode.start({ ...config, found: true, raft: RAFT })
   const two = await serveNode(t, `${root}/two`, { serverId: 'two', peers: [one.address] })
   const three = await serveNode(t, `${root}/three`, { serverId: 'three', peers: [one.address] })
-  await until(() => one.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => one.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
   const anchor = await one.anchors.create({ storage: 'vault', world: 'w', position: { x: 1, y: 2, z: 3 } })
   await Promise.all([two.stop(), three.stop()])
   await one.stop()
@@ -331,7 +328,7 @@ t.test('a voter that is left alone recovers, and says what was given up', async 
 t.test('an item gets another id from the command line', async (t) => {
   const home = await temporaryDirectory(t)
   const node = await serveNode(t, home, { found: true })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   const here = ['--data-dir', home]
   node.storage('vault').deposit('grass', 5)
   const ids = { from: 'minecraft:grass', to: 'minecraft:short_grass' }
@@ -357,7 +354,7 @@ t.test('an item gets another id from the command line', async (t) => {
     exitCode: 64,
     stderr: /has that name/,
   })
-  await until(async () => (await silo(['storage', 'end-rename', 'grass', ...here])).exitCode === 0)
+  await until(async () => (await silo(['storage', 'end-rename', 'grass', ...here])).exitCode, { is: 0 })
   t.match(await silo(['storage', 'renames', ...here]), { exitCode: 0, stderr: /no item was renamed/ })
   t.match(await silo(['storage', 'end-rename', 'grass', ...here]), {
     exitCode: 77,

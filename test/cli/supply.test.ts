@@ -1,11 +1,12 @@
 import t from 'tap'
 import { serveAdmin } from '../../src/admin.js'
 import { parseConfig } from '../../src/cli/config-file.js'
-import { eventually, servedAlone } from './served.js'
+import { until } from '../until.js'
+import { servedAlone } from './served.js'
 
 t.test('storage supply prints totals, holders, depositors and what is missing', async (t) => {
   const { admin, json, node, run } = await servedAlone(t, { itemScales: { 'shop:coins': 2 } })
-  await eventually(async () => (await json(['storage', 'supply'])).hour_ms !== null)
+  await until(async () => (await json(['storage', 'supply'])).hour_ms !== null)
   node.storage('bank').deposit('shop:coins', '1234.56', { by: 'mal\u202elory' })
   await node.storage('vault').deposit('diamond', 7).durable
 
@@ -38,7 +39,7 @@ t.test('storage supply prints totals, holders, depositors and what is missing', 
   })
   const scrape = async () =>
     (await (await fetch(`${url}/metrics`)).text()).match(/^silo_mesh_item_supply.*/gm)
-  t.same(await eventually(scrape), ['silo_mesh_item_supply{item="minecraft:diamond"} 7'])
+  t.same(await until(scrape), ['silo_mesh_item_supply{item="minecraft:diamond"} 7'])
 })
 
 t.test('config.json refuses a metric item that is no id', async (t) => {

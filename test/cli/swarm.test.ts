@@ -1,9 +1,9 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readdir, readFile } from 'node:fs/promises'
-import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { udpPorts } from '../udp-ports.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
@@ -11,11 +11,6 @@ async function json(words: readonly string[]): Promise<Record<string, never>> {
   const { exitCode, stdout, stderr } = await silo([...words, '--json'])
   if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
   return JSON.parse(stdout)
-}
-
-/** A DHT takes seconds, and each look costs the servers more than their links do. */
-async function until(isTrue: () => Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await delay(1_000)
 }
 
 const PORT = await udpPorts()
@@ -77,7 +72,7 @@ t.test('three servers in processes of their own, without any address', async (t)
     const states = await Promise.all(names.map((name) => json(['status', ...home(name)])))
     return states.every(({ links }) => links === 2)
   }
-  await until(areLinked)
+  await until(areLinked, { stepMs: 1_000 })
   t.match((await silo(['status', ...home('two')])).stdout, /swarm +hyperswarm, connected/)
   await json(['storage', 'deposit', 'vault', 'diamond', '9', '--level', 'STRONG', ...home('one')])
 
@@ -87,7 +82,7 @@ t.test('three servers in processes of their own, without any address', async (t)
   await Promise.all(running.map(({ exit }) => exit))
   running = names.map((name) => new Running(t, ['join', '--json', ...home(name)]))
   await Promise.all(running.map((server) => server.next()))
-  await until(areLinked)
+  await until(areLinked, { stepMs: 1_000 })
   const shown = await json(['storage', 'show', 'vault', '--level', 'STRONG', ...home('three')])
   t.match(shown, { items: [{ item: 'minecraft:diamond', quantity: '9' }] })
 
@@ -98,9 +93,11 @@ t.test('three servers in processes of their own, without any address', async (t)
   t.equal(await running[2]!.exit, 0)
   const alone = new Running(t, ['join', '--json', ...home('three')])
   await alone.next()
-  await until(async () => /no DHT node answers at/.test((await silo(['status', ...home('three')])).stdout))
+  await until(async () => /no DHT node answers at/.test((await silo(['status', ...home('three')])).stdout), {
+    stepMs: 1_000,
+  })
   await startDht(t, PORT)
-  await until(areLinked)
+  await until(areLinked, { stepMs: 1_000 })
   for (const server of [running[0]!, running[1]!, alone]) server.child.kill('SIGTERM')
   t.same(await Promise.all([running[0]!, running[1]!, alone].map(({ exit }) => exit)), [0, 0, 0])
 })

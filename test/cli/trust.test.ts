@@ -3,14 +3,11 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { ROOT } from '../project.js'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
 
 const PATIENT = ['--timeout-ms', '60000']
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 50))
-}
 
 t.test('an operator invites, revokes, rotates and removes', async (t) => {
   const root = await temporaryDirectory(t)

@@ -1,5 +1,6 @@
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
+import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
 
@@ -50,8 +51,7 @@ t.test(
     const again = new RunningHere(t, ['join', '--json', '--data-dir', homes[1]])
     await again.next()
     const winner = [...before].sort()[0]!
-    while ((await groups()).some((group) => group !== winner))
-      await new Promise((resolve) => setTimeout(resolve, 100))
+    await until(async () => !(await groups()).some((group) => group !== winner))
     const loser = before[0] === winner ? homes[1] : homes[0]
     t.match(await json(['raft', 'ended', '--data-dir', loser]), { groups: [{ other_group_id: winner }] })
     t.match(await silo(['raft', 'ended', '--data-dir', loser]), { exitCode: 0, stdout: /ended-group-/ })

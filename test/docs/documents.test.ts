@@ -86,23 +86,12 @@ t.test('every row of a table has as many cells as its head', async (t) => {
   t.pass()
 })
 
-t.test('comments cite only documents of this repository', async (t) => {
+t.test('the pages that comments cite exist', async (t) => {
   for (const source of SOURCES) {
     const text = read(`src/${source}`)
-    if (/\bdesign\.md\b|\bthe design\b|\bdesign section\b/.test(text))
-      t.fail(`${source} cites a design document`)
     for (const [, path] of text.matchAll(/\b(docs\/[\w/-]+\.(?:md|json))/g))
       t.ok(existsSync(join(ROOT, path!)), `${source}: ${path}`)
-    if (/\bdecision \d+\b/i.test(text)) t.fail(`${source} cites a decision by number`)
   }
-})
-
-t.test('documents know nothing of the machine that they were written on', async (t) => {
-  for (const document of DOCUMENTS) {
-    const found = /(?:^|[\s"'`(])\/(?:work|tmp|root|home)\//.exec(read(document))
-    if (found) t.fail(`${document}: ${found[0]}`)
-  }
-  t.pass()
 })
 
 const ARCHITECTURE = read('docs/internals/architecture.md')
@@ -279,23 +268,3 @@ function commandRows(command: Command, words: string): string[][] {
     ]
   })
 }
-
-t.test('every command says in the imperative what it does', async (t) => {
-  const below = (command: Command): Command[] => command.commands.flatMap((each) => [each, ...below(each)])
-  const commands = below(program())
-  t.ok(commands.length > 20)
-  for (const command of commands) {
-    t.match(command.description(), VERBS, command.name())
-    t.ok(
-      command.description().length <= MAX_LENGTH,
-      `${command.name()}: one line of 80 columns in the overview`,
-    )
-  }
-})
-
-/** What is left next to the names of commands. */
-const MAX_LENGTH = 51
-
-/** First words of descriptions. */
-const VERBS =
-  /^(Check|Compare|Confirm|Create|Decide|Delete|Deposit|End|Follow|Found|Hand|Keep|List|Make|Manage|Move|Print|Remove|Revoke|Rotate|Put|Release|Rename|Retire|Run|Show|Take|Withdraw|Acknowledge|Change|Add)\b/

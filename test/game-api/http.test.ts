@@ -5,7 +5,6 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import * as v from 'valibot'
 import { MAX_GAME_BODY_BYTES, MAX_GAME_REQUESTS } from '../../src/game-api/http-server.js'
@@ -14,6 +13,7 @@ import { OPERATIONS } from '../../src/game-api/operations.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { MeshNode } from '../../src/index.js'
 import { ROOT } from '../project.js'
+import { until } from '../until.js'
 
 type Json = ReturnType<typeof JSON.parse>
 
@@ -453,16 +453,14 @@ t.test('a client that never reads can occupy only so much, and only while it is 
   const socket = connect(Number(new URL(api.url).port), '127.0.0.1')
   const poll = `GET /v1/events?types=custom:never&waitMs=60000&cursor=${cursor} HTTP/1.1\r\nHost: localhost\r\nAuthorization: ${authorization}\r\n\r\n`
   socket.write(poll.repeat(MAX_GAME_REQUESTS))
-  const until = async (status: number) => {
-    for (;;) {
+  const bodyWith = (status: number) =>
+    until(async () => {
       const answer = await call('/v1/client?name=x')
-      if (answer.status === status) return answer.body
-      await sleep(10)
-    }
-  }
-  t.match(await until(503), { error: { code: 'OVERLOADED', retryable: true } })
+      return answer.status === status && answer.body
+    })
+  t.match(await bodyWith(503), { error: { code: 'OVERLOADED', retryable: true } })
   socket.destroy()
-  t.match(await until(200), { sequence: 0 })
+  t.match(await bodyWith(200), { sequence: 0 })
 })
 
 t.test('the options are checked before anything listens', async (t) => {

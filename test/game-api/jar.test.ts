@@ -18,7 +18,7 @@ import { createInterface } from 'node:readline'
 import t, { type Test } from 'tap'
 import { buildNodeJar } from '../../scripts/play/jar-build.js'
 import { temporaryDirectory } from '../cli/harness.js'
-import { eventually } from '../cli/served.js'
+import { until } from '../until.js'
 
 const pathOf = (program: string) =>
   spawnSync('sh', ['-c', `command -v ${program}`])
@@ -91,7 +91,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     )
     const mine = host(t, 'mine', ` ${invite}\n`)
     t.equal(await mine.next(), 'started')
-    await eventually(async () => (await mine.ask('quantity')) === '1')
+    await until(async () => await mine.ask('quantity'), { is: '1' })
     const commandLine = readFileSync(`/proc/${await mine.ask('node')}/cmdline`, 'utf8')
     t.ok(commandLine.startsWith(`${process.execPath}\0`))
     t.notOk(commandLine.includes(invite))
@@ -109,8 +109,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
     write('cluster=other', 'listen=banana')
     const refused = host(t, 'mine', 'found')
     t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
-    await eventually(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
-    await eventually(() => /"found" has no effect/.test(refused.log))
+    await until(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
+    await until(() => /"found" has no effect/.test(refused.log))
     write('keeper=maybe')
     t.match(
       await host(t, 'mine', '').next(),
@@ -137,7 +137,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     chmodSync(key, 0o644)
     lobby = host(t.parent as Test, 'lobby of Zoe', 'found')
     t.equal(await lobby.next(), 'started')
-    await eventually(() => !isRunning(node))
+    await until(() => !isRunning(node))
     t.equal(await lobby.ask('quantity'), '2')
     t.same(readdirSync(runtimes), [unpacked, 'own-nodejs'], 'only the runtime of an older jar is removed')
     t.match(lobby.log, /repairing 2 of the files/)
@@ -175,14 +175,14 @@ t.test('the jar brings its node', { skip }, async (t) => {
     writeFileSync(join(data, 'copy'), '')
     const copy = host(t, 'founder', 'found')
     t.equal(await copy.next(), 'started')
-    await eventually(() => copy.log.includes('is a copy'))
+    await until(() => copy.log.includes('is a copy'))
     t.match(await copy.ask(open), /SAVE_UNVERIFIABLE/)
     const steps = /is a copy.*/.exec(copy.log)![0].match(/(?<=`)silo-mesh [^`]+/g)!
     for (const step of steps)
       t.match(await copy.ask(step.replace('--yes', '--yes --world chest')), /^done/, step)
     t.same([await copy.ask(open), await copy.ask('take')], ['open', '1'])
     t.match(await copy.ask('invite'), /^silo-mesh-1/)
-    await eventually(async () => /learner\W+yes/.test(await copy.ask('silo-mesh raft peers')))
+    await until(async () => /learner\W+yes/.test(await copy.ask('silo-mesh raft peers')))
   })
 
   t.match(await host(t, 'plain', 'found', [classes]).next(), /holds only the client/)

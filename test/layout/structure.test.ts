@@ -119,11 +119,6 @@ const BUILT_INS: Readonly<
     names: /^AsyncLocalStorage$/,
     why: 'sees a lock taken inside itself; the same in every run',
   },
-  'node:child_process': {
-    where: /^(chaos\/processes\/|testing\/(backend|save-store)-processes\.ts$)/,
-    names: /^(fork|ChildProcess)$/,
-    why: 'the demo, chaos scripts and the conformance suites start servers',
-  },
 }
 
 const PACKAGES: Readonly<Record<string, RegExp>> = {
@@ -188,14 +183,14 @@ const MAY_TOUCH: readonly { readonly where: RegExp; readonly what: string; reado
   { where: /^(terminal\/(context|signals)|cli\/main)\.ts$/, what: 'process', why: 'the edge of the program' },
   { where: /^cli\/commands\/(dht|join)\.ts$/, what: 'process', why: 'prints its own process id' },
   {
-    where: /^testing\/(backend|save-store)-process\.ts$/,
+    where: /^testing\/backend-process\.ts$/,
     what: 'process',
-    why: 'answers the process that has started it',
+    why: 'reads its arguments',
   },
   {
-    where: /^chaos\/processes\/(serve-calls|progress)\.ts$/,
+    where: /^chaos\/processes\/progress\.ts$/,
     what: 'process',
-    why: 'its parent process, the terminal',
+    why: 'the terminal',
   },
 ]
 

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { converged, LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh } from './loopback-mesh.js'
 
 const DEPOSITS = 200
 const ITEMS = ['minecraft:diamond', 'minecraft:dirt']

@@ -2,7 +2,8 @@ import t from 'tap'
 import { type AuditEntry, type MeshNode, OverloadedError } from '../../src/index.js'
 import type { GossipDriver } from '../../src/mesh/gossip/gossip-driver.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
-import { converged, LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 
@@ -24,7 +25,7 @@ t.test('an audit shows where items went, and rights always sum up to the quantit
   t.same(await entriesOf(a), [])
   await a.storage('vault').deposit(ITEM, 100).reached('STRONG')
   await a.storage('vault').withdraw(ITEM, 30)
-  await until(() => b.storage('vault').quantity(ITEM) === 70n)
+  await until(() => b.storage('vault').quantity(ITEM), { is: 70n })
 
   const fits = ({ deposited, withdrawn, compensated, underWay, rightsSum, quantity }: AuditEntry) => {
     t.equal(deposited - withdrawn + compensated + underWay, quantity)
@@ -104,7 +105,7 @@ t.test('an audit of the mesh is balanced while all write, and names who cannot b
   )
 
   cutLinks(c, ['a', 'b'])
-  await until(() => c.status().links === 0)
+  await until(() => c.status().links, { is: 0 })
   t.match(await a.audit.mesh(), {
     outcome: 'incomplete',
     servers: [

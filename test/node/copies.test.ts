@@ -6,7 +6,8 @@ import { JournalFailedError, MeshNode } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../src/platform/run-file.js'
-import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const PATIENT = { timeoutMs: 120_000 }
 const DIAMOND = 'minecraft:diamond'
@@ -98,7 +99,7 @@ t.test('an audit names both processes that have spent the same rights, and the a
   const { replica } = b.status()
   cpSync(data, `${data}-copy`, { recursive: true })
   cutLinks(b, ['a'])
-  await until(() => a.status().links === 0)
+  await until(() => a.status().links, { is: 0 })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
   await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   await copy.stop()
@@ -109,7 +110,7 @@ t.test('an audit names both processes that have spent the same rights, and the a
   await until(() => moved.storage('vault').tryWithdraw(DIAMOND, 11) !== undefined)
   const { replica: other } = moved.status()
   await moved.flush()
-  await until(() => diamonds(a) === 0n)
+  await until(() => diamonds(a), { is: 0n })
   await moved.stop()
 
   t.ok(b.storage('vault').tryWithdraw(DIAMOND, 4))
@@ -157,7 +158,7 @@ t.test('an operator says that the original is gone: the copy takes over its item
   await copy.members.takeOver()
   t.same(copy.status().writtenElsewhere, [])
   await until(() => copy.storage('vault').tryWithdraw(DIAMOND, 11) !== undefined)
-  await until(() => diamonds(a) === 0n)
+  await until(() => diamonds(a), { is: 0n })
   await copy.stop()
   const again = await servers.start('b', { peers, dataDir: `${data}-copy` })
   t.same(again.status().writtenElsewhere, [], 'that is remembered')
@@ -177,7 +178,7 @@ t.test(
     const data = join(servers.directory, 'b')
     cpSync(data, `${data}-clone`, { recursive: true })
     cutLinks(b, ['c'])
-    await until(() => b.status().links === 1)
+    await until(() => b.status().links, { is: 1 })
     const clone = await servers.start('b', { peers: [c.address], dataDir: `${data}-clone`, environment })
     cutLinks(clone, ['a'])
     await until(() => b.status().replica !== replica)
@@ -197,7 +198,7 @@ t.test('an attributed withdrawal that a copy makes before its new incarnation is
   t.equal(taken.kind, 'provisional')
   t.equal(await taken.settled, 'confirmed')
   t.not(copy.status().replica, replica, 'it was made as the replica of the original')
-  await until(() => diamonds(a) === 15n)
+  await until(() => diamonds(a), { is: 15n })
 })
 
 t.test('a copy leaves an unnumbered withdrawal to its original until it takes over', async (t) => {
@@ -231,7 +232,7 @@ t.test('a checkpoint of the running process survives its new incarnation', async
   await durable
   await b.storage('vault').deposit(DIAMOND, 3, { scope }).reached('STRONG', PATIENT)
   cutLinks(b, ['a'])
-  await until(() => a.status().links === 0)
+  await until(() => a.status().links, { is: 0 })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
   await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   await copy.stop()
@@ -242,7 +243,7 @@ t.test('a checkpoint of the running process survives its new incarnation', async
   await until(() => b.storage('vault').tryWithdraw(DIAMOND, 11) !== undefined)
   const { remaining } = await b.checkpoints.reconcile({ scope, mark }, 'undo')
   t.same(remaining, [])
-  await until(() => diamonds(a) === 0n)
+  await until(() => diamonds(a), { is: 0n })
 })
 
 t.test('a new incarnation does not report the anchors as deleted while it catches up', async (t) => {
@@ -254,15 +255,15 @@ t.test('a new incarnation does not report the anchors as deleted while it catche
     a.anchors.create({ storage: 'vault', world: 'w', position: { x, y: 0, z: 0 } })
   const events: string[] = []
   b.on('event', ({ type }) => type.startsWith('ANCHOR') && events.push(type))
-  await until(() => a.raft.view()?.role === 'leader')
+  await until(() => a.raft.view()?.role, { is: 'leader' })
   await create(1)
-  await until(() => events.length === 1)
+  await until(() => events.length, { is: 1 })
   const { replica } = b.status()
   const data = join(servers.directory, 'b')
   await b.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   cpSync(data, `${data}-copy`, { recursive: true })
   cutLinks(b, ['a'])
-  await until(() => a.status().links === 0)
+  await until(() => a.status().links, { is: 0 })
   const copy = await servers.start('b', { ...options, dataDir: `${data}-copy` })
   await copy.storage('vault').deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   await copy.stop()

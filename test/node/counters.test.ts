@@ -1,6 +1,7 @@
 import t from 'tap'
 import { CrdtCounter } from '../../src/index.js'
-import { LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 t.test('the counter of an item is what the servers have put in and taken out', async (t) => {
   const mesh = new LoopbackMesh(t)

@@ -1,12 +1,13 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { canonicalItemKey, ItemDouble, ItemNumber, parseItemKey } from '../../src/index.js'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 t.test('five groups are also the methods that they replaced', async (t) => {
   const node = await new LoopbackMesh(t).start('a', { found: true, raft: RAFT, ledger: {} })
   await node.storage('vault').deposit('minecraft:diamond', 3, { by: 'alex' }).durable
-  await until(() => node.raft()?.leader === 'a')
+  await until(() => node.raft()?.leader, { is: 'a' })
   t.equal(node.raft()!.groupId, node.raft.view()!.groupId)
   t.match(node.members(), [{ serverId: 'a', self: true }])
   t.match(node.members.list(), [{ serverId: 'a', self: true }])
@@ -30,9 +31,9 @@ t.test('the methods that moved into groups do what they did', async (t) => {
   t.equal((await a.auditMesh({ timeoutMs: 30_000 })).outcome, 'balanced')
   for (const { settled, complete } of a.status().partitions) t.equal(settled, complete)
   a.setCut(['b', 'c'])
-  await until(() => a.status().links === 0)
+  await until(() => a.status().links, { is: 0 })
   a.setCut([])
-  await until(() => a.status().links === 2)
+  await until(() => a.status().links, { is: 2 })
 })
 
 t.test('a founder without a disk starts with a warning, unless it says that it is ephemeral', async (t) => {
@@ -43,7 +44,7 @@ t.test('a founder without a disk starts with a warning, unless it says that it i
   t.same(warnings, [])
   const node = await mesh.startInMemory('b', { found: true, raft: RAFT, logger })
   t.match(warnings, [/ephemeral: true/])
-  await until(() => node.raft.view()?.leader === 'b')
+  await until(() => node.raft.view()?.leader, { is: 'b' })
 })
 
 t.test('an ItemDouble is a double, also after parsing', async (t) => {

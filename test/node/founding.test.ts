@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { freePort } from '../../src/platform/free-port.js'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -17,7 +18,7 @@ t.test(
     const mesh = new LoopbackMesh(t)
     const founder = { found: true, raft, listen: { host: '127.0.0.1', port: await freePort() } }
     const { a, b, c } = await mesh.linked({ a: founder, b: { raft }, c: { raft } })
-    await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+    await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
     const groupId = groupOf(b)
     await b.anchors.create(at(1), { timeoutMs: 20_000 })
     await a.stop()
@@ -39,7 +40,7 @@ t.test('a founder that keeps nothing asks its peers, and votes in no group that 
   await a.anchors.create(at(1), { timeoutMs: 20_000 })
   const b = await mesh.start('b', { raft, peers: [a.address] })
   const voters = () => b.raft.view()?.peers.flatMap(({ serverId, voter }) => (voter ? [serverId] : []))
-  await until(() => voters()?.join() === 'b')
+  await until(() => voters()?.join(), { is: 'b' })
   const groupId = groupOf(b)
   await a.stop()
   const again = await mesh.startInMemory('a', { ...founder, peers: [b.address] })

@@ -1,7 +1,8 @@
 import t from 'tap'
 import type { Environment } from '../../src/base/ports/environment.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 t.test('a memory-only server that stops hands its rights to one that stays', async (t) => {
   const mesh = new LoopbackMesh(t)

@@ -5,6 +5,7 @@ import { hashOfDefinition } from '../../src/base/model/items/large-item.js'
 import { matchesItem } from '../../src/consensus/registry/item-patterns.js'
 import { itemFromJson, type MeshNode, PreparedItem, type Storage } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
+import { until } from '../until.js'
 
 const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
@@ -22,15 +23,8 @@ async function three(t: Test): Promise<{ mesh: TestMesh; a: MeshNode; b: MeshNod
   const a = await mesh.start('a', { raft: RAFT })
   const b = await mesh.start('b', { raft: RAFT })
   const c = await mesh.start('c', { raft: RAFT })
-  await until(mesh, () => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3, mesh })
   return { mesh, a, b, c }
-}
-
-async function until(mesh: TestMesh, condition: () => boolean): Promise<void> {
-  for (let looks = 0; !condition(); looks++) {
-    if (looks > 2_000) throw new Error(`never: ${condition}`)
-    await mesh.pass(50)
-  }
 }
 
 t.test('a mesh merges upper-case ids with what is already stored, and can stop', async (t) => {
@@ -38,11 +32,11 @@ t.test('a mesh merges upper-case ids with what is already stored, and can stop',
   vaultOf(a).deposit('DIAMOND_SWORD', 3)
   vaultOf(a).deposit('Anomaly_Core', 1)
   vaultOf(b).deposit('diamond_sword', 4)
-  await until(mesh, () => Object.keys(contentOf(c)).length === 3)
+  await until(() => Object.keys(contentOf(c)).length, { is: 3, mesh })
   await mesh.passUntil(b.renames.mergeUpperCase())
   await mesh.passUntil(c.renames.mergeUpperCase())
-  await until(mesh, () => [a, b, c].every((node) => node.renames.mergesUpperCase))
-  await until(mesh, () => vaultOf(c).quantity('DIAMOND_SWORD') === 7n)
+  await until(() => [a, b, c].every((node) => node.renames.mergesUpperCase), { mesh })
+  await until(() => vaultOf(c).quantity('DIAMOND_SWORD'), { is: 7n, mesh })
   t.same(contentOf(c), { 'minecraft:diamond_sword': 7n, 'minecraft:"Anomaly_Core"': 1n })
   for (const pattern of ['DIAMOND_*', 'DIAMOND_SWORD', 'diamond_*', '!Anomaly_*'])
     t.same(contentOf(c, [pattern]), { 'minecraft:diamond_sword': 7n }, pattern)
@@ -50,7 +44,7 @@ t.test('a mesh merges upper-case ids with what is already stored, and can stop',
 
   t.match(await mesh.passUntil(a.renames.create('DIAMOND_SWORD', 'BLADE')), { to: 'minecraft:blade' })
   for (const name of ['DIAMOND_SWORD', 'diamond_sword', 'BLADE', 'blade'])
-    await until(mesh, () => vaultOf(a).quantity(name) === 1n)
+    await until(() => vaultOf(a).quantity(name), { is: 1n, mesh })
 
   await mesh.pass(5_000)
   await mesh.passUntil(a.renames.separateUpperCase())

@@ -15,7 +15,8 @@ import {
 } from '../../src/index.js'
 import { LedgerRecorder, MAX_LINES_UNDER_WAY } from '../../src/items/storage/ledger-recorder.js'
 import { FakeWorld } from '../mesh/link/fake-environment.js'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 const LEDGER = { ledger: {} }
@@ -99,7 +100,7 @@ t.test('a provisional withdrawal is written down, and what becomes of it', async
   const b = await mesh.startInMemory('b', { peers: [a.address], ...LEDGER })
   await until(() => a.status().links === 1 && b.status().links === 1)
   await a.storage('vault').deposit(ITEM, 10).reached('STRONG')
-  await until(() => b.storage('vault').quantity(ITEM) === 10n)
+  await until(() => b.storage('vault').quantity(ITEM), { is: 10n })
   const withdrawal = await b.storage('vault').withdraw(ITEM, 4, { by: 'player:steve' })
   t.equal(withdrawal.kind, 'provisional')
   await withdrawal.settled
@@ -121,14 +122,14 @@ t.test('a provisional withdrawal is written down, and what becomes of it', async
 t.test('moves of a transfer are written down, both sides as one, by the server that made them', async (t) => {
   const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { ...LEDGER, found: true, raft: RAFT })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   const at = (storage: string, x: number) => ({ storage, world: 'overworld', position: { x, y: 64, z: 0 } })
   const from = await node.anchors.create(at('mine', 1))
   const to = await node.anchors.create(at('vault', 2))
   const { id } = await node.transfers.create({ from: from.id, to: to.id, items: [ITEM], rate: 40 })
   node.storage('mine').deposit('minecraft:dirt', 5, { by: 'player:steve' })
   node.storage('mine').deposit(ITEM, 50, { by: 'player:steve' })
-  await until(() => node.storage('vault').quantity(ITEM) === 50n)
+  await until(() => node.storage('vault').quantity(ITEM), { is: 50n })
   await node.flush()
   const by = `transfer:${id}`
   const moves = await linesOf(node, { by })

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
+import { until } from '../until.js'
 
 /** A strong group that elects and heals within a second. */
 export const RAFT = { heartbeatMs: 20, electionMs: 150, voterGraceMs: 500 }
@@ -59,7 +60,7 @@ export class LoopbackMesh {
   async voters(): Promise<[MeshNode, MeshNode, MeshNode]> {
     const raft = RAFT
     const { a, b, c } = await this.linked({ a: { found: true, raft }, b: { raft }, c: { raft } })
-    await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+    await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
     return [a, b, c]
   }
 
@@ -67,11 +68,6 @@ export class LoopbackMesh {
     await Promise.all([...this.running].map((node) => node.stop()))
     rmSync(this.directory, { recursive: true, force: true })
   }
-}
-
-/** Waits until the condition holds; the test's own timeout is the limit. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10))
 }
 
 /** Whether vectors and checksums are equal in all partitions that both have, and no own writes are pending. */

@@ -13,7 +13,8 @@ import {
   type SyncEvent,
 } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { converged, LoopbackMesh, SECRET, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh, SECRET } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 
@@ -63,7 +64,7 @@ t.test('three servers share one storage', async (t) => {
     cutLinks(a, ['b'])
     await until(() => !b.members.list().find(({ serverId }) => serverId === 'a')!.linked)
     a.storage('vault').deposit('minecraft:gold_ingot', 5)
-    await until(() => b.storage('vault').quantity('minecraft:gold_ingot') === 5n)
+    await until(() => b.storage('vault').quantity('minecraft:gold_ingot'), { is: 5n })
     t.equal(
       b.members.list().find(({ serverId }) => serverId === 'a')!.status,
       'alive',
@@ -224,9 +225,9 @@ t.test('a world crosses only the links of servers that host it', async (t) => {
     .deposit(DIAMOND, 3)
     .reached('STRONG', { timeoutMs: 20_000 })
     .catch(() => undefined)
-  await until(() => b.storage('chest', { world: 'overworld' }).quantity(DIAMOND) === 3n)
+  await until(() => b.storage('chest', { world: 'overworld' }).quantity(DIAMOND), { is: 3n })
   a.storage('vault').deposit(DIAMOND, 1)
-  await until(() => c.storage('vault').quantity(DIAMOND) === 1n)
+  await until(() => c.storage('vault').quantity(DIAMOND), { is: 1n })
   t.notOk(c.status().partitions.some(({ partition }) => partition === 'world:overworld'))
   await a.storage('chest', { world: 'overworld' }).deposit(DIAMOND, 1).reached('STRONG')
   t.pass('STRONG counts the servers that host the world')
@@ -292,7 +293,7 @@ t.test('a restarted server without peers keeps its writes durable, and they coun
     if (round < 3) await a.stop()
   }
   const b = await mesh.start('b', { listen })
-  await until(() => b.storage('vault').quantity(DIAMOND) === 13n)
+  await until(() => b.storage('vault').quantity(DIAMOND), { is: 13n })
   await until(() => converged(a, b))
   t.equal(a.storage('vault').quantity(DIAMOND), 13n)
   await a.stop()
@@ -313,7 +314,7 @@ t.test(
     cpSync(data, `${data}.backup`, { recursive: true })
     a = await mesh.start('a', { peers })
     const b = await mesh.start('b', { listen })
-    await until(() => b.storage('vault').quantity(DIAMOND) === 11n)
+    await until(() => b.storage('vault').quantity(DIAMOND), { is: 11n })
     await a.stop()
     rmSync(data, { recursive: true })
     cpSync(`${data}.backup`, data, { recursive: true })
@@ -336,7 +337,7 @@ t.test('memory-only nodes are new replicas at every start', async (t) => {
   await first.stop()
   const second = await mesh.startInMemory('m', { peers: [a.address] })
   await second.ready
-  await until(() => second.storage('vault').quantity(DIAMOND) === 4n)
+  await until(() => second.storage('vault').quantity(DIAMOND), { is: 4n })
   t.not(second.status().replica, replica)
   await second.storage('vault').deposit(DIAMOND, 1).reached('STRONG')
   t.equal(a.storage('vault').quantity(DIAMOND), 5n)
@@ -370,8 +371,8 @@ t.test('refused: wrong secret, other cluster, a name in use', async (t) => {
   a.members.releaseName('b')
   const again = await mesh.start('b', { peers: [a.address], dataDir: join(mesh.directory, 'b-impostor') })
   await again.ready
-  await until(() => again.storage('vault').quantity(DIAMOND) === 1n)
-  await until(() => a.members.list().find(({ serverId }) => serverId === 'b')?.status === 'alive')
+  await until(() => again.storage('vault').quantity(DIAMOND), { is: 1n })
+  await until(() => a.members.list().find(({ serverId }) => serverId === 'b')?.status, { is: 'alive' })
   t.throws(() => a.members.releaseName('b'), { code: 'CONFLICT' })
 })
 

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const PURSE = `purse of ${'世'.repeat(80)}/.st`
 
@@ -9,8 +10,8 @@ t.test('names of players and worlds reach other servers, the disk and anchors', 
   const { a, b } = await mesh.linked({ a: { worlds, found: true, raft: RAFT }, b: { worlds, raft: RAFT } })
   for (const world of worlds) a.storage(PURSE, { world }).deposit('stone', 5)
   a.storage(PURSE).deposit('stone', 5)
-  await until(() => b.storage(PURSE).quantity('stone') === 5n)
-  for (const world of worlds) await until(() => b.storage(PURSE, { world }).quantity('stone') === 5n)
+  await until(() => b.storage(PURSE).quantity('stone'), { is: 5n })
+  for (const world of worlds) await until(() => b.storage(PURSE, { world }).quantity('stone'), { is: 5n })
   t.equal(b.storage(PURSE, { world: 'Caf\u00e9' }).quantity('stone'), 5n, 'one normal form')
   t.equal(a.storage('Cafe\u0301'), a.storage('Caf\u00e9'))
 

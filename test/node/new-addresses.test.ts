@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { MeshNode } from '../../src/index.js'
 import { temporaryDirectory } from '../cli/harness.js'
+import { until } from '../until.js'
 
 const common = { clusterId: 'sky', secret: new Uint8Array(32).fill(9) }
 
@@ -12,7 +12,7 @@ t.test('all servers restart at once with new addresses, and only one of them is 
   const start = (serverId: string, host: string, port: number, peers: string[] = []) =>
     MeshNode.start({ ...common, serverId, dataDir: `${root}/${serverId}`, listen: { host, port }, peers })
   const areLinked = async () => {
-    while (!running.every((node) => node.status().links === 2)) await sleep(20)
+    await until(() => running.every((node) => node.status().links === 2))
   }
   const known = await start('known', '127.0.0.1', 0)
   const port = Number(new URL(known.address).port)

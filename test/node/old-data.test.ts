@@ -4,7 +4,8 @@ import t from 'tap'
 import { parseHeader } from '../../src/durable/journal/header.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { ROOT } from '../project.js'
-import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 /**
  * Written by version 1 of the protocol: b had deposited 10, lost its disk but for the key, and deposited 5 as a new
@@ -63,7 +64,7 @@ t.test("an item that another server holds under today's key becomes one kind aga
   const key = 'minecraft:bow{"minecraft:damage":7}'
   t.equal(c.storage('armoury').quantity(key), 7n)
   t.equal(d.storage('armoury').tryWithdraw(key, 5)?.kind, 'backed')
-  for (const node of nodes) await until(() => node.storage('armoury').quantity(key) === 2n)
+  for (const node of nodes) await until(() => node.storage('armoury').quantity(key), { is: 2n })
 })
 
 t.test('a segment of format 1 stays as it is, and new records go to one of format 2', async (t) => {

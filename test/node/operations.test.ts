@@ -4,7 +4,8 @@ import { coreOf, cutLinks } from '../../src/node/internals.js'
 import type { Cluster } from '../../src/simulation/cluster/cluster.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
-import { LoopbackMesh, SECRET, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, SECRET } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const STICK = 'minecraft:stick'
@@ -160,9 +161,9 @@ t.test(
 async function cutOff(t: Test): Promise<MeshNode> {
   const { a, b } = await new LoopbackMesh(t).linked({ a: {}, b: {} })
   vaultOf(a).deposit(DIAMOND, 10)
-  await until(() => vaultOf(b).quantity(DIAMOND) === 10n)
+  await until(() => vaultOf(b).quantity(DIAMOND), { is: 10n })
   cutLinks(b, ['a'])
-  await until(() => b.status().links === 0)
+  await until(() => b.status().links, { is: 0 })
   return b
 }
 
@@ -227,7 +228,7 @@ t.test('another server knows an operation id once it has seen what was done unde
   const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: {}, b: {} })
   vaultOf(a).deposit(DIAMOND, 10, { operationId: 'op-1' })
-  await until(() => vaultOf(b).quantity(DIAMOND) === 10n)
+  await until(() => vaultOf(b).quantity(DIAMOND), { is: 10n })
   vaultOf(b).deposit(DIAMOND, 10, { operationId: 'op-1' })
   t.equal(vaultOf(b).quantity(DIAMOND), 10n)
   t.throws(() => vaultOf(b).deposit(DIAMOND, 9, { operationId: 'op-1' }), { code: 'CONFLICT' })
@@ -246,7 +247,7 @@ t.test(
     vaultOf(c).deposit(DIAMOND, 4)
     await until(() => [a, b, c].every((node) => vaultOf(node).quantity(DIAMOND) === 13n))
     cutLinks(c, ['a', 'b'])
-    await until(() => c.status().links === 0)
+    await until(() => c.status().links, { is: 0 })
     const holders = [
       ['b', 7n],
       ['a', 2n],

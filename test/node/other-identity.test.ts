@@ -2,7 +2,8 @@ import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 t.test('a directory is refused under another server id, and stays usable under its own', async (t) => {
   const mesh = new LoopbackMesh(t)
@@ -39,8 +40,8 @@ for (const [runsOnMs, isNewDirectory] of [
         await c.stop()
         if (writes === 1) cpSync(directory, backup, { recursive: true })
       }
-      while (await a.members.retire(['c']).then(() => false, Boolean)) await sleep(50)
-      await until(() => a.status().retiring.length === 0)
+      await until(async () => !(await a.members.retire(['c']).then(() => false, Boolean)))
+      await until(() => a.status().retiring.length, { is: 0 })
       for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true })
       if (isNewDirectory) rmSync(directory, { recursive: true })
       cpSync(backup, directory, { recursive: true })

@@ -10,7 +10,8 @@ import {
   ReadLevelNotReachedError,
 } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 
@@ -47,7 +48,7 @@ t.test('a read at a level sees what had reached it, wherever it was written', as
   // c alone is a minority; the majority goes on.
   for (const node of [a, b]) cutLinks(node, ['c'])
   cutLinks(c, ['a', 'b'])
-  await until(() => c.status().links === 0)
+  await until(() => c.status().links, { is: 0 })
   await a.storage('vault').deposit(ITEM, 1).reached('QUORUM')
   t.equal(await b.storage('vault').read(ITEM, { level: 'QUORUM' }), 32n)
   const refused = (level: 'QUORUM' | 'STRONG', node: MeshNode) =>
@@ -77,7 +78,7 @@ t.test('a read at a level sees what had reached it, wherever it was written', as
 
   const abort = new AbortController()
   cutLinks(c, ['a', 'b'])
-  await until(() => c.status().links === 0)
+  await until(() => c.status().links, { is: 0 })
   const aborted = c.storage('vault').read(ITEM, { level: 'STRONG', signal: abort.signal })
   abort.abort()
   await t.rejects(aborted, AbortedError)
@@ -124,7 +125,7 @@ t.test('withdrawals at a level', async (t) => {
   await t.rejects(b.storage('vault').withdraw(ITEM, 1, { level: 'MOST' as never }), InvalidArgumentError)
 
   cutLinks(c, ['a', 'b'])
-  await until(() => c.status().links === 0)
+  await until(() => c.status().links, { is: 0 })
   const once = { operationId: 'trade-1', timeoutMs: 50 } as const
   const error = await c
     .storage('vault')

@@ -3,6 +3,7 @@ import type { MeshNode, Storage } from '../../src/index.js'
 import { inspect } from '../../src/node/inspect.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing.js'
+import { until } from '../until.js'
 
 const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
@@ -13,15 +14,8 @@ async function three(t: Test): Promise<{ mesh: TestMesh; a: MeshNode; b: MeshNod
   const a = await mesh.start('a', { raft: RAFT })
   const b = await mesh.start('b', { raft: RAFT })
   const c = await mesh.start('c', { raft: RAFT })
-  await until(mesh, () => a.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3, mesh })
   return { mesh, a, b, c }
-}
-
-async function until(mesh: TestMesh, condition: () => boolean): Promise<void> {
-  for (let looks = 0; !condition(); looks++) {
-    if (looks > 2_000) throw new Error(`never: ${condition}`)
-    await mesh.pass(50)
-  }
 }
 
 /** Nothing is stored under the former id any more, as this server sees it. */
@@ -36,7 +30,7 @@ t.test('sums and rights under both ids add up at once', async (t) => {
   vaultOf(a).deposit('grass', 10)
   vaultOf(a).deposit('grass{age:1}', 3)
   vaultOf(b).deposit('grass', 5)
-  await until(mesh, () => vaultOf(c).quantity('grass') === 15n)
+  await until(() => vaultOf(c).quantity('grass'), { is: 15n, mesh })
   const done = await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   t.match(done, { from: 'minecraft:grass', to: 'minecraft:short_grass', renamedBy: 'a' })
   t.equal(vaultOf(a).quantity('short_grass'), 15n)
@@ -51,8 +45,9 @@ t.test('sums and rights under both ids add up at once', async (t) => {
     [...a.storage('chest').items()].map(({ item }) => item),
     ['minecraft:short_grass'],
   )
-  await until(mesh, () =>
-    [a, b, c].every((node) => vaultOf(node).quantity('short_grass') === 5n && isMoved(node)),
+  await until(
+    () => [a, b, c].every((node) => vaultOf(node).quantity('short_grass') === 5n && isMoved(node)),
+    { mesh },
   )
   const taken = await mesh.passUntil(vaultOf(c).withdraw('grass', 5, { mode: 'backed' }))
   t.equal(taken.kind, 'backed')
@@ -67,14 +62,14 @@ t.test('a server that was away brings what it holds, and settles its withdrawals
   const { mesh, a, b, c } = await three(t)
   vaultOf(a).deposit('grass', 10)
   vaultOf(c).deposit('grass', 20)
-  await until(mesh, () => vaultOf(b).quantity('grass') === 30n && vaultOf(c).quantity('grass') === 30n)
+  await until(() => vaultOf(b).quantity('grass') === 30n && vaultOf(c).quantity('grass') === 30n, { mesh })
   for (const other of ['a', 'b']) mesh.cut('c', other)
-  await until(mesh, () => c.members.list().every(({ linked, self }) => self || !linked))
+  await until(() => c.members.list().every(({ linked, self }) => self || !linked), { mesh })
   const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25))
   t.equal(away.kind, 'provisional')
 
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
-  await until(mesh, () => vaultOf(b).quantity('short_grass') === 30n)
+  await until(() => vaultOf(b).quantity('short_grass'), { is: 30n, mesh })
   const taken = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 4))
   t.equal(await mesh.passUntil(taken.settled), 'confirmed', 'with rights of the server that is there')
   const early = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 1))
@@ -82,7 +77,7 @@ t.test('a server that was away brings what it holds, and settles its withdrawals
 
   mesh.heal()
   t.equal(await mesh.passUntil(away.settled), 'confirmed', 'there are enough under the new id')
-  await until(mesh, () => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 0n))
+  await until(() => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 0n), { mesh })
   t.same(c.withdrawals.compensations(), [])
   t.same(b.withdrawals.compensations(), [])
 })
@@ -93,11 +88,13 @@ t.test('an item with much data gets the new id as well', async (t) => {
     `{Items:[${Array.from({ length: 200 }, (_, slot) => `{Slot:${slot},tag:"${text}"}`)}]}`
   vaultOf(a).deposit(`grass${data('x')}`, 3)
   vaultOf(a).deposit(`grass${data('y')}`, 1)
-  await until(mesh, () => vaultOf(b).quantity(`grass${data('x')}`) === 3n)
+  await until(() => vaultOf(b).quantity(`grass${data('x')}`), { is: 3n, mesh })
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   t.equal(vaultOf(a).quantity(`short_grass${data('x')}`), 3n)
   vaultOf(b).deposit(`short_grass${data('x')}`, 2)
-  await until(mesh, () => [a, b].every((node) => isMoved(node) && [...vaultOf(node).items()].length === 2))
+  await until(() => [a, b].every((node) => isMoved(node) && [...vaultOf(node).items()].length === 2), {
+    mesh,
+  })
   const [large] = [...vaultOf(b).items()].filter(({ quantity }) => quantity === 5n)
   t.match(large?.item, /^minecraft:short_grass#/)
   t.match(b.item(large!.item).text, /^minecraft:short_grass\{Items/)
@@ -107,22 +104,22 @@ t.test('a withdrawal that is taken back has the new id', async (t) => {
   const { mesh, a, b, c } = await three(t)
   vaultOf(a).deposit('grass', 10)
   vaultOf(c).deposit('grass', 20)
-  await until(mesh, () => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 30n))
+  await until(() => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 30n), { mesh })
   for (const other of ['a', 'b']) mesh.cut('c', other)
-  await until(mesh, () => c.members.list().every(({ linked, self }) => self || !linked))
+  await until(() => c.members.list().every(({ linked, self }) => self || !linked), { mesh })
   const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25))
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   t.equal(vaultOf(a).tryWithdraw('short_grass', 10)?.kind, 'backed')
   mesh.heal()
   t.equal(await mesh.passUntil(away.settled), 'compensated')
   t.match(c.withdrawals.compensations(), [{ id: away.id, item: 'minecraft:short_grass', amount: 25n }])
-  await until(mesh, () => [a, b, c].every((node) => vaultOf(node).quantity('short_grass') === 20n))
+  await until(() => [a, b, c].every((node) => vaultOf(node).quantity('short_grass') === 20n), { mesh })
 })
 
 t.test('items of a server that is away can be taken out under the new id', async (t) => {
   const { mesh, a, b, c } = await three(t)
   vaultOf(c).deposit('grass', 20)
-  await until(mesh, () => vaultOf(a).quantity('grass') === 20n && vaultOf(b).quantity('grass') === 20n)
+  await until(() => vaultOf(a).quantity('grass') === 20n && vaultOf(b).quantity('grass') === 20n, { mesh })
   mesh.crash('c')
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   const taken = await mesh.passUntil(vaultOf(a).withdraw('short_grass', 15))
@@ -136,25 +133,27 @@ t.test('items of a server that is away can be taken out under the new id', async
   t.equal(vaultOf(a).quantity('grass'), 5n)
   const again = await mesh.start('c', { raft: RAFT })
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
-  await until(mesh, () => vaultOf(again).quantity('short_grass') === 5n)
+  await until(() => vaultOf(again).quantity('short_grass'), { is: 5n, mesh })
 })
 
 t.test('a crash in the middle of the moves changes no quantity', async (t) => {
   const { mesh, a, b } = await three(t)
   const kinds = Array.from({ length: 300 }, (_, number) => `grass{age:${number}}`)
   for (const kind of kinds) vaultOf(a).deposit(kind, 2)
-  await until(mesh, () => vaultOf(b).quantity(kinds[299]!) === 2n)
+  await until(() => vaultOf(b).quantity(kinds[299]!), { is: 2n, mesh })
   await mesh.passUntil(b.renames.create('grass', 'short_grass'))
-  await until(mesh, () => a.renames.list().length === 1)
+  await until(() => a.renames.list().length, { is: 1, mesh })
   await mesh.pass(3)
   mesh.crash('a', { losePower: true })
   const again = await mesh.start('a', { raft: RAFT })
-  await until(mesh, () => again.renames.list().length === 1)
+  await until(() => again.renames.list().length, { is: 1, mesh })
   for (const node of [again, b])
-    await until(mesh, () =>
-      [...vaultOf(node).items()].every(
-        ({ item, quantity }) => item.startsWith('minecraft:short_grass') && quantity === 2n,
-      ),
+    await until(
+      () =>
+        [...vaultOf(node).items()].every(
+          ({ item, quantity }) => item.startsWith('minecraft:short_grass') && quantity === 2n,
+        ),
+      { mesh },
     )
   t.equal([...vaultOf(again).items()].length, 300)
 })
@@ -176,7 +175,7 @@ t.test('a new id that is in use needs a word', async (t) => {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const a = await mesh.start('a', { raft: RAFT })
-  await until(mesh, () => a.raft.view()?.role === 'leader')
+  await until(() => a.raft.view()?.role, { is: 'leader', mesh })
   vaultOf(a).deposit('grass', 1)
   vaultOf(a).deposit('short_grass{age:1}', 1)
   const rename = (options = {}) => mesh.passUntil(a.renames.create('grass', 'short_grass', options))
@@ -185,7 +184,7 @@ t.test('a new id that is in use needs a word', async (t) => {
   await t.rejects(mesh.passUntil(a.renames.create('grass{a:1}', 'b')), { code: 'INVALID_ARGUMENT' })
   await rename({ merge: true })
   await t.rejects(mesh.passUntil(a.renames.delete('short_grass')), { code: 'NOT_FOUND' })
-  await until(mesh, () => isMoved(a))
+  await until(() => isMoved(a), { mesh })
   await mesh.pass(1_000)
   await mesh.passUntil(a.renames.delete('grass'))
   t.same(a.renames.list(), [])
@@ -197,7 +196,7 @@ t.test('operation ids and transfers go on under the former id', async (t) => {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const a = await mesh.start('a', { raft: RAFT })
-  await until(mesh, () => a.raft.view()?.role === 'leader')
+  await until(() => a.raft.view()?.role, { is: 'leader', mesh })
   const anchors = await mesh.passUntil(
     Promise.all(
       ['vault', 'chest'].map((storage, x) =>
@@ -211,5 +210,5 @@ t.test('operation ids and transfers go on under the former id', async (t) => {
   t.equal(vaultOf(a).quantity('short_grass'), 10n, 'once')
   const [from, to] = anchors.map(({ id }) => id) as [string, string]
   await mesh.passUntil(a.transfers.create({ from, to, items: ['minecraft:grass'] }))
-  await until(mesh, () => a.storage('chest').quantity('short_grass') === 10n)
+  await until(() => a.storage('chest').quantity('short_grass'), { is: 10n, mesh })
 })

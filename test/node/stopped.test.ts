@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { Environment } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh } from './loopback-mesh.js'
 
 /** Longer than any test, so that no timer of this length ends by itself. */
 const rejoinGraceMs = 3_600_000
@@ -61,7 +62,7 @@ t.test('nor does one whose name another process has taken', async (t) => {
   await copy.storage('vault').deposit('minecraft:dirt', 1).reached('STRONG', { timeoutMs: 600_000 })
   await copy.stop()
   const original = await mesh.start('two', { peers, environment })
-  await until(() => original.storage('vault').quantity('minecraft:dirt') === 1n)
+  await until(() => original.storage('vault').quantity('minecraft:dirt'), { is: 1n })
   await original.stop()
   t.same(pending(), [])
 })

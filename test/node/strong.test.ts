@@ -1,7 +1,8 @@
 import t from 'tap'
 import { ConflictError, type MeshNode, type SyncEvent } from '../../src/index.js'
 import { cutLinks } from '../../src/node/internals.js'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 function voters(node: MeshNode): string[] {
   return (node.raft.view()?.peers ?? []).filter(({ voter }) => voter).map(({ serverId }) => serverId)
@@ -10,7 +11,7 @@ function voters(node: MeshNode): string[] {
 /** Resolves when a local read of each node shows the anchor. */
 async function present(nodes: MeshNode[], id: string): Promise<void> {
   for (const node of nodes) {
-    while ((await node.anchors.get(id)) === undefined) await new Promise((resolve) => setTimeout(resolve, 10))
+    await until(async () => (await node.anchors.get(id)) !== undefined)
   }
 }
 
@@ -44,7 +45,7 @@ t.test('anchors and transfers exist everywhere or nowhere', async (t) => {
 
   t.test('a transfer has one owner, and another takes over when it stops', async (t) => {
     const owners = () => [a, b, c].filter((node) => node.transfers.owned().has(transfer.id))
-    await until(() => owners().length === 1)
+    await until(() => owners().length, { is: 1 })
     const [owner] = owners() as [MeshNode]
     await owner.stop()
     await until(() => [a, b, c].some((node) => node !== owner && node.transfers.owned().has(transfer.id)))
@@ -121,7 +122,7 @@ t.test(
     t.equal(await a.anchors.get(two.id), undefined, 'a local read may be behind')
     cutLinks(a, [])
     await present([a], two.id)
-    await until(() => c.storage('vault').quantity('minecraft:diamond') === 3n)
+    await until(() => c.storage('vault').quantity('minecraft:diamond'), { is: 3n })
     t.ok(await c.anchors.get(two.id, { linearizable: true }))
     await c.stop()
     const again = await mesh.start('c', { peers: [a.address], raft: RAFT })

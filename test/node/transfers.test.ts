@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { MeshNode, TransferProgress } from '../../src/index.js'
-import { converged, LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const at = (storage: string, x: number) => ({ storage, world: 'overworld', position: { x, y: 64, z: 0 } })
 
@@ -55,7 +56,7 @@ t.test(
 t.test('changes of a transfer and of its anchors take effect at once', async (t) => {
   const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { found: true, raft: RAFT })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   const mine = await node.anchors.create(at('mine', 1))
   const vault = await node.anchors.create(at('vault', 2))
   const { id } = await node.transfers.create({
@@ -68,26 +69,26 @@ t.test('changes of a transfer and of its anchors take effect at once', async (t)
   const holds = (storage: string) => node.storage(storage).quantity('ore:iron')
   const state = () => progress([node], id)?.state
   node.storage('mine').deposit('ore:iron', 100)
-  await until(() => state() === 'disabled')
+  await until(() => state(), { is: 'disabled' })
   t.equal(holds('vault'), 0n)
   await node.transfers.update(id, { enabled: true })
-  await until(() => holds('vault') === 100n)
-  await until(() => state() === 'idle')
+  await until(() => holds('vault'), { is: 100n })
+  await until(() => state(), { is: 'idle' })
 
   await node.anchors.update(vault.id, { storage: 'mine' })
-  await until(() => state() === 'same-storage')
+  await until(() => state(), { is: 'same-storage' })
   node.storage('mine').deposit('ore:iron', 10)
   await node.anchors.update(vault.id, { storage: 'bank' })
-  await until(() => holds('bank') === 10n)
+  await until(() => holds('bank'), { is: 10n })
   t.equal(progress([node], id)!.moved, 110n)
 
   await node.transfers.update(id, { items: ['ore:gold'] })
   node.storage('mine').deposit('ore:iron', 5)
   node.storage('mine').deposit('ore:gold', 5)
-  await until(() => node.storage('bank').quantity('ore:gold') === 5n)
+  await until(() => node.storage('bank').quantity('ore:gold'), { is: 5n })
   t.equal(holds('mine'), 5n)
   await node.anchors.delete(mine.id, { cascade: true })
-  await until(() => node.transfers.progress().length === 0)
+  await until(() => node.transfers.progress().length, { is: 0 })
   node.storage('mine').deposit('ore:gold', 5)
   await node.flush()
   t.equal(node.storage('bank').quantity('ore:gold'), 5n)
@@ -97,7 +98,7 @@ t.test('changes of a transfer and of its anchors take effect at once', async (t)
 t.test('runTransfers: false leaves the items to the application', async (t) => {
   const mesh = new LoopbackMesh(t)
   const node = await mesh.start('a', { found: true, raft: RAFT, runTransfers: false })
-  await until(() => node.raft.view()?.role === 'leader')
+  await until(() => node.raft.view()?.role, { is: 'leader' })
   const from = await node.anchors.create(at('mine', 1))
   const to = await node.anchors.create(at('vault', 2))
   node.storage('mine').deposit('ore:iron', 10)

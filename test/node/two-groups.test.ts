@@ -3,7 +3,8 @@ import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { freePort } from '../../src/platform/free-port.js'
-import { LoopbackMesh, RAFT, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
 const raft = RAFT
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -32,7 +33,7 @@ t.test('two founded groups meet: one ends, its entries are kept, its members joi
     [a, b, c].every((node) => groupOf(node) === groupId && node.raft.view()?.leader !== undefined),
   )
   t.ok(errors.some((text) => text.includes('two Raft groups')))
-  while ((await c.anchors.get(kept.id)) === undefined) await new Promise((resolve) => setTimeout(resolve, 10))
+  await until(async () => (await c.anchors.get(kept.id)) !== undefined)
   t.equal(await c.anchors.get(lost.id), undefined)
   await t.rejects(c.anchors.create(at(1), LONG), { code: 'CONFLICT' })
 
@@ -91,15 +92,14 @@ t.test('of two groups without disks the one with more members goes on', async (t
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.startInMemory('b', { raft, peers: [a.address] })
   const c = await mesh.startInMemory('c', { raft, peers: [a.address] })
-  await until(() => coreOf(b).groups.advertisement().members === 3)
-  await until(() => b.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => coreOf(b).groups.advertisement().members, { is: 3 })
+  await until(() => b.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
   const groupId = groupOf(b)
   const kept = await b.anchors.create(at(1), LONG)
   await a.stop()
   const again = await mesh.startInMemory('a', founder)
   await until(() => [again, b, c].every((node) => groupOf(node) === groupId))
-  while ((await again.anchors.get(kept.id)) === undefined)
-    await new Promise((resolve) => setTimeout(resolve, 10))
+  await until(async () => (await again.anchors.get(kept.id)) !== undefined)
 })
 
 t.test('a group whose voters kept nothing is left by members that keep nothing', async (t) => {
@@ -112,7 +112,7 @@ t.test('a group whose voters kept nothing is left by members that keep nothing',
   }
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.startInMemory('b', { raft, peers: [a.address] })
-  await until(() => b.raft.view()?.leader === 'a')
+  await until(() => b.raft.view()?.leader, { is: 'a' })
   await a.stop()
   const again = await mesh.startInMemory('a', founder)
   await until(() => b.raft.view()?.leader === 'a' && groupOf(b) === groupOf(again))
@@ -149,7 +149,7 @@ t.test('members of the former group join the recovered one, and keep what only t
   t.not(groupOf(recovered), former)
   const peers = [recovered.address]
   const others = [await mesh.start('b', { raft, peers }), await mesh.start('c', { raft, peers })]
-  await until(() => recovered.raft.view()?.peers.filter(({ voter }) => voter).length === 3)
+  await until(() => recovered.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3 })
   await others[1]!.anchors.create(at(3), LONG)
   t.same(await recovered.raft.endedGroups(), [])
   for (const node of others) {
@@ -189,7 +189,7 @@ t.test('a founder whose group is lost founds the next one', async (t) => {
   }
   const a = await mesh.startInMemory('a', { ...options, found: true })
   const b = await mesh.startInMemory('b', { raft, peers, found: true, ephemeral: true })
-  await until(() => b.raft.view()?.leader === 'a')
+  await until(() => b.raft.view()?.leader, { is: 'a' })
   const groupId = groupOf(a)
   await a.stop()
   // It comes back without wanting to found anything.

@@ -21,7 +21,8 @@ import { CellKind } from '../../src/state/model/cell.js'
 import type { EntryRow } from '../../src/state/model/rows.js'
 import { Partition } from '../../src/state/partition/partition.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
-import { converged, LoopbackMesh, until } from './loopback-mesh.js'
+import { until } from '../until.js'
+import { converged, LoopbackMesh } from './loopback-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
@@ -39,7 +40,7 @@ t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', as
   t.match((await vaultOf(b).list()).entries, [{ available: 0n }], 'no rights there yet')
   t.equal(vaultOf(b).quantity(DIAMOND), 100n)
   t.equal(vaultOf(a).tryWithdraw(DIAMOND, 10)!.kind, 'backed')
-  await until(() => vaultOf(b).quantity(DIAMOND) === 90n)
+  await until(() => vaultOf(b).quantity(DIAMOND), { is: 90n })
 
   t.equal((await vaultOf(b).withdraw(DIAMOND, 20, { simulate: true })).kind, 'provisional')
   t.equal(vaultOf(b).quantity(DIAMOND), 90n, 'a simulation changes nothing')
@@ -180,7 +181,7 @@ t.test('a batch happens whole or not at all, also across storages', async (t) =>
   vault.batch(recipe, { operationId: 'craft-1' })
   t.equal(vault.quantity(DIAMOND), 0n)
   t.equal(a.storage('products').quantity('minecraft:diamond_pickaxe'), 1n)
-  await until(() => b.storage('products').quantity('minecraft:diamond_pickaxe') === 1n)
+  await until(() => b.storage('products').quantity('minecraft:diamond_pickaxe'), { is: 1n })
   t.equal(vaultOf(b).quantity('minecraft:stick'), 0n, 'both halves arrive together')
   for (const bad of [
     [],
@@ -269,7 +270,7 @@ t.test(
     const again = await mesh.start('b', { peers: [a.address] })
     t.equal(await taken.settled, 'confirmed')
     t.equal(vaultOf(a).tryWithdraw(DIAMOND, 6)!.kind, 'backed')
-    await until(() => vaultOf(again).quantity(DIAMOND) === 0n)
+    await until(() => vaultOf(again).quantity(DIAMOND), { is: 0n })
   },
 )
 
@@ -301,7 +302,7 @@ t.test('a clock that goes back does not make a later incarnation an earlier one'
   const first = await mesh.startInMemory('m', { peers: [a.address] })
   await first.ready
   vaultOf(first).deposit(DIAMOND, 1)
-  await until(() => vaultOf(a).quantity(DIAMOND) === 1n)
+  await until(() => vaultOf(a).quantity(DIAMOND), { is: 1n })
   await first.stop()
   const real = createRealEnvironment()
   const clock = { monotonicMs: () => real.clock.monotonicMs(), wallMs: () => real.clock.wallMs() - 7_200_000 }
@@ -311,7 +312,7 @@ t.test('a clock that goes back does not make a later incarnation an earlier one'
   await until(() => replicas.length > 0)
   t.ok(replicas[0]! > first.status().replica, `${replicas[0]} is later than ${first.status().replica}`)
   vaultOf(second).deposit(DIAMOND, 5)
-  await until(() => vaultOf(a).quantity(DIAMOND) === 6n)
+  await until(() => vaultOf(a).quantity(DIAMOND), { is: 6n })
   t.equal((await vaultOf(a).withdraw(DIAMOND, 5, { mode: 'backed' })).kind, 'backed', 'its rights can be had')
 })
 

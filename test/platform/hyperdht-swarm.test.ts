@@ -8,6 +8,7 @@ import { keyPairFromSeed } from '../../src/platform/key-pair.js'
 import { networkConformance } from '../../src/testing/network-conformance.js'
 import { defineIn } from '../define-in.js'
 import { udpPorts } from '../udp-ports.js'
+import { until } from '../until.js'
 
 const keyPair = (number: number): KeyPair => keyPairFromSeed(new Uint8Array(32).fill(number))
 
@@ -45,7 +46,7 @@ t.test('servers find each other under a topic, and announce again after a change
   t.same(dht.io.portRange, [0, 0], 'the system has chosen the port')
   const announced = t.capture(dht, 'announce', dht.announce)
   dht.emit('network-change', [])
-  while (announced.calls.length === 0) await sleep(10)
+  await until(() => announced.calls.length !== 0)
   await one.close()
   t.same(await two.meet(topic, keyPair(2)), [], 'a server that stops is no longer announced')
 })

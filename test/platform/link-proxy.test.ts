@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { Lane, LinkProxy, MAX_PROXY_QUEUE_BYTES } from '../../src/platform/link-proxy.js'
+import { until } from '../until.js'
 
 interface Line {
   readonly there: Lane
@@ -71,7 +72,7 @@ t.test('what is sent over a cut lane waits, and the other way is open', async (t
   far.write('back')
   t.equal(await text(near), 'back')
   t.equal(heard, '')
-  while (there.heldBytes < 3) await new Promise((resolve) => setTimeout(resolve, 5))
+  await until(() => there.heldBytes >= 3)
   heal()
   heal()
   await once(far, 'data')
@@ -96,7 +97,7 @@ t.test('the end of a connection does not pass a cut either, and a new connection
   healOther()
   near.resume()
   if (!isClosed) await once(near, 'close')
-  while (accepted.length < 2) await new Promise((resolve) => setTimeout(resolve, 5))
+  await until(() => accepted.length >= 2)
 })
 
 t.test('a sender is slowed down before the proxy holds much', async (t) => {
@@ -105,7 +106,7 @@ t.test('a sender is slowed down before the proxy holds much', async (t) => {
   const heal = there.cut()
   const bytes = 64 * MAX_PROXY_QUEUE_BYTES
   near.write(Buffer.alloc(bytes))
-  while (there.heldBytes < MAX_PROXY_QUEUE_BYTES) await new Promise((resolve) => setTimeout(resolve, 5))
+  await until(() => there.heldBytes >= MAX_PROXY_QUEUE_BYTES)
   t.ok(there.heldBytes < 2 * MAX_PROXY_QUEUE_BYTES, `${there.heldBytes} bytes wait`)
   heal()
   let received = 0

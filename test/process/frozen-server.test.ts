@@ -3,8 +3,9 @@ import { once } from 'node:events'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { LoopbackMesh, until } from '../node/loopback-mesh.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
+import { until } from '../until.js'
 import type { Deposit } from './named-process.js'
 
 const PROGRAM = programIn(import.meta.url, 'named-process')
@@ -33,20 +34,20 @@ t.test('a frozen server wakes up next to its replacement: deposits of both survi
   const directory = join(mesh.directory, 'b')
   const frozen = await start(directory)
   await deposit(frozen, 1)
-  await until(() => quantity() === 1n)
+  await until(() => quantity(), { is: 1n })
   frozen.kill('SIGSTOP')
   cpSync(directory, `${directory}-copy`, { recursive: true })
   const replacement = await start(`${directory}-copy`)
   await deposit(replacement, 10)
-  await until(() => quantity() === 11n)
+  await until(() => quantity(), { is: 11n })
 
   frozen.kill('SIGCONT')
   const before = await deposit(frozen, 100)
   const other = await deposit(replacement, 1_000)
   t.not(before, other, 'the two never write as one replica')
-  await until(() => quantity() === 1_011n)
+  await until(() => quantity(), { is: 1_011n })
   replacement.kill('SIGKILL')
-  await until(() => quantity() === 1_111n)
+  await until(() => quantity(), { is: 1_111n })
   await deposit(frozen, 10_000)
-  await until(() => quantity() === 11_111n)
+  await until(() => quantity(), { is: 11_111n })
 })

@@ -2,8 +2,9 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { cutLinks } from '../../src/node/internals.js'
-import { LoopbackMesh, until } from '../node/loopback-mesh.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
+import { until } from '../until.js'
 import type { Order, Report } from './killed-process.js'
 
 const PROGRAM = programIn(import.meta.url, 'killed-process')
@@ -55,7 +56,7 @@ class GameServer {
 
   /** Asks until that is the answer. */
   async until(question: Order, answer: string): Promise<void> {
-    while ((await this.order(question)) !== answer) await new Promise((resolve) => setTimeout(resolve, 10))
+    await until(async () => (await this.order(question)) === answer)
   }
 
   /** Resolves when the server has reported a compensation. Never resolves if the server dies before. */
@@ -139,7 +140,7 @@ t.test(
         await until(() => server.told.length > 0)
       }
       await until(isLinked)
-      await until(() => vault.quantity(item) === 0n)
+      await until(() => vault.quantity(item), { is: 0n })
       await server.until({ type: 'quantity', item }, '0')
       t.same(server.told, [id], `${name}: reported at the next start, once, and nothing from before`)
       t.equal(await server.acknowledge(id), 'true')

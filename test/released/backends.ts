@@ -7,9 +7,10 @@ import type { BackendSettings } from '../../src/index.js'
 import { answers as natsAnswers } from '../backends/nats/private-nats.js'
 import { answers as redisAnswers } from '../backends/redis/private-redis.js'
 import { withoutPostgres } from '../backends/sql/postgres-server.js'
+import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, holds, writeContents } from './contents.js'
 import type { Build } from './releases.js'
-import { Servers, until } from './servers.js'
+import { Servers } from './servers.js'
 
 const REDIS = process.env.SILO_TEST_REDIS ?? 'redis://127.0.0.1:6379'
 const POSTGRES = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
@@ -70,18 +71,17 @@ export async function checkBackend(t: Test, service: Service, release: Build, to
     // The newcomer has no journal and no running peer, so all that it knows comes from the backend.
     const newcomer = await servers.start(today, 'newcomer', { backend })
     await newcomer.ready
-    await until(
-      'the newcomer has read the backend',
-      () => holds(newcomer, contents.stocks) && newcomer.state.get('motd'),
-    )
+    await until(() => holds(newcomer, contents.stocks) && newcomer.state.get('motd'), {
+      what: 'the newcomer has read the backend',
+    })
     await checkContents(t, newcomer, contents)
 
     const lobby = await servers.start(release, 'lobby', { backend })
     const mine = await servers.start(today, 'mine', { backend })
     await Promise.all([lobby.ready, mine.ready])
-    await until('all three are linked', () =>
-      [lobby, mine, newcomer].every((node) => node.status().links === 2),
-    )
+    await until(() => [lobby, mine, newcomer].every((node) => node.status().links === 2), {
+      what: 'all three are linked',
+    })
     // A backend holds the key of a large item, and only servers hold its text.
     await checkListing(t, newcomer, contents)
     await checkGoesOn(t, lobby, newcomer, contents)

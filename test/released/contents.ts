@@ -1,7 +1,8 @@
 import type { Test } from 'tap'
 import type { Anchor, MeshNode, Transfer } from '../../src/index.js'
+import { until } from '../until.js'
 import { type Build, FIRST } from './releases.js'
-import { anchorAt, PATIENT, until } from './servers.js'
+import { anchorAt, PATIENT } from './servers.js'
 
 interface Stock {
   readonly storage: string
@@ -44,7 +45,7 @@ export async function writeContents(release: Build, lobby: MeshNode, mine: MeshN
     open(at % 2 ? lobby : mine, stock).deposit(stock.item, stock.quantity)
 
   lobby.storage('vault').deposit(DIAMOND, 100, { operationId: 'buy-1', by: 'alex' })
-  await until('the diamonds arrive', () => mine.storage('vault').quantity(DIAMOND) === 100n)
+  await until(() => mine.storage('vault').quantity(DIAMOND), { is: 100n, what: 'the diamonds arrive' })
   await mine.storage('vault').withdraw(DIAMOND, 30, { mode: 'backed', ...PATIENT })
   stocks.push({ storage: 'vault', item: DIAMOND, quantity: 70n })
 
@@ -59,7 +60,9 @@ export async function writeContents(release: Build, lobby: MeshNode, mine: MeshN
   if (isFirst) mine.setState('motd', MOTD)
   else mine.state.set('motd', MOTD)
 
-  await until('both servers have all items', () => [lobby, mine].every((node) => holds(node, stocks)))
+  await until(() => [lobby, mine].every((node) => holds(node, stocks)), {
+    what: 'both servers have all items',
+  })
   await Promise.all([lobby, mine].map((node) => node.flush('STRONG', PATIENT)))
   return { stocks, anchors, transfer, fencingToken }
 }
@@ -78,7 +81,7 @@ export async function checkContents(t: Test, node: MeshNode, contents: Contents)
     'quantities',
   )
   t.same([...(node.state.get('motd') ?? [])], [...MOTD], 'shared state')
-  await until('the strong keys are read', () => node.transfers.get(transfer.id))
+  await until(() => node.transfers.get(transfer.id), { what: 'the strong keys are read' })
   for (const anchor of anchors) t.has(await node.anchors.get(anchor.id), anchor, 'anchor')
   t.has(await node.transfers.get(transfer.id), transfer, 'transfer')
 }
@@ -88,7 +91,7 @@ export async function checkListing(t: Test, node: MeshNode, { stocks }: Contents
   const rows = () =>
     node.storageIds().flatMap(({ id, world }) => [...node.storage(id, world ? { world } : {}).items()])
   const texts = (items: readonly { item: string }[]) => items.map(({ item }) => node.item(item).text).sort()
-  await until('all items are listed', () => rows().length >= stocks.length)
+  await until(() => rows().length >= stocks.length, { what: 'all items are listed' })
   t.same(texts(rows()), texts(stocks), 'the listed items')
 }
 
@@ -104,7 +107,10 @@ export async function checkGoesOn(
   const token = await taker.locks.executeAtomic('auction', (lock) => lock.fencingToken, PATIENT)
   t.ok(token > contents.fencingToken, 'the fencing token has grown')
   lobby.storage('quarry').deposit('minecraft:gold_ore', 9)
-  await until('the transfer runs', () => taker.storage('bank').quantity('minecraft:gold_ore') === 9n)
+  await until(() => taker.storage('bank').quantity('minecraft:gold_ore'), {
+    is: 9n,
+    what: 'the transfer runs',
+  })
   const backed = { mode: 'backed', ...PATIENT } as const
   const taken = await Promise.all(
     contents.stocks.map((stock) => open(taker, stock).withdraw(stock.item, stock.quantity, backed)),

@@ -3,9 +3,10 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { LedgerEntry, MeshNode } from '../../src/index.js'
+import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import { type Build, FIRST } from './releases.js'
-import { LOOPBACK, listenAgain, Servers, until } from './servers.js'
+import { LOOPBACK, listenAgain, Servers } from './servers.js'
 
 /** Opens the data directories that a release has written, with a snapshot, a journal after it, and a ledger. */
 export async function checkDirectories(t: Test, release: Build, today: Build): Promise<void> {
@@ -26,10 +27,13 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   await oldLobby.storage('vault').deposit('minecraft:stick', 1, { by: 'last' }).durable
   const stocks = [...contents.stocks, { storage: 'vault', item: 'minecraft:stick', quantity: 1n }]
   let lines: LedgerEntry[] = []
-  await until('the ledger has the last line', async () => {
-    lines = await collect(isFirst ? oldLobby.ledger() : oldLobby.ledger.entries())
-    return lines.some((line) => line.type !== 'gap' && line.by === 'last')
-  })
+  await until(
+    async () => {
+      lines = await collect(isFirst ? oldLobby.ledger() : oldLobby.ledger.entries())
+      return lines.some((line) => line.type !== 'gap' && line.by === 'last')
+    },
+    { what: 'the ledger has the last line' },
+  )
   await servers.stop()
 
   // The first server runs alone, so that no peer makes up for what it cannot read.

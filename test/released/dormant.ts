@@ -2,13 +2,26 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { until } from '../until.js'
 import type { Build } from './releases.js'
-import { LOOPBACK, PATIENT, Servers, until } from './servers.js'
+import { LOOPBACK, PATIENT, Servers } from './servers.js'
 
 /** A first pack needs 250,000 cells. A tenth of a load stays awake for up to a minute, and must not be needed for that. */
 const VAULTS = 11_000
 const KINDS = 30
 const item = (kind: number) => `minecraft:item_${kind}`
+
+const options = { found: true, listen: LOOPBACK }
+
+const hasFile = ({ directory }: Servers, ending: string) =>
+  readdirSync(join(directory, 'hub')).some((name) => name.endsWith(ending))
+
+async function fill(node: MeshNode): Promise<void> {
+  for (let vault = 0; vault < VAULTS; vault++) {
+    for (let kind = 0; kind < KINDS; kind++) node.storage(`vault-${vault}`).deposit(item(kind), 10)
+    if (vault % 100 === 0) await node.flush()
+  }
+}
 
 function totalOf(node: MeshNode): bigint {
   return node.storageIds().reduce((sum, { id }) => sum + node.storage(id).totals().items, 0n)
@@ -17,18 +30,12 @@ function totalOf(node: MeshNode): bigint {
 /** A large directory of the release is packed, feeds a server of the release, and can be given back to the release. */
 export async function checkDormancy(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
-  const options = { found: true, listen: LOOPBACK }
-  const hasFile = (ending: string) =>
-    readdirSync(join(servers.directory, 'hub')).some((name) => name.endsWith(ending))
   const old = await servers.start(release, 'hub', options)
-  for (let vault = 0; vault < VAULTS; vault++) {
-    for (let kind = 0; kind < KINDS; kind++) old.storage(`vault-${vault}`).deposit(item(kind), 10)
-    if (vault % 100 === 0) await old.flush()
-  }
+  await fill(old)
   await old.stop()
 
   const upgraded = await servers.start(today, 'hub', options)
-  await until('the storages are packed', () => hasFile('.pack') && hasFile('.snap'))
+  await until(() => hasFile(servers, '.pack') && hasFile(servers, '.snap'), { what: 'the storages are packed' })
   const peer = await servers.start(release, 'peer', { peers: [upgraded.address] })
   await peer.ready
   t.equal(totalOf(peer), BigInt(VAULTS * KINDS * 10))
@@ -38,6 +45,24 @@ export async function checkDormancy(t: Test, release: Build, today: Build): Prom
 
   await t.rejects(servers.start(release, 'hub', options), { code: 'JOURNAL_FORMAT_UNKNOWN' })
   await (await servers.start(today, 'hub', { ...options, dormantStorages: false })).stop()
-  t.notOk(hasFile('.pack'))
+  t.notOk(hasFile(servers, '.pack'))
   t.equal(totalOf(await servers.start(release, 'hub', options)), BigInt(VAULTS * KINDS * 10 - 10))
+}
+
+/** A pack that the release has written opens whole, with the writes that came after it. */
+export async function checkPack(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  await fill(await servers.start(release, 'hub', options))
+  await servers.stop()
+  // After a restart the storages are idle, so the release packs them without its usual wait.
+  const old = await servers.start(release, 'hub', options)
+  await until(() => hasFile(servers, '.pack') && hasFile(servers, '.snap'))
+  old.storage('vault-7').deposit(item(3), 5)
+  await old.stop()
+
+  const upgraded = await servers.start(today, 'hub', options)
+  await upgraded.ready
+  t.equal(totalOf(upgraded), BigInt(VAULTS * KINDS * 10 + 5))
+  t.match(await upgraded.storage('vault-7').take(item(3), 64, PATIENT), { amount: 15n })
+  t.match(await upgraded.storage('vault-8000').take(item(3), 64, PATIENT), { amount: 10n })
 }

@@ -1,9 +1,10 @@
 import type { Test } from 'tap'
 import type { Container, MeshNode } from '../../src/index.js'
 import type { RemoteSave, RemoteSession } from '../../src/items/saves/remote-sessions.js'
+import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import type { Build } from './releases.js'
-import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers, until } from './servers.js'
+import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
 
 const ORE = 'minecraft:iron_ore'
 const DIRT = 'minecraft:dirt'
@@ -36,17 +37,16 @@ export async function checkMixedMesh(
   there.deposit(DIRT, 10)
   here.deposit('minecraft:sand', 10)
   await Promise.all([old, current].map((node) => node.flush('STRONG', PATIENT)))
-  await until(
-    'the shop is replicated',
-    () => here.quantity(DIRT) === 10n && there.quantity('minecraft:sand') === 10n,
-  )
+  await until(() => here.quantity(DIRT) === 10n && there.quantity('minecraft:sand') === 10n, {
+    what: 'the shop is replicated',
+  })
   t.match(await here.take(ORE, 64, PATIENT), { amount: 10n, kind: 'backed' }, 'take borrows what there is')
   t.equal(here.tryWithdraw(DIRT, 4), undefined, 'the first poll lacks the rights')
-  await until('a poll has borrowed them', () => here.tryWithdraw(DIRT, 4))
+  await until(() => here.tryWithdraw(DIRT, 4), { what: 'a poll has borrowed them' })
   const provisional = there.withdrawNow('minecraft:sand', 10)
   t.equal(await provisional.settled, 'confirmed', 'the old server borrows too')
   const left = (shop: typeof here) => [ORE, DIRT, 'minecraft:sand'].map((item) => shop.quantity(item)).join()
-  await until('both agree on what is left', () => left(here) === '0,6,0' && left(there) === '0,6,0')
+  await until(() => left(here) === '0,6,0' && left(there) === '0,6,0', { what: 'both agree on what is left' })
 
   await checkGoesOn(t, old, current, contents)
   t.equal((await old.audit.mesh(PATIENT)).outcome, 'balanced', 'the audit of the old server')
@@ -87,12 +87,15 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
   await t.rejects(old.transfers.update(leaving.id, { rate: 5 }, PATIENT), { code: 'NOT_FOUND' })
 
   // A plain transfer out of the same storage shows when the old server has had its turn at moving items.
-  await until('the old server owns the transfer', () => old.transfers.owned().has(excluding.id))
+  await until(() => old.transfers.owned().has(excluding.id), { what: 'the old server owns the transfer' })
   const quarry = old.storage('quarry')
   for (const item of [DIRT, ORE, 'minecraft:clay', 'minecraft:sand']) quarry.deposit(item, 5)
   const pit = await anchorAt(old, 'pit', 4)
   const plain = await old.transfers.create({ ...link, to: pit.id, items: ['minecraft:sand'] }, PATIENT)
-  await until('the plain transfer has run', () => old.storage('pit').quantity('minecraft:sand') === 5n)
+  await until(() => old.storage('pit').quantity('minecraft:sand'), {
+    is: 5n,
+    what: 'the plain transfer has run',
+  })
   await old.transfers.delete(plain.id, PATIENT)
   t.strictSame(
     [quarry.quantity(DIRT), quarry.quantity(ORE), quarry.quantity('minecraft:clay')],
@@ -109,10 +112,9 @@ export async function checkNewerKeys(t: Test, release: Build, today: Build): Pro
   t.same(await upgraded.transfers.get(excluding.id, STRONGLY), excluding)
   using _ = upgraded.containers.attach(chestOf('minecraft:wheat', 7), { ...place, scope: null })
   const bank = upgraded.storage('bank')
-  await until(
-    'both transfers run',
-    () => bank.quantity(ORE) === 5n && bank.quantity('minecraft:wheat') === 7n,
-  )
+  await until(() => bank.quantity(ORE) === 5n && bank.quantity('minecraft:wheat') === 7n, {
+    what: 'both transfers run',
+  })
   t.equal(upgraded.storage('quarry').quantity(DIRT), 5n, 'the excluded item stays')
   t.same(await upgraded.transfers.get(leaving.id, STRONGLY), leaving)
 }
@@ -124,10 +126,13 @@ export async function checkSaves(t: Test, release: Build, today: Build): Promise
   const scope = { player: 'ann' }
   const open = async (node: MeshNode, save: RemoteSave, timeoutMs: number) => {
     let session: RemoteSession | undefined
-    await until('the save is open', () => {
-      session = node.saves.remote.open(scope, save, { timeoutMs, request: {} })
-      return session
-    })
+    await until(
+      () => {
+        session = node.saves.remote.open(scope, save, { timeoutMs, request: {} })
+        return session
+      },
+      { what: 'the save is open' },
+    )
     node.saves.remote.confirm(session!.mark, session!.position, false)
     return session!
   }
@@ -149,9 +154,9 @@ export async function checkSaves(t: Test, release: Build, today: Build): Promise
   await upgraded.stop()
   const downgraded = await servers.start(release, 'old', { peers: [current.address] })
   await downgraded.ready
-  await until('the downgrade is known', () =>
-    current.members.list().some(({ version }) => version === '0.2.0'),
-  )
+  await until(() => current.members.list().some(({ version }) => version === '0.2.0'), {
+    what: 'the downgrade is known',
+  })
   await t.rejects(open(current, third, 2_000), {
     code: 'SAVE_OWNER_UNAVAILABLE',
     message: /upgrade it again/,

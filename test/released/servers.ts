@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Test } from 'tap'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import type { Build } from './releases.js'
@@ -46,14 +45,6 @@ export class Servers {
 /** The address at which a stopped server's peers expect it again. */
 export function listenAgain(node: MeshNode): { host: string; port: number } {
   return { ...LOOPBACK, port: node.identity.port }
-}
-
-export async function until(what: string, holds: () => unknown): Promise<void> {
-  const deadlineMs = performance.now() + PATIENT.timeoutMs
-  while (!(await holds())) {
-    if (performance.now() > deadlineMs) throw new Error(`gave up waiting until ${what}`)
-    await sleep(20)
-  }
 }
 
 export function anchorAt(node: MeshNode, storage: string, x: number) {

@@ -1,8 +1,9 @@
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { Bag, type Items } from '../items/saves/carrier.js'
+import { until } from '../until.js'
 import type { Build } from './releases.js'
-import { LOOPBACK, PATIENT, Servers, until } from './servers.js'
+import { LOOPBACK, PATIENT, Servers } from './servers.js'
 
 const DIAMOND = 'minecraft:diamond'
 
@@ -48,7 +49,7 @@ export async function checkTakeOver(t: Test, release: Build, today: Build): Prom
   await t.rejects(logIn(old, {}), /upgrade this server/, 'the release does not drop a carried mark')
   await servers.start(today, 'mine', joining)
   const { session } = await logIn(lobby, takeOver)
-  await until('the mark is reconciled', () => session.awaitedServers.length === 0)
+  await until(() => session.awaitedServers.length, { is: 0, what: 'the mark is reconciled' })
 
   const onOld = await logIn(old, {})
   await t.rejects(logIn(lobby, { ifOffline: true, timeoutMs: 300 }), /before 0.4.0/)

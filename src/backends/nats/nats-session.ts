@@ -41,7 +41,7 @@ export class NatsSession implements BackendSession {
   readonly losesOnCrash: CrashLoss = 'latest'
   readonly cells: NatsCells
   readonly keys: NatsLog
-  /** The subjects that this session listens to, one for each partition. They go with the session. */
+  /** The subjects that this session listens to, one for each partition. */
   private readonly heard = new Set<string>()
   private readonly subjects: NatsSubjects
   private readonly cellStream: NatsStream

@@ -23,7 +23,7 @@ export interface RedisChannelsOptions extends BackendConnectOptions, RedisLink {
  * wake-ups are repeated there only while such a server is heard.
  */
 export class RedisChannels {
-  /** The channels that this session listens to, one for each partition. They go with the session. */
+  /** The channels that this session listens to, one for each partition. */
   private readonly heard = new Set<string>()
   private olderServerMs = Number.NEGATIVE_INFINITY
 

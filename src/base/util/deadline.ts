@@ -40,6 +40,21 @@ export function pause(scheduler: Scheduler, delayMs: number, signal?: AbortSigna
   })
 }
 
+/** Polls a condition that no event announces. Resolves to false if it does not hold within `timeoutMs`. */
+export async function holdsWithin(
+  { clock, scheduler }: Pick<Environment, 'clock' | 'scheduler'>,
+  holds: () => boolean | Promise<boolean>,
+  timeoutMs: number,
+  stepMs = 20,
+): Promise<boolean> {
+  const endMs = clock.monotonicMs() + timeoutMs
+  while (!(await holds())) {
+    if (clock.monotonicMs() >= endMs) return false
+    await pause(scheduler, stepMs)
+  }
+  return true
+}
+
 interface DeadlineOptions extends Limit {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   /** What to throw when the time is up. */

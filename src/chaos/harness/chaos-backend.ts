@@ -1,10 +1,10 @@
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { BackendSettings } from '../../node/config/backend-settings.js'
+import { ProcessFailure } from '../../platform/forked-program.js'
 import type { ServerProgram } from '../../platform/server-program.js'
 import { PRIVATE_BACKENDS } from '../backends/private-backend.js'
 import { ChaosInputError } from '../input-error.js'
-import { ProcessFailure } from '../processes/forked-program.js'
 import type { RunDirectory } from './run-directory.js'
 
 /** PostgreSQL does not start while processes of its killed predecessor remain. */

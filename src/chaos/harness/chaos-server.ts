@@ -1,10 +1,13 @@
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Environment } from '../../base/ports/environment.js'
+import { ForkedProgram, type ProcessFailure } from '../../platform/forked-program.js'
 import { copyTree } from '../../platform/temporary-directory.js'
-import type { MethodTable } from '../processes/calls.js'
-import { ForkedProgram, type ProcessFailure } from '../processes/forked-program.js'
+import type { Caller, MethodTable } from '../processes/calls.js'
 import type { Methods, Progress, StartParams } from '../servers/messages.js'
+
+/** A server that does not answer for this long has hung, even on a busy machine. */
+const ANSWER_TIMEOUT_MS = 90_000
 
 /** Returns the path of a module relative to another one, with the same extension, whether compiled or not. */
 export function moduleBeside(url: string, name: string): string {
@@ -37,16 +40,20 @@ export class ChaosServer {
   lastNewsMs = 0
   private operationsBefore = 0
   private operationsNow = 0
-  private readonly program: ForkedProgram<Methods, Progress>
+  private readonly program: ForkedProgram<Record<string, (params: unknown) => unknown>, Progress>
 
   constructor(private readonly options: ChaosServerOptions) {
     const { environment, module, params, onUnexpectedEnd } = options
-    const onNews = ({ operations }: Progress) => {
+    this.program = new ForkedProgram({
+      id: params.serverId,
+      module,
+      answerTimeoutMs: ANSWER_TIMEOUT_MS,
+      onUnexpectedEnd,
+    })
+    this.program.onNews = ({ operations }) => {
       this.operationsNow = operations
       this.lastNewsMs = environment.clock.monotonicMs()
     }
-    const program = { id: params.serverId, module, onNews, onUnexpectedEnd }
-    this.program = new ForkedProgram(environment, program)
   }
 
   get id(): string {
@@ -71,7 +78,7 @@ export class ChaosServer {
 
   async start({ found = false, isToRepeat = true } = {}): Promise<void> {
     const { params, ways, onLaunch } = this.options
-    this.program.launch()
+    this.program.launch([], { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
     const { pid } = this.program
     if (pid !== undefined) await onLaunch(pid)
     const { port } = await this.call('start', {
@@ -128,14 +135,14 @@ export class ChaosServer {
   }
 
   /** Gives access to the calls that only the workload of this server answers. */
-  calling<Own extends MethodTable>(): Pick<ForkedProgram<Own, Progress>, 'call'> {
-    return this.program as unknown as ForkedProgram<Own, Progress>
+  calling<Own extends MethodTable>(): Caller<Own> {
+    return { call: (method, params) => this.program.ask(method, params) }
   }
 
   call<Name extends keyof Methods & string>(
     method: Name,
     params: Methods[Name]['params'],
   ): Promise<Methods[Name]['result']> {
-    return this.program.call(method, params)
+    return this.calling<Methods>().call(method, params)
   }
 }

@@ -1,5 +1,5 @@
+import { ProcessFailure } from '../../platform/forked-program.js'
 import type { FinalRead, HistoryLine, RunFacts } from '../core/history/records.js'
-import { ProcessFailure } from '../processes/forked-program.js'
 import { areEqual } from '../processes/server-state.js'
 import type { Scenario } from '../script.js'
 import { readWitnessFile } from '../servers/witness.js'

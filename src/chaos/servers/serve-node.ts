@@ -2,11 +2,11 @@ import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
+import { leaveInterruptsToParent, reportToParent, serveParent } from '../../platform/serve-parent.js'
 import { processContext } from '../../terminal/context.js'
 import { createLogger } from '../../terminal/logs.js'
 import { isOperation } from '../core/history/records.js'
 import type { Handlers } from '../processes/calls.js'
-import { serveCalls } from '../processes/serve-calls.js'
 import { describeState, everyId } from '../processes/server-state.js'
 import { type Build, loadBuild } from './build.js'
 import { STATE_KEYS } from './clients.js'
@@ -42,7 +42,9 @@ export function serveNode<Own extends Workload>(
   open: (context: WorkloadContext) => Own,
   ownHandlers: (workload: () => Own) => object,
 ): void {
-  const report = serveCalls<Methods, Progress>({
+  const report = reportToParent<Progress>
+  leaveInterruptsToParent()
+  serveParent({
     ...handlers,
     ...ownHandlers(() => required().workload as Own),
     start: async (params) => {
@@ -50,7 +52,7 @@ export function serveNode<Own extends Workload>(
       reportProgress()
       return { port: required().environment.port() }
     },
-  })
+  } satisfies Handlers<Methods>)
   const reportProgress = () => {
     report({ operations: required().workload.completed })
     real.scheduler.after(PROGRESS_INTERVAL_MS, reportProgress)

@@ -1,6 +1,6 @@
 import { NoQuorumError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
-import { pause } from '../../base/util/deadline.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import { MAX_RETIRED_AT_ONCE } from '../../mesh/membership/retire.js'
 import { restoreAccess } from '../../node/access/restore.js'
 import { RESTORED_SAVES } from '../../node/health/advice.js'
@@ -19,7 +19,6 @@ import { startOffline, withBackupNode } from './offline-node.js'
 /** Several times what taking over a cell needs. */
 const TAKEOVER_MS_A_CELL = 1
 const RECOVERY_MS = 300_000
-const LOOK_MS = 50
 const PROBE_MS = 2_000
 
 export const WITHOUT_GROUP =
@@ -165,13 +164,17 @@ async function recoverMesh(
   await leaveReplica(environment, dataDir, manifest)
   const recovering = await startOffline(environment, dataDir, manifest, { recoverRaft: 'accept-data-loss' })
   try {
-    await until(environment, 'this server does not lead', () => recovering.raft.view()?.role === 'leader')
+    await requireRecovered(
+      environment,
+      'this server does not lead',
+      () => recovering.raft.view()?.role === 'leader',
+    )
     for (let from = 0; from < others.length; from += MAX_RETIRED_AT_ONCE)
       await recovering.members.retire(others.slice(from, from + MAX_RETIRED_AT_ONCE), {
         timeoutMs: RECOVERY_MS,
       })
     const hasLeft = () => recovering.members.list().every(({ serverId }) => !others.includes(serverId))
-    await until(environment, 'the other servers are not retired', hasLeft)
+    await requireRecovered(environment, 'the other servers are not retired', hasLeft)
     // This write comes last, because it journals the commit index of the retirements. The next start would otherwise
     // wait for the retired servers.
     const { durableState, retirements } = restoreAccess(recovering)
@@ -180,7 +183,12 @@ async function recoverMesh(
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
     const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL
     if (staysAlone)
-      await until(environment, 'the items of the other servers are not taken over', isDone, limitMs)
+      await requireRecovered(
+        environment,
+        'the items of the other servers are not taken over',
+        isDone,
+        limitMs,
+      )
   } finally {
     await recovering.stop()
   }
@@ -203,16 +211,12 @@ async function leaveReplica(environment: Environment, dataDir: string, manifest:
 }
 
 /** @throws NoQuorumError */
-async function until(
-  { clock, scheduler }: Environment,
+async function requireRecovered(
+  environment: Environment,
   otherwise: string,
   holds: () => boolean,
   limitMs = RECOVERY_MS,
 ): Promise<void> {
-  const endMs = clock.monotonicMs() + limitMs
-  while (!holds()) {
-    if (clock.monotonicMs() > endMs)
-      throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${limitMs} ms`)
-    await pause(scheduler, LOOK_MS)
-  }
+  if (!(await holdsWithin(environment, holds, limitMs)))
+    throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${limitMs} ms`)
 }

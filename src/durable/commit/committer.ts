@@ -79,7 +79,7 @@ export class Committer {
   private readonly groups = new Map<Generation, WriteGroup>()
   /** Caches the last used entry of `groups`, to which nearly every write belongs. */
   private latest: { readonly generation: Generation; readonly group: WriteGroup } | undefined
-  /** For each partition, the group of its newest write. It goes with the partition. */
+  /** For each partition, the group of its newest write. */
   private readonly newest = new WeakMap<Partition, WriteGroup>()
   /** The groups that stand for unnumbered writes of earlier starts, until those have been numbered. */
   private readonly adopted = new Map<Partition, WriteGroup>()

@@ -29,11 +29,11 @@ interface OpenPart extends RequestPart {
 export class JournalledRequest {
   /** The results of one request, which `MAX_REQUEST_OPERATIONS` and `MAX_ANSWER_LENGTH` bound. */
   private readonly outcomes = new Map<number, string>()
-  /** For each generation that has yet to be flushed, the part that takes further outcomes. They go with the request. */
+  /** For each generation that has yet to be flushed, the part that takes further outcomes. */
   private readonly attached = new Map<Generation, OpenPart>()
   /** The outcomes that wait for a write to accompany. */
   private unattached: OpenPart[] = []
-  /** The group commits that carry this request's writes. They go with the request. */
+  /** The group commits that carry this request's writes. */
   private readonly groups = new Set<WriteGroup>()
   private lastWritten: Partition | undefined
   private appended: JournalPosition | undefined

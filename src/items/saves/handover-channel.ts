@@ -1,7 +1,8 @@
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { armLimit, type Limit } from '../../base/util/deadline.js'
+import type { Limit } from '../../base/util/deadline.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { PeerRequests } from '../../mesh/link/peer-requests.js'
 import {
   afterReply,
   type Handover,
@@ -26,13 +27,14 @@ const MAX_CONTROL_ANSWER_BYTES = 4_096
 
 /** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
 export class HandoverChannel {
-  /** At most one request waits for each mark that is being handed over. It is removed by its answer, or after a second. */
-  private readonly waiting = new Map<string, (answer: HandoverAnswer) => void>()
+  private readonly requests: PeerRequests<HandoverAnswer>
 
   constructor(
     private readonly parts: SaveParts,
     private readonly owner: SaveOwner,
-  ) {}
+  ) {
+    this.requests = new PeerRequests(parts.host.environment.scheduler)
+  }
 
   /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
   async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
@@ -53,7 +55,7 @@ export class HandoverChannel {
 
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
-    const { host, linkTo, predates, serverId } = this.parts
+    const { linkTo, predates, serverId } = this.parts
     if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
     const link = linkTo(request.mark.owner)
     if (!link) return undefined
@@ -64,27 +66,20 @@ export class HandoverChannel {
         status: 'busy',
         detail: 'a version before 0.4.0 cannot tell whether the save is in use; upgrade it',
       }
-    link.sendControl(encodeRequest(request))
-    if (request.step === 'release') return undefined
-    const key = keyOf(request)
-    const timeoutMs = Math.min(limit.timeoutMs ?? ANSWER_TIMEOUT_MS, ANSWER_TIMEOUT_MS)
-    let disarm: (() => void) | undefined
-    try {
-      return await new Promise<HandoverAnswer | undefined>((resolve) => {
-        this.waiting.set(key, resolve)
-        disarm = armLimit(host.environment.scheduler, { ...limit, timeoutMs }, () => resolve(undefined))
-      })
-    } finally {
-      disarm?.()
-      this.waiting.delete(key)
+    const send = () => link.sendControl(encodeRequest(request))
+    if (request.step === 'release') {
+      send()
+      return undefined
     }
+    const timeoutMs = Math.min(limit.timeoutMs ?? ANSWER_TIMEOUT_MS, ANSWER_TIMEOUT_MS)
+    return this.requests.ask({ ...limit, timeoutMs, server: request.mark.owner, key: keyOf(request), send })
   }
 
   /** @throws FrameError */
   receive(server: string, type: number, tuple: WireTuple): void {
     const request = requestFromTuple(tuple)
     if (type === MessageType.saveAnswer) {
-      if (request.mark.owner === server) this.waiting.get(keyOf(request))?.(answerFromTuple(tuple))
+      this.requests.answered(server, keyOf(request), answerFromTuple(tuple))
       return
     }
     if (request.mark.owner !== this.parts.serverId) return

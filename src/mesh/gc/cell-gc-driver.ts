@@ -28,7 +28,6 @@ const CELLS_PER_TURN = 2_000
 
 /** Garbage-collects the cells of used-up items, a few at a time (docs/internals/garbage-collection.md). */
 export class CellGcDriver {
-  /** The progress in each partition, which goes with the partition. */
   private readonly work = new WeakMap<Partition, CellGc>()
   private readonly timers: TimerScope
   private ticks = 0

@@ -51,9 +51,9 @@ const CELLS_PER_TURN = 2_000
  * responsible for advancing the clocks of servers that are gone.
  */
 export class ExpiryDriver {
-  /** The running times that this server counts on in each partition, which go with the partition. */
+  /** The running times that this server counts on in each partition. */
   private readonly witnessed = new WeakMap<Partition, WitnessedTimes>()
-  /** Running time at which this server began to write as a replica. It goes with the replica. */
+  /** Running time at which this server began to write as a replica. */
   private readonly began = new WeakMap<ReplicaState, number>()
   private readonly passMs: number
   private readonly timers: TimerScope

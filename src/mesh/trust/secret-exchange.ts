@@ -30,7 +30,7 @@ export class SecretExchange {
   /** The rotation by which the open links were judged. */
   private applied: Rotation | undefined
   private hasApplied = false
-  /** The secrets that each peer has sent, which may be newer than the local strong store. They go with the link. */
+  /** The secrets that each peer has sent, which may be newer than the local strong store. */
   private readonly offered = new WeakMap<Link, readonly OfGeneration[]>()
   /** Secrets of rotations that this server has proposed, until one has happened. */
   private proposed: OfGeneration[] = []

@@ -1,7 +1,7 @@
 import { DepartureRefusedError, NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
-import { pause } from '../../base/util/deadline.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import type { StrongGroup } from '../../consensus/group/strong-group.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
@@ -22,7 +22,6 @@ const QUORUM_MS = 5_000
 const HELD_MS = 10_000
 /** How long a leaving server waits to be removed from the voters. */
 const UNCOUNTED_MS = 10_000
-const LOOK_EVERY_MS = 20
 const LEAVE_AGAIN =
   'Keep its data directory, start it again, and repeat `silo-mesh leave` once its peers answer'
 
@@ -121,7 +120,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
   const unheld = await awaitHolder(core)
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
-  if (!(await until(environment, () => givesUpVote(core), UNCOUNTED_MS)))
+  if (!(await holdsWithin(environment, () => givesUpVote(core), UNCOUNTED_MS)))
     return `it still has a vote${unheld ? ', and may still hold rights' : ''}. ${LEAVE_AGAIN}`
   // A fence would shut out the writes that only this server has.
   if (unheld && !isHeld(core)) return unheld
@@ -163,18 +162,8 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
 /** Waits until other servers hold all writes, which include the handed rights. Returns the problem if they do not. */
 export async function awaitHolder(core: LeavingParts): Promise<string | undefined> {
   await core.durableState.committer.whenIdle()
-  if (await until(core.environment, () => isHeld(core), HELD_MS)) return undefined
+  if (await holdsWithin(core.environment, () => isHeld(core), HELD_MS)) return undefined
   return `no other server is known to hold all of its writes and rights. ${LEAVE_AGAIN}`
-}
-
-async function until(
-  { clock, scheduler }: Environment,
-  isDone: () => boolean,
-  forMs: number,
-): Promise<boolean> {
-  const untilMs = clock.monotonicMs() + forMs
-  while (!isDone() && clock.monotonicMs() < untilMs) await pause(scheduler, LOOK_EVERY_MS)
-  return isDone()
 }
 
 /**

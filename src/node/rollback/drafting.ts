@@ -45,15 +45,14 @@ export interface Findings {
 
 /** Gathers the work for one request: the rest of recorded plans, and new plans for operations that none of them has. */
 export class Drafting {
-  /** The new plans, oldest first, since one may yield lines to those before it. They go with the draft. */
+  /** The new plans, oldest first, since one may yield lines to those before it. */
   private readonly planned: PlanWork[] = []
-  /** The recorded plans, newest first. They go with the draft. */
+  /** The recorded plans, newest first. */
   private readonly resumed: PlanWork[] = []
   private readonly core
   private hasMore = false
-  /** The recorded plans and the new ones. They go with the draft. */
+  /** The recorded plans and the new ones. */
   private readonly plans: EarlierPlan[]
-  /** One for each range that was read. They go with the draft. */
   private readonly planners: Planner[] = []
   /** The doubts from all ranges, which are discarded with the draft. */
   private readonly doubts: Doubt[] = []

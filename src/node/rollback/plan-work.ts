@@ -30,13 +30,13 @@ export class PlanWork {
   readonly worlds: readonly string[]
   /** Set if the draft's other plans cover all that this partial one has left out. */
   isSupplemented = false
-  /** The restores since the plan that have done the work of some of its rows. They go with the draft. */
+  /** The restores since the plan that have done the work of some of its rows. */
   readonly restoresMet = new Set<Restore>()
   private readonly restores = new Restores()
   private history: ItemHistory
   private readonly core
   private readonly shared: PlanRecords
-  /** One for each hosted partition that the rollback touches. They go with the draft. */
+  /** One for each hosted partition that the rollback touches. */
   private readonly records = new Map<string, PlanRecords>()
 
   constructor(

@@ -97,7 +97,7 @@ function departedServers({ directory, durableState, view }: RollbackAccess): str
 }
 
 class LedgerReading {
-  /** One for each cause for which this ledger is incomplete. They go with the draft. */
+  /** One for each cause for which this ledger is incomplete. */
   readonly doubts = new Map<Doubt['cause'], Doubt>()
 
   constructor(

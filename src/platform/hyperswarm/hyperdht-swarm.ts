@@ -61,9 +61,9 @@ function isLoopback(host: string): boolean {
 
 class HyperdhtSwarm implements Swarm {
   readonly network: Network
-  /** The listeners by public key, of which a node has one. They go with the swarm. */
+  /** The listeners by public key, of which a node has one. */
   private readonly servers = new Map<string, DhtServer>()
-  /** The announced topics, of which a node has one. They go with the swarm. */
+  /** The announced topics, of which a node has one. */
   private readonly topics = new Map<string, TopicFinder>()
   /** The accepted connections, until they are established or time out. Beyond 64, the oldest is closed. */
   private readonly pending = new Set<SwarmChannel>()

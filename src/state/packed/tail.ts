@@ -24,7 +24,7 @@ interface TailPages extends Pages {
  * The next pack takes the whole tail in, and `MAX_TAIL_CELLS` makes that pack urgent.
  */
 export class Tail {
-  /** The keys of the large items that the cells name, at most one for each cell. They go with the tail. */
+  /** The keys of the large items that the cells name, at most one for each cell. */
   readonly largeKeys = new Set<string>()
   /** By writer. */
   readonly pages: (TailPages | undefined)[] = []

@@ -10,13 +10,9 @@ import {
 } from '../../../src/index.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
+import { until } from '../../until.js'
 
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
-
-/** Waits until the condition holds; `passUntil` of the mesh has the limit. */
-async function until(mesh: TestMesh, condition: () => boolean): Promise<void> {
-  while (!condition()) await mesh.pass(50)
-}
 
 t.test('anchors need neither a founder nor a majority', async (t) => {
   await using mesh = new TestMesh()
@@ -24,13 +20,13 @@ t.test('anchors need neither a founder nor a majority', async (t) => {
   const one = await mesh.start('one', { backend, found: false })
   const { id } = await mesh.passUntil(one.anchors.create(at(1)))
   const two = await mesh.start('two', { backend })
-  await until(mesh, () => two.anchors.peek(id) !== undefined)
+  await until(() => two.anchors.peek(id) !== undefined, { mesh })
   mesh.crash('one')
   const { id: next } = await mesh.passUntil(two.anchors.create(at(2)))
   t.equal(two.raft.view(), undefined, 'nobody votes')
   const again = await mesh.start('one', { backend })
   t.ok(again.anchors.peek(id), 'the journal has what was applied')
-  await until(mesh, () => again.anchors.peek(next) !== undefined)
+  await until(() => again.anchors.peek(next) !== undefined, { mesh })
 })
 
 t.test('a lock has one holder, and its fencing tokens grow', async (t) => {
@@ -67,7 +63,7 @@ t.test('the lock of a server that died goes to another one', async (t) => {
     isHeld = true
     return new Promise(() => undefined)
   })
-  await until(mesh, () => isHeld)
+  await until(() => isHeld, { mesh })
   mesh.crash('one')
   const taken = two.locks.executeAtomic('auction', () => 'taken', { timeoutMs: 60_000 })
   t.equal(await mesh.passUntil(taken), 'taken')
@@ -93,14 +89,14 @@ t.test('servers give back strong keys that the backend has lost', async (t) => {
   const one = await mesh.start('one', { backend })
   const two = await mesh.start('two', { backend })
   const { id } = await mesh.passUntil(one.anchors.create(at(1)))
-  await until(mesh, () => two.anchors.peek(id) !== undefined)
+  await until(() => two.anchors.peek(id) !== undefined, { mesh })
   backend.isAway = true
   await mesh.pass(1_000)
   store = new MemoryBackend()
   backend.heal()
   const three = await mesh.start('three', { backend })
   const { id: next } = await mesh.passUntil(three.anchors.create(at(2), { timeoutMs: 30_000 }))
-  await until(mesh, () => [one, two, three].every((node) => node.anchors.peek(next) !== undefined))
+  await until(() => [one, two, three].every((node) => node.anchors.peek(next) !== undefined), { mesh })
   for (const node of [one, two, three]) t.ok(node.anchors.peek(id))
 })
 
@@ -117,7 +113,7 @@ t.test('a long log is cut, and a new server begins with a snapshot', async (t) =
   await mesh.pass(1_000)
   t.ok((await session.keys.read({ from: 1, maxBytes: 1 })).first > 1)
   const two = await mesh.start('two', { backend })
-  await until(mesh, () => ids.every((id) => two.anchors.peek(id) !== undefined))
+  await until(() => ids.every((id) => two.anchors.peek(id) !== undefined), { mesh })
 })
 
 t.test('a server that has strong keys elsewhere, or may have, is refused', async (t) => {
@@ -145,14 +141,14 @@ t.test('a log that went on without a server replaces what only that server has',
     return new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
   })
   held.catch(() => undefined)
-  await until(mesh, () => holds)
+  await until(() => holds, { mesh })
   near.isAway = true
   await mesh.pass(1_500)
   store = new MemoryBackend()
   const two = await mesh.start('two', { backend: far })
   const { id } = await mesh.passUntil(two.anchors.create(at(2), { timeoutMs: 30_000 }))
   near.heal()
-  await until(mesh, () => one.anchors.peek(id) !== undefined)
+  await until(() => one.anchors.peek(id) !== undefined, { mesh })
   t.equal(one.anchors.peek(lost), undefined)
   await t.rejects(mesh.passUntil(held), LockLostError)
   const token = await mesh.passUntil(two.locks.executeAtomic('auction', (lock) => lock.fencingToken))
@@ -185,7 +181,7 @@ t.test('servers of two histories share neither a session nor a lease afterwards'
   await mesh.pass(1_100)
   store = kept
   moving.heal()
-  await until(mesh, () => earlier.anchors.peek(id) !== undefined)
+  await until(() => earlier.anchors.peek(id) !== undefined, { mesh })
   t.ok(lockOfEarlier.aborted, 'the lock of the lost history has ended')
   await t.resolves(mesh.passUntil(earlier.anchors.create(at(51), { timeoutMs: 30_000 })))
 })

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import t from 'tap'
 import { NatsSubjects } from '../../../src/backends/nats/nats-subjects.js'
 import { MeshNode } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
+import { until } from '../../until.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
 
 const PATIENT = { timeoutMs: 300_000 }
@@ -45,7 +45,7 @@ t.test('each server of a cluster is killed in turn: items and locks go on', { sk
         // A lease may end while NATS elects a leader. The token was given all the same.
         .catch((error) => (error.code === 'LOCK_LOST' ? undefined : Promise.reject(error)))
     }
-    while (nodes.some((node) => node.storage('vault').quantity('stone') !== quantity)) await delay(20)
+    await until(() => !nodes.some((node) => node.storage('vault').quantity('stone') !== quantity))
   }
   await work()
   for (const nats of cluster) {

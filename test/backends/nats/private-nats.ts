@@ -3,12 +3,13 @@ import { rmSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import type { Test } from 'tap'
+import { natsProgram } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
-import { ServerProgram } from '../../../src/platform/server-program.js'
+import type { ServerProgram } from '../../../src/platform/server-program.js'
+import { until } from '../../until.js'
 
 /** Why tests that stop a NATS cannot run here; false when they can. */
 export const withoutNatsServer = spawnSync('nats-server', ['--version']).error
@@ -54,7 +55,7 @@ export class PrivateNats {
       servers.push(new PrivateNats(await freePort(), join(directory, name), ['--name', name, ...cluster]))
       await servers.at(-1)!.start()
     }
-    while (!(await replicatesStreams(servers[0]!.address))) await delay(200)
+    await until(async () => await replicatesStreams(servers[0]!.address), { stepMs: 200 })
     return servers
   }
 
@@ -68,10 +69,10 @@ export class PrivateNats {
 
   async restart(options: readonly string[] = [], hasStreams = true): Promise<void> {
     await this.kill()
-    const place = ['--addr', '127.0.0.1', '--port', String(this.port)]
-    const streams = hasStreams ? ['--jetstream', '--store_dir', this.directory] : []
-    const words = [...place, ...streams, ...this.always, ...options]
-    this.program = new ServerProgram({ program: 'nats-server', words, port: this.port })
+    this.program = natsProgram(hasStreams ? this.directory : undefined, this.port, [
+      ...this.always,
+      ...options,
+    ])
     await this.program.start()
   }
 

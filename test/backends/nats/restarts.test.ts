@@ -1,18 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import t from 'tap'
 import { NatsStream } from '../../../src/backends/nats/nats-stream.js'
 import { MeshNode, type Storage } from '../../../src/index.js'
 import { NatsBackend } from '../../../src/nats.js'
+import { until } from '../../until.js'
 import { checkEdit } from '../edited-by-hand.js'
 import { certificateFor, outcomeOf, proxyWithoutServer, warningsOf } from '../tls.js'
 import { PrivateNats, withoutNatsServer as skip } from './private-nats.js'
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await delay(20)
-}
 
 for (const comesBackEmpty of [false, true]) {
   const how = comesBackEmpty ? 'empty' : 'with its data'

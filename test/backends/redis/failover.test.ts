@@ -1,19 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import t, { type Test } from 'tap'
 import { MeshNode } from '../../../src/index.js'
 import { RedisBackend, type RedisBackendOptions } from '../../../src/redis.js'
+import { until } from '../../until.js'
 import { PrivateCluster } from './private-cluster.js'
 import { PrivateRedis, withoutRedisServer } from './private-redis.js'
 
 const skip = withoutRedisServer
 const PLACE = { storage: 'vault', world: 'overworld' }
-
-async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await delay(50)
-}
 
 async function startNodes(t: Test, options: RedisBackendOptions): Promise<[MeshNode, MeshNode]> {
   const secret = randomBytes(32)
@@ -111,7 +107,7 @@ t.test('sentinels make a replica the master that lacks the last writes', { skip 
   const sentinel = await PrivateRedis.startWith(t, config, ['--sentinel'])
   const sentinels = [{ host: '127.0.0.1', port: sentinel.port }]
   const asked = new Redis(sentinel.url)
-  await until(async () => ((await asked.call('SENTINEL', 'REPLICAS', 'main')) as unknown[]).length === 1)
+  await until(async () => ((await asked.call('SENTINEL', 'REPLICAS', 'main')) as unknown[]).length, { is: 1 })
   asked.disconnect()
   await checkFailover(t, await startNodes(t, { options: { sentinels, name: 'main' } }), [master, replica])
 })

@@ -1,8 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { MAX_PUBLISHED_BYTES, newsOf, readNews } from '../../../src/backends/redis/redis-news.js'
 import type { CellPiece } from '../../../src/index.js'
 import { RedisBackend } from '../../../src/redis.js'
+import { until } from '../../until.js'
 import { PrivateRedis, withoutRedisServer } from './private-redis.js'
 
 const piece = (partition: string, bytes: Uint8Array): CellPiece => ({
@@ -42,17 +42,17 @@ t.test(
     await Promise.all([one.cells.positions('nether'), two.cells.positions('nether')])
     const small = piece('nether', Buffer.from('small'))
     await one.cells.offer([small])
-    while (heard.length < 1) await delay(10)
+    await until(() => heard.length >= 1)
     await one.cells.offer([{ ...small, from: 3, to: 4, bytes: Buffer.alloc(MAX_PUBLISHED_BYTES + 1) }])
-    while (heard.length < 2) await delay(10)
+    await until(() => heard.length >= 2)
     t.strictSame(heard, [[small], undefined])
     t.strictSame(own, [], 'nobody hears itself')
     t.equal(await one.cells.offer([{ ...small, from: 9, to: 10 }]), false)
     await one.cells.offer([{ ...small, from: 4, to: 5 }])
-    while (heard.length < 3) await delay(10)
+    await until(() => heard.length >= 3)
     t.match(heard[2], [{ from: 4, to: 5 }], 'a piece that was refused is not published')
     await one.messages.send([{ to: 'two', bytes: Buffer.from('hello') }])
-    while (heard.length < 4) await delay(10)
+    await until(() => heard.length >= 4)
     t.equal(heard[3], 'messages', 'a message is no reason to read cells and keys')
     await Promise.all([one.close(), two.close()])
   },

@@ -1,12 +1,12 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
 import { createServer } from 'node:tls'
 import { Redis } from 'ioredis'
 import t, { type Test } from 'tap'
 import { newsOf } from '../../../src/backends/redis/redis-news.js'
 import { freePort } from '../../../src/platform/free-port.js'
 import { RedisBackend } from '../../../src/redis.js'
+import { until } from '../../until.js'
 import { certificateFor, listening, outcomeOf, proxyWithoutServer, WHO, warningsOf } from '../tls.js'
 import { PrivateRedis, withoutRedisServer as skip } from './private-redis.js'
 
@@ -35,12 +35,12 @@ t.test('two databases are two stores, also beside a server of version 0.1', { sk
   const live = await listenerAt(t, `${url}/0`, 'a')
   const [writer, reader] = [await listenerAt(t, `${url}/1`, 'b'), await listenerAt(t, `${url}?db=1`, 'c')]
   await writer.session.cells.offer([piece])
-  while (reader.news.length === 0) await delay(10)
+  await until(() => reader.news.length !== 0)
   t.same(await live.session.cells.positions(''), [])
   const shared = 'silo:{test/}:news'
   const older = clientOf(t, url)
   await older.publish(shared, `${newsOf('old', piece)}x`)
-  while (live.news.length === 0 || writer.news.length === 0) await delay(10)
+  await until(() => !(live.news.length === 0 || writer.news.length === 0))
   t.strictSame(live.news, [undefined], 'a piece on the shared channel is only a wake-up')
   await older.subscribe(shared)
   const heard = new Promise((resolve) => older.once('message', (_channel, message) => resolve(message)))

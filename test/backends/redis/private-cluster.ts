@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import type { Test } from 'tap'
 import { freePort } from '../../../src/platform/free-port.js'
+import { until } from '../../until.js'
 import { PrivateRedis } from './private-redis.js'
 
 const SLOTS = 16_384
@@ -33,7 +33,7 @@ export class PrivateCluster {
     const ids = await Promise.all(masters.map((client) => client.call('CLUSTER', 'MYID') as Promise<string>))
     for (const [at, client] of clients.slice(MASTERS).entries()) {
       const id = ids[at % MASTERS]!
-      while (!String(await client.call('CLUSTER', 'NODES')).includes(id)) await delay(20)
+      await until(async () => String(await client.call('CLUSTER', 'NODES')).includes(id))
       await client.call('CLUSTER', 'REPLICATE', id)
     }
     for (const client of clients) {
@@ -42,10 +42,10 @@ export class PrivateCluster {
         const known = new RegExp(`cluster_known_nodes:${nodes.length}\\b`)
         return info.includes('cluster_state:ok') && known.test(info)
       }
-      while (!(await isReady())) await delay(20)
+      await until(async () => await isReady())
     }
     for (const client of clients.slice(MASTERS))
-      while (!(await client.info('replication')).includes('master_link_status:up')) await delay(20)
+      await until(async () => (await client.info('replication')).includes('master_link_status:up'))
     for (const client of clients) client.disconnect()
     return new PrivateCluster(nodes.slice(0, MASTERS), nodes.slice(MASTERS))
   }

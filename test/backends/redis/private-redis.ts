@@ -2,11 +2,12 @@ import { spawnSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import type { Test } from 'tap'
+import { redisProgram } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
-import { ServerProgram } from '../../../src/platform/server-program.js'
+import type { ServerProgram } from '../../../src/platform/server-program.js'
+import { until } from '../../until.js'
 
 /** Why tests that stop a Redis cannot run here; false when they can. */
 export const withoutRedisServer = spawnSync('redis-server', ['--version']).error
@@ -56,12 +57,9 @@ export class PrivateRedis {
   }
 
   async start(options: readonly string[] = []): Promise<void> {
-    const fixed = ['--port', String(this.port), '--bind', '127.0.0.1', '--dir', this.directory]
-    const isSentinel = options.includes('--sentinel')
-    const words = [...this.config, ...fixed, ...(isSentinel ? [] : ['--save', '']), ...options]
-    this.program = new ServerProgram({ program: 'redis-server', words, port: this.port })
+    this.program = redisProgram(this.directory, this.port, [...this.config, ...options])
     await this.program.start()
-    while (!(await answers(this.url))) await delay(20)
+    await until(async () => await answers(this.url))
   }
 
   /** 'SIGSTOP' freezes it, 'SIGCONT' lets it go on. */

@@ -1,14 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import t from 'tap'
 import { MeshNode, type Storage } from '../../../src/index.js'
 import { RedisBackend } from '../../../src/redis.js'
+import { until } from '../../until.js'
 import { PrivateRedis, withoutRedisServer } from './private-redis.js'
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await delay(20)
-}
 
 for (const [what, options] of [
   ['comes back with its data', ['--appendonly', 'yes', '--appendfsync', 'always']],

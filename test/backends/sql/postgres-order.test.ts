@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Client } from 'pg'
 import t, { type Test } from 'tap'
 import type { BackendSession } from '../../../src/index.js'
+import { until } from '../../until.js'
 import { postgresUnderTest, withoutPostgres } from './postgres-server.js'
 
 /** A slow writer: its transaction begins first and ends last. */
@@ -46,7 +46,7 @@ t.test(
     const waits = `select 1 from pg_stat_activity where wait_event_type = 'Lock' and query like '%silo_positions%'`
     const watcher = await under.connect()
     t.teardown(() => watcher.end())
-    while ((await watcher.query(waits)).rowCount === 0) await delay(10)
+    await until(async () => (await watcher.query(waits)).rowCount !== 0)
     t.equal(isTaken, undefined, 'what follows waits for what came before')
     t.same(await spans(two), ['0-1'], 'and no reader sees a gap')
     const texts = async () => (await two.messages.receive()).map((bytes) => Buffer.from(bytes).toString())
@@ -73,12 +73,12 @@ t.test(
     const session = await (await under.open()).connect({ ...who('one'), onNews })
     t.teardown(() => session.close())
     // The first look of a session is one, too.
-    while (!isWoken) await delay(10)
+    await until(() => isWoken)
     isWoken = false
     const client = await under.connect()
     t.teardown(() => client.end())
     await client.query(`insert into silo_positions values ('test', '', 'b@1', 1, 1)`)
-    while (!isWoken) await delay(10)
+    await until(() => isWoken)
     t.pass('it asks by itself')
   },
 )

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createConnection } from 'mysql2/promise'
 import type { Test } from 'tap'
+import { type InstalledDatabase, installMariaDb } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
-import { runProgram, ServerProgram } from '../../../src/platform/server-program.js'
+import type { ServerProgram } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a MariaDB cannot run here; false when they can. */
 export const withoutMariaServer =
@@ -13,29 +14,25 @@ export const withoutMariaServer =
     ? 'service missing: the programs mariadbd and mariadb-install-db are not installed'
     : false
 
-/** It refuses to run as root without this. */
-const USER = process.getuid?.() === 0 ? ['--user=root'] : []
-
 /** A MariaDB of the test's own, which it may kill. Its user `mesh` has the database `mesh`, and the password `secret-word`. */
 export class PrivateMaria {
   private program: ServerProgram | undefined
 
   private constructor(
     readonly port: number,
-    private readonly directory: string,
+    private readonly programOn: InstalledDatabase,
     private readonly settings: readonly string[],
   ) {}
 
   static async start(t: Test, settings: readonly string[] = []): Promise<PrivateMaria> {
     const directory = mkdtempSync(join(tmpdir(), 'silo-mariadb-'))
     chmodSync(directory, 0o755)
-    const server = new PrivateMaria(await freePort(), directory, settings)
+    const programOn = await installMariaDb(directory)
+    const server = new PrivateMaria(await freePort(), programOn, settings)
     t.teardown(async () => {
       await server.kill()
       rmSync(directory, { recursive: true, force: true })
     })
-    const options = ['--no-defaults', '--auth-root-authentication-method=normal', '--skip-test-db', ...USER]
-    await runProgram('mariadb-install-db', [...options, ...server.places])
     await server.start()
     await server.run("create database mesh; grant all on mesh.* to mesh@'%' identified by 'secret-word'")
     return server
@@ -46,24 +43,9 @@ export class PrivateMaria {
   }
 
   async start(port = this.port): Promise<void> {
-    const options = [
-      '--no-defaults',
-      ...this.places,
-      `--socket=${this.directory}/socket`,
-      `--pid-file=${this.directory}/pid`,
-      `--port=${port}`,
-      '--bind-address=127.0.0.1',
-      ...USER,
-      ...this.settings,
-    ]
-    this.program = new ServerProgram({ program: 'mariadbd', words: options, port })
+    this.program = this.programOn(port, this.settings)
     await this.program.start()
     await this.run('select 1', port)
-  }
-
-  /** At its start a MariaDB removes all temporary tables in its directory, also those of other servers. */
-  private get places(): string[] {
-    return [`--datadir=${this.directory}/data`, `--tmpdir=${this.directory}`]
   }
 
   /** As root, in the database of the mesh if it is there. */

@@ -1,12 +1,13 @@
 import { spawnSync } from 'node:child_process'
-import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Client } from 'pg'
 import type { Test } from 'tap'
+import { type InstalledDatabase, installPostgres } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
-import { runProgram, ServerProgram, userInsteadOfRoot } from '../../../src/platform/server-program.js'
+import type { ServerProgram } from '../../../src/platform/server-program.js'
 
 /** Why tests that stop a PostgreSQL cannot run here; false when they can. */
 export const withoutPostgresServer =
@@ -14,8 +15,6 @@ export const withoutPostgresServer =
     ? 'service missing: the programs postgres and initdb are not installed'
     : false
 
-/** PostgreSQL does not run as root. */
-const owner = withoutPostgresServer ? undefined : await userInsteadOfRoot('postgres')
 /** The SQLSTATE of a server that still recovers. */
 const CANNOT_CONNECT_NOW = '57P03'
 
@@ -26,28 +25,19 @@ export class PrivatePostgres {
 
   private constructor(
     readonly port: number,
-    private readonly directory: string,
+    private readonly programOn: InstalledDatabase,
   ) {}
 
   static async start(t: Test): Promise<PrivatePostgres> {
     const directory = mkdtempSync(join(tmpdir(), 'silo-postgres-'))
-    const server = new PrivatePostgres(await freePort(), directory)
+    const passwordFile = join(directory, 'password')
+    writeFileSync(passwordFile, 'secret-word\n')
+    const programOn = await installPostgres(directory, passwordFile)
+    const server = new PrivatePostgres(await freePort(), programOn)
     t.teardown(async () => {
       await server.kill()
       rmSync(directory, { recursive: true, force: true, maxRetries: 10 })
     })
-    writeFileSync(join(directory, 'password'), 'secret-word\n')
-    if (owner) {
-      for (const path of [directory, join(directory, 'password')]) chownSync(path, owner.uid, owner.gid)
-    }
-    const options = [
-      '--username=mesh',
-      '--auth=scram-sha-256',
-      `--pwfile=${directory}/password`,
-      '--no-sync',
-      '--locale=C',
-    ]
-    await runProgram('initdb', [`--pgdata=${directory}/data`, ...options], owner)
     await server.start()
     return server
   }
@@ -57,9 +47,7 @@ export class PrivatePostgres {
   }
 
   async start(port = this.port): Promise<void> {
-    const words = ['-D', `${this.directory}/data`, '-p', String(port), '-h', '127.0.0.1', '-k', '']
-    words.push('-c', 'max_wal_size=64MB')
-    this.program = new ServerProgram({ program: 'postgres', words, port, user: owner })
+    this.program = this.programOn(port, ['-c', 'max_wal_size=64MB'])
     await this.program.start()
     for (;;) {
       try {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { type Backend, MeshNode, type Storage } from '../../../src/index.js'
+import { until } from '../../until.js'
 
 interface Database {
   run(statements: string): Promise<void>
@@ -46,7 +46,7 @@ export async function checkRestart(
   t.teardown(() => Promise.all(nodes.map((node) => node.stop())))
   const [a, b] = nodes.map((node) => node.storage('vault')) as [Storage, Storage]
   const both = async (quantity: bigint) => {
-    while (![a, b].every((vault) => vault.quantity('stone') === quantity)) await delay(20)
+    await until(() => [a, b].every((vault) => vault.quantity('stone') === quantity))
   }
   a.deposit('stone', 10)
   b.deposit('stone', 1)

@@ -5,6 +5,7 @@ import type { Backend } from '../../../src/index.js'
 import { MariaBackend } from '../../../src/mariadb.js'
 import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
 import { PostgresBackend } from '../../../src/postgres.js'
+import { until } from '../../until.js'
 import { certificateFor, outcomeOf, proxyWithoutServer, WHO, warningsOf } from '../tls.js'
 import { PrivateMaria, withoutMariaServer } from './private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from './private-postgres.js'
@@ -68,7 +69,7 @@ t.test('a shared PostgreSQL', { skip: withoutPostgresServer }, async (t) => {
     for (const setting of [`ssl_cert_file = '${certFile}'`, `ssl_key_file = '${keyFile}'`, 'ssl = on'])
       await server.run(`alter system set ${setting}`)
     await server.run('select pg_reload_conf()')
-    while ((await outcomeOf(at('?sslmode=no-verify'))) !== 'connects') await delay(50)
+    await until(async () => await outcomeOf(at('?sslmode=no-verify')), { is: 'connects' })
     t.equal(await outcomeOf(at('?sslmode=verify-full', { ssl: { ca } })), 'connects')
     t.equal(await outcomeOf(at(`?sslmode=require&sslrootcert=${certFile}`)), 'connects')
     t.equal(await outcomeOf(at('?sslmode=require')), 'BACKEND_TLS')

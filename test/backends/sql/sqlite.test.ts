@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { openDatabase } from '../../../src/backends/sql/sqlite/sqlite-driver.js'
 import { SqliteBackend } from '../../../src/sqlite.js'
 import { backendConformance } from '../../../src/testing.js'
+import { until } from '../../until.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'silo-sqlite-'))
 t.teardown(() => rmSync(folder, { recursive: true, force: true }))
@@ -111,7 +111,7 @@ function defineTests(): void {
         () => false,
         () => true,
       )
-    while (!(await isOver())) await delay(10)
+    await until(async () => await isOver())
     t.pass('a file that was replaced ends the session')
     await session.close()
   })

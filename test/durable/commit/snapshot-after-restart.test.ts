@@ -3,7 +3,7 @@ import t from 'tap'
 import { Partitions } from '../../../src/durable/commit/partitions.js'
 import { isSnapshotDue, SNAPSHOT_MIN_BYTES } from '../../../src/durable/commit/snapshotter.js'
 import { MeshNode } from '../../../src/index.js'
-import { until } from '../../node/loopback-mesh.js'
+import { until } from '../../until.js'
 
 const VALUE = new Uint8Array(32 * 1024)
 /** Together they are a little more than the least for which a snapshot is taken. */
@@ -39,7 +39,7 @@ t.test('a restarted node begins no snapshot while its journal is less than twice
 
   const first = await start()
   await write(first, KEYS)
-  await until(() => snapshots === 1)
+  await until(() => snapshots, { is: 1 })
   await write(first, KEYS)
   await first.stop()
 

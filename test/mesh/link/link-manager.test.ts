@@ -17,6 +17,7 @@ import {
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { createRealNetwork } from '../../../src/platform/websocket/real-network.js'
 import { virtualSigner } from '../../../src/virtual/signer.js'
+import { until } from '../../until.js'
 import { FakeWorld, fakeKeyPair } from './fake-environment.js'
 
 interface Refused {
@@ -456,9 +457,6 @@ t.test('over real sockets', async (t) => {
   t.teardown(() => Promise.all(servers.map((server) => server.manager.stop())))
   for (const server of servers) await server.manager.start()
   const [a, b, c] = servers as [Server, Server, Server]
-  const until = async (condition: () => boolean) => {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5))
-  }
   // One side of each pair dials: of two links that cross, one is closed with what it had queued.
   for (const [index, server] of servers.entries())
     server.manager.setTargets(servers.slice(index + 1).map(address))

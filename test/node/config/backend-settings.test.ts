@@ -13,13 +13,10 @@ import {
 } from '../../../src/index.js'
 import { PASSWORD_VARIABLE } from '../../../src/node/config/backend-settings.js'
 import { PrivateRedis, withoutRedisServer } from '../../backends/redis/private-redis.js'
+import { until } from '../../until.js'
 
 const PASSWORD = 'pass word/with@signs'
 const NODE = { clusterId: 'test', secret: new Uint8Array(32), syncIntervalMs: 100 }
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 20))
-}
 
 t.test(
   'a backend as plain data, with its password in a file or a variable',
@@ -43,7 +40,7 @@ t.test(
     process.env[PASSWORD_VARIABLE] = PASSWORD
     const b = await start('b', { type: 'redis', url: [redis.url] })
     a.storage('vault').deposit('stone', 3)
-    await until(() => b.storage('vault').quantity('stone') === 3n)
+    await until(() => b.storage('vault').quantity('stone'), { is: 3n })
     t.match(a.status().backend, {
       name: 'redis',
       connected: true,
@@ -56,7 +53,7 @@ t.test(
     const provider = createSyncProvider({ clusterId: 'test', localServer, backendType: 'REDIS', node })
     await provider.connect(localServer)
     t.teardown(() => provider.disconnect())
-    await until(() => provider.node.storage('vault').quantity('stone') === 3n)
+    await until(() => provider.node.storage('vault').quantity('stone'), { is: 3n })
 
     const wrong = { type: 'redis', url: redis.url.replace('//', '//:not-this@') } as const
     const refused: unknown = await start('d', wrong).catch((error: unknown) => error)

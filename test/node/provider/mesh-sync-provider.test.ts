@@ -10,7 +10,8 @@ import {
   type SyncProvider,
   WorldNotHostedError,
 } from '../../../src/index.js'
-import { LoopbackMesh, until } from '../loopback-mesh.js'
+import { until } from '../../until.js'
+import { LoopbackMesh } from '../loopback-mesh.js'
 import { draft } from './virtual-servers.js'
 
 t.test('two servers share events, state, counters and locks', async (t) => {
@@ -20,7 +21,7 @@ t.test('two servers share events, state, counters and locks', async (t) => {
   const got: SyncEvent[] = []
   b.subscribe({ entityType: 'test', onEvent: (event) => void got.push(event) })
   const published = await a.publishBatch([draft('1'), { ...draft('2'), entityType: 'other' }, draft('3')])
-  await until(() => got.length === 2)
+  await until(() => got.length, { is: 2 })
   t.same(
     got.map(({ eventId }) => eventId),
     [published[0]!.eventId, published[2]!.eventId],

@@ -1,5 +1,5 @@
+import { ProcessFailure } from '../../../platform/forked-program.js'
 import { copyTree, emptyDirectory, flipMiddleByte } from '../../../platform/temporary-directory.js'
-import { ProcessFailure } from '../../processes/forked-program.js'
 import type { DiskCondition } from '../../servers/faulty-disk.js'
 import type { ChaosServer } from '../chaos-server.js'
 import type { Deed } from '../lasting-fault.js'

@@ -1,4 +1,4 @@
-import { ProcessFailure } from '../../processes/forked-program.js'
+import { ProcessFailure } from '../../../platform/forked-program.js'
 import type { ChaosServer } from '../chaos-server.js'
 import type { Deed } from '../lasting-fault.js'
 import type { Stage } from '../stage.js'

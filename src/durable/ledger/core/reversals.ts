@@ -10,11 +10,10 @@ const UNDO_BY = 'undo:'
  * neither. One whose original line is missing does not count, since it would stand for an operation that never happened.
  */
 export class Reversals {
-  /** At most the lines of one ledger. They go with the search. */
   private readonly held: LedgerLine[] = []
-  /** The time of each withdrawal that a held line may name, once it is found. They go with the search. */
+  /** The time of each withdrawal that a held line may name, once it is found. */
   private readonly withdrawals = new Map<string | undefined, number | undefined>()
-  /** For each actor, storage and direction with an undo, the times of its operations. They go with the search. */
+  /** For each actor, storage and direction with an undo, the times of its operations. */
   private readonly times = new Map<string, number[]>()
 
   /** Takes lines from the newest to the oldest, and returns whether it has kept this one for `paired`. */

@@ -4,7 +4,7 @@ import { type EndedRename, type ItemNames, idOfKey } from '../../../base/model/i
 export class ItemHistory {
   /** The end of the latest rename that has ended, or 0. Present keys are valid as of this time. */
   readonly asOfMs: number
-  /** The ended renames that concern an id, for each id that was asked about. They go with the draft. */
+  /** The ended renames that concern an id, for each id that was asked about. */
   private readonly ends = new Map<string, readonly EndedRename[]>()
 
   constructor(

@@ -78,20 +78,20 @@ export interface LedgerIntake {
  * overlap never reverse an operation twice.
  */
 export class Planner {
-  /** The actors whose lines count, which a loose name may make several. They go with the draft. */
+  /** The actors whose lines count, which a loose name may make several. */
   readonly actors = new Set<string>()
   /** Whether the selection has matched any operation. */
   hasMatched = false
   /** The sides of trades that stay although the plan reverses the other side. A piece's worth of them is listed. */
   readonly halves = new Piece()
-  /** What the plan leaves out. It goes with the draft. */
+  /** What the plan leaves out. */
   private readonly skipped = new Map<string, SkippedRow>()
-  /** See `Reach.yieldsTo`. They go with the draft. */
+  /** See `Reach.yieldsTo`. */
   private readonly yieldsTo = new Set<string>()
-  /** See `Reach.itemIds`. They go with the draft. */
+  /** See `Reach.itemIds`. */
   private readonly itemIds = new Set<string>()
   private readonly restores = new Restores()
-  /** See `Reach.restores`. They go with the draft. */
+  /** See `Reach.restores`. */
   private readonly restoresMet = new Set<Restore>()
 
   constructor(
@@ -219,7 +219,7 @@ export class Planner {
 
 /** Decides which recorded plan accounts for a line of one server. */
 class EarlierLines {
-  /** The duplicates that a plan in effect has allowed for. They go with the draft. */
+  /** The duplicates that a plan in effect has allowed for. */
   readonly allowedFor = new Set<string>()
   private readonly plans: { readonly plan: EarlierPlan; readonly lines: CoveredLines }[] = []
 

@@ -19,7 +19,6 @@ export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerL
 
 /** Finds the restores that have already reversed an operation. */
 export class Restores {
-  /** At most the restores that the ledgers hold. They go with the draft. */
   private readonly byPlace = new Map<string, Restore[]>()
 
   /** The restore and the operations name their items by the same keys. */

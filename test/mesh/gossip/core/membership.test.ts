@@ -357,3 +357,14 @@ t.test('a late report of a departure is refuted by the link or by the feeder', a
   t.same(statusesAt(1_000), ['left', 'left'], 'these may have been in flight')
   t.same(statusesAt(11_000), ['alive', 'alive'])
 })
+
+t.test('an edge believes its feeder over a late report of a departure', async (t) => {
+  const { membership } = watched()
+  const verdict = { ...sign('far', 1), status: 'alive' } as const
+  membership.adopt([verdict], true, 0)
+  membership.left(verdict, 1_000)
+  membership.tick(2_000, 12_000)
+  t.equal(membership.status('far'), 'left', 'the feeder may yet confirm it')
+  membership.tick(12_000, 13_000)
+  t.equal(membership.status('far'), 'alive')
+})
