@@ -35,7 +35,9 @@ export async function checkDormancy(t: Test, release: Build, today: Build): Prom
   await old.stop()
 
   const upgraded = await servers.start(today, 'hub', options)
-  await until(() => hasFile(servers, '.pack') && hasFile(servers, '.snap'), { what: 'the storages are packed' })
+  await until(() => hasFile(servers, '.pack') && hasFile(servers, '.snap'), {
+    what: 'the storages are packed',
+  })
   const peer = await servers.start(release, 'peer', { peers: [upgraded.address] })
   await peer.ready
   t.equal(totalOf(peer), BigInt(VAULTS * KINDS * 10))

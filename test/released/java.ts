@@ -3,7 +3,8 @@ import { delimiter, join } from 'node:path'
 import type { Test } from 'tap'
 import { serveGameApi } from '../../src/game-api.js'
 import { MeshNode } from '../../src/index.js'
-import { type Build, run } from './releases.js'
+import { type Build, importFrom, run } from './releases.js'
+import { Servers } from './servers.js'
 
 function sourcesOf({ folder }: Build, ...folders: string[]): string[] {
   return folders.flatMap((name) => {
@@ -57,4 +58,33 @@ export async function checkJava(t: Test, release: Build, today: Build): Promise<
     for (const line of lines) t.match(line, /^ok /)
     t.match(lines.at(-1), /restarted client/)
   }
+}
+
+/** The node and the client are upgraded after a crash, with a stamp that has a debt and lacks a move. It follows `checkJava`. */
+export async function checkStamp(t: Test, release: Build, today: Build): Promise<void> {
+  const scratch = `${release.folder}-java`
+  const classPath = (client: string) => [join(scratch, 'program'), join(scratch, client)].join(delimiter)
+  const source = join(today.folder, 'test/released/StampedPlayer.java')
+  await compile(join(scratch, 'program'), [source], classPath('released'))
+  const servers = new Servers(t)
+  const play = async (build: Build, node: MeshNode, ...stamp: string[]) => {
+    const served = await importFrom<{ serveGameApi: typeof serveGameApi }>(build.folder, 'game-api.js')
+    const { tokenFile, url } = await served.serveGameApi(node, { port: 0 })
+    const client = build === today ? 'today' : 'released'
+    return (
+      await run('java', ['-cp', classPath(client), 'StampedPlayer', url, tokenFile, ...stamp], '.')
+    ).trim()
+  }
+
+  const old = await servers.start(release, 'hub', { found: true })
+  await old.ready
+  old.storage('vault').deposit('gold', 50)
+  const stamp = await play(release, old)
+  t.equal(old.storage('vault').quantity('gold'), 43n)
+  await old.stop()
+
+  const upgraded = await servers.start(today, 'hub', { found: true })
+  await upgraded.ready
+  t.equal(await play(today, upgraded, stamp), '10', 'the debt is paid')
+  t.equal(upgraded.storage('vault').quantity('gold'), 40n, 'the move is undone')
 }

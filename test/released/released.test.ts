@@ -8,10 +8,11 @@ import { join } from 'node:path'
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
-import { checkDormancy } from './dormant.js'
+import { checkDormancy, checkPack } from './dormant.js'
 import { checkExamples } from './examples.js'
-import { checkJava } from './java.js'
+import { checkJava, checkStamp } from './java.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
+import { checkDebts, checkRollback } from './records.js'
 import { buildRelease, FIRST, FOURTH, SECOND, THIRD, today } from './releases.js'
 import { surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
@@ -73,6 +74,13 @@ t.test('programs and data', async (t) => {
   t.test(`a Java program of ${THIRD} runs with its client and with today's`, (t) =>
     checkJava(t, third, current),
   )
+  t.test(`a Java program of ${FOURTH} does too, and its stamp opens`, async (t) => {
+    await checkJava(t, fourth, current)
+    await checkStamp(t, fourth, current)
+  })
+  t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
+  t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
+  t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))
   t.test(`a server of ${SECOND} neither misreads nor erases newer strong keys`, (t) =>
     checkNewerKeys(t, second, current),
   )

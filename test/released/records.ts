@@ -1,0 +1,82 @@
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import type { MeshNode } from '../../src/index.js'
+import type { RollbackRequest } from '../../src/node/rollback/rollbacks.js'
+import { Bag, type Items } from '../items/saves/carrier.js'
+import { until } from '../until.js'
+import { type Build, importFrom } from './releases.js'
+import { PATIENT, Servers } from './servers.js'
+
+const DIAMOND = 'minecraft:diamond'
+
+/** A debt in a save of the release is still owed, and is paid once. */
+export async function checkDebts(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const logIn = async (build: Build) => {
+    const node = await servers.start(build, 'hub', { found: true })
+    await node.ready
+    const visit = { node, bag: new Bag(), isCrashed: false }
+    const session = await node.saves.open<Items>(
+      { player: 'steve' },
+      {
+        ...build.library.saveFile(join(servers.directory, 'steve.json')),
+        ...PATIENT,
+        inventory: visit.bag,
+        apply: (saved) => Object.assign(visit.bag.items, saved),
+        snapshot() {
+          if (visit.isCrashed) throw new Error('this server saves no more, as after a crash')
+          return visit.bag.items
+        },
+      },
+    )
+    return Object.assign(visit, { session })
+  }
+
+  // Steve inserts diamonds that his save lacks, and somebody takes them before the crash.
+  const first = await logIn(release)
+  first.bag.items[DIAMOND] = 10
+  first.isCrashed = true
+  first.session.storage('vault').insert(DIAMOND, 10)
+  await first.node.storage('vault').take(DIAMOND, 10, PATIENT)
+  await servers.stop()
+  t.equal((await logIn(release)).session.debts.length, 1)
+  await servers.stop()
+
+  const { bag, session } = await logIn(today)
+  t.equal(session.debts.length, 1)
+  bag.items[DIAMOND] = 25
+  await session.save()
+  await until(() => session.debts, { is: [] })
+  await servers.stop()
+  t.same((await logIn(today)).bag.items, { [DIAMOND]: 15 })
+}
+
+/** A rollback that the release has recorded is listed, is not applied twice, and can be undone. */
+export async function checkRollback(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const start = async (build: Build) => {
+    const node: MeshNode = await servers.start(build, 'hub', { found: true, ledger: {} })
+    await node.ready
+    type Module = typeof import('../../src/node/rollback/rollbacks.js')
+    const { Rollbacks } = await importFrom<Module>(build.folder, 'node/rollback/rollbacks.js')
+    const rollbacks = new Rollbacks(node)
+    const vault = node.storage('vault')
+    const quantityAfter = async (request: RollbackRequest) => {
+      await (await rollbacks.draft(request, PATIENT)).run(PATIENT)
+      return vault.quantity(DIAMOND)
+    }
+    return { rollbacks, vault, quantityAfter }
+  }
+
+  const old = await start(release)
+  old.vault.deposit(DIAMOND, 100, { by: 'alex' })
+  await old.vault.deposit(DIAMOND, 7, { by: 'steve' }).durable
+  t.equal(await old.quantityAfter({ by: 'steve' }), 100n)
+  await servers.stop()
+
+  const { quantityAfter, rollbacks } = await start(today)
+  const recorded = await rollbacks.list(PATIENT)
+  t.equal(recorded.length, 1)
+  t.equal(await quantityAfter({ by: 'steve' }), 100n)
+  t.equal(await quantityAfter({ undo: recorded[0]!.id }), 107n)
+}
