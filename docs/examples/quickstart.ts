@@ -2,8 +2,8 @@ import { log } from 'node:console'
 import { folderSaves, MeshNode, type SessionOptions } from 'silo-mesh'
 
 // Start two servers. In a real network, each has a process of its own.
-const secret = Buffer.from('in production, use secretFile')
-const server = (id: string) => ({ clusterId: 'skyblock', secret, serverId: id, dataDir: `data/${id}` })
+const mesh = { clusterId: 'skyblock', secret: Buffer.from('in production, use secretFile'), keeper: true }
+const server = (id: string) => ({ ...mesh, serverId: id, dataDir: `data/${id}` })
 const listen = { host: '127.0.0.1', port: 0 }
 await using lobby = await MeshNode.start({ ...server('lobby'), listen, found: true })
 await using mine = await MeshNode.start({ ...server('mine'), peers: [lobby.address] })
