@@ -1,6 +1,7 @@
 import type { Test } from 'tap'
 import type { Container, MeshNode } from '../../src/index.js'
-import type { RemoteSave, RemoteSession } from '../../src/items/saves/remote-sessions.js'
+import type { RemoteSave } from '../../src/items/saves/core/remote-save.js'
+import type { RemoteSession } from '../../src/items/saves/remote-sessions.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import type { Build } from './releases.js'

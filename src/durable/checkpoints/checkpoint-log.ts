@@ -283,6 +283,28 @@ export class CheckpointLog {
     return marks?.length === 1 && marks[0]!.text === text && marks[0]!.isKept && operations?.size === 0
   }
 
+  /** Whether a game in another process closed its session at this position, and has confirmed no later one here. */
+  isClosedAt({ scope, text }: MarkFacts, position: number): boolean {
+    const [first, ...later] = this.scopes.get(scope)?.marks ?? []
+    // A mark that was given up for lack of room still has the stage of its session.
+    const isClosed = first?.text === text && first.kind === 'managed' && !first.isKept && !first.stage
+    return isClosed && first.at === position && later.every(({ stage }) => stage === 'opening')
+  }
+
+  /** Whether this is the scope's oldest mark, and all operations from exactly this position on are retained. */
+  retainsFrom({ scope, text }: MarkFacts, position: number): boolean {
+    const first = this.scopes.get(scope)?.marks[0]
+    return first?.text === text && first.isKept && first.at === position
+  }
+
+  /** Whether a save with a later mark was stored. The mark alone does not show that, since its login may have failed. */
+  hasLaterSave({ madeMs, scope }: MarkFacts): boolean {
+    const followed = this.scopes.get(scope)
+    const first = followed?.marks[0]
+    if (!first || first.madeMs <= madeMs) return false
+    return first.stage === 'open' || first.kind === 'sealed' || !first.isKept || followed.changes > 0
+  }
+
   /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
   committing({ scope, text }: MarkFacts): ScopeMarks {
     const { marks } = this.scopes.get(scope)!
@@ -344,11 +366,12 @@ export class CheckpointLog {
   }
 
   /** The record that ends the reconciliation of a managed mark. */
-  sealing(facts: MarkFacts): ScopeMarks {
+  sealing(facts: MarkFacts, sparesRemoteSession = false): ScopeMarks {
     const { scope } = facts
     const mark = this.require(facts)
     // A session that has lost the save may ask again, when a mark that followed the seal is already the stored one.
-    if (mark.kind === 'sealed' && !this.remoteMark(scope)) return this.committing(facts)
+    if (mark.kind === 'sealed' && (sparesRemoteSession || !this.remoteMark(scope)))
+      return this.committing(facts)
     return { scope, marks: [{ ...mark, kind: 'sealed' }] }
   }
 

@@ -1,8 +1,12 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { correctionsOf, type FinishedHandover } from '../../items/saves/core/handover.js'
+import type { SaveCorrection } from '../../items/saves/core/save-correction.js'
+import { MAX_CARRIED_MARKS } from '../../items/saves/core/save-envelope.js'
+import type { MeshNode } from '../../node/mesh-node.js'
 import { described, flag, integer, MAX_GAME_WAIT_MS, quantity, scope } from '../fields.js'
 import { itemOutput, writeItem } from '../item-json.js'
-import { marking, type Operation, type Services } from '../operation.js'
+import { marking, type Operation, repeatable, type Services } from '../operation.js'
 
 /** A mark has twelve hexadecimal digits for a position. */
 const position = integer(0, 2 ** 48 - 1)
@@ -13,6 +17,20 @@ export const correctionOutput = v.object({
   world: v.optional(v.string()),
   item: itemOutput,
   amount: described(quantity, 'Give this many to the loaded state; take them if negative.'),
+})
+
+const outcome = v.picklist(['reconciled', 'unverifiable', 'owner-retired'])
+const pending = v.optional(described(v.literal(true), 'The answer has no other field yet.'))
+
+const reconciliationOutput = v.object({
+  mark: v.string(),
+  serverId: v.string(),
+  outcome: described(outcome, 'Unless it is reconciled, the moves that followed the mark are unknown.'),
+  undone: described(
+    v.array(correctionOutput),
+    'What was undone in the storages, only for telling the player.',
+  ),
+  corrections: v.array(correctionOutput),
 })
 
 /** The operations of save sessions, which follow a player or a world from server to server. */
@@ -28,6 +46,27 @@ export const saveOperations = {
         described(position, 'The position in the save. The mark of a session needs one.'),
       ),
       closed: flag,
+      carried: v.exactOptional(
+        described(
+          v.pipe(v.array(v.string()), v.maxLength(MAX_CARRIED_MARKS)),
+          'The marks that the save carries.',
+        ),
+      ),
+      claimed: v.exactOptional(
+        described(
+          v.boolean(),
+          'Every write of this save compares a revision, and the game has just given it a new one.',
+        ),
+      ),
+      takeOverAfterMs: v.exactOptional(
+        described(
+          integer(1, MAX_GAME_WAIT_MS),
+          'Opens a claimed save although its server has been silent for so long.',
+        ),
+      ),
+      refuseOutdated: v.exactOptional(
+        described(v.boolean(), 'Refuses a closed save that the node knows to be an older copy.'),
+      ),
       accept: v.exactOptional(
         described(
           v.boolean(),
@@ -37,39 +76,109 @@ export const saveOperations = {
       timeoutMs: v.exactOptional(integer(0, MAX_GAME_WAIT_MS), 10_000),
     },
     output: {
-      pending: v.optional(described(v.literal(true), 'The answer has no other field yet.')),
+      pending,
       mark: v.optional(
         described(v.string(), 'Store it with the state, and give it to moves as their session.'),
       ),
       position: v.optional(position),
       ready: v.optional(described(v.boolean(), 'If false, moves are refused until the first saves.confirm.')),
       corrections: v.optional(v.array(correctionOutput)),
+      reconciliations: v.optional(
+        described(v.array(reconciliationOutput), 'Where the corrections come from. Do not apply them twice.'),
+      ),
+      carried: v.optional(
+        described(v.array(v.string()), 'Store each with every save until saves.reconcile has its outcome.'),
+      ),
+      takenOver: v.optional(v.literal(true)),
+      outdated: v.optional(
+        described(v.literal(true), 'The save is an older copy, so items may be doubled or lost.'),
+      ),
     },
-    run({ accept, closed, mark, position, scope, timeoutMs }, { node }, request) {
-      const save = mark === undefined ? undefined : { mark, position, closed }
-      const session = node.saves.remote.open(scope, save, { accept, timeoutMs, request })
+    run({ carried, closed, mark, position, scope, ...options }, { node }, request) {
+      const save = mark === undefined ? undefined : { mark, position, closed, carried }
+      const session = node.saves.remote.open(scope, save, { ...options, request })
       if (!session) return { pending: true as const }
-      const corrections = session.corrections.map(({ amount, by, item, storage, text, world }) => ({
-        by,
-        storage,
-        world,
-        item: writeItem(item, node, text),
-        amount: String(amount),
-      }))
-      return { mark: session.mark, position: session.position, ready: session.isReady, corrections }
+      return {
+        mark: session.mark,
+        position: session.position,
+        ready: session.isReady,
+        corrections: writeCorrections(session.corrections, node),
+        reconciliations: session.outcomes?.map((each) => writeReconciliation(each, node)),
+        carried: session.carried?.slice(),
+        takenOver: session.isTakeOver || undefined,
+        outdated: session.isOutdated || undefined,
+      }
+    },
+  }),
+
+  'saves.reconcile': repeatable({
+    summary:
+      'Asks for the outcome of a carried mark. Apply its corrections and drop the mark in one step, and then save.',
+    input: { session: v.string(), mark: v.string() },
+    output: { pending, reconciliation: v.optional(reconciliationOutput) },
+    run({ mark, session }, { node }) {
+      const found = node.saves.remote.reconcile(session, mark)
+      return found ? { reconciliation: writeReconciliation(found, node) } : { pending: true as const }
+    },
+  }),
+
+  'saves.replicate': repeatable({
+    summary:
+      'Waits until a linked peer holds the moves of a session, or the time is up. Send it before a save that may be taken over.',
+    input: { session: v.string(), timeoutMs: v.exactOptional(integer(0, MAX_GAME_WAIT_MS), 250) },
+    output: {},
+    async run({ session, timeoutMs }, { node }) {
+      await node.saves.remote.replicated(session, timeoutMs)
+      return {}
     },
   }),
 
   'saves.confirm': marking({
     summary:
       'Declares that a save with this mark and position is on disk, so that its moves are never undone.',
-    input: { session: v.string(), position, closed: flag },
+    input: {
+      session: v.string(),
+      position,
+      closed: flag,
+      settled: v.exactOptional(
+        described(
+          v.pipe(v.array(v.strictObject({ mark: v.string(), outcome })), v.maxLength(MAX_CARRIED_MARKS + 1)),
+          'The reconciliations that this save is the first to contain.',
+        ),
+      ),
+    },
     output: {},
-    run({ closed = false, position, session }, { node }) {
-      node.saves.remote.confirm(session, position, closed)
+    run({ closed = false, position, session, settled }, { node }) {
+      node.saves.remote.confirm(session, position, closed, settled)
       return {}
     },
   }),
+}
+
+function writeCorrections(
+  corrections: readonly SaveCorrection[],
+  node: MeshNode,
+): v.InferOutput<typeof correctionOutput>[] {
+  return corrections.map(({ amount, by, item, storage, text, world }) => ({
+    by,
+    storage,
+    world,
+    item: writeItem(item, node, text),
+    amount: String(amount),
+  }))
+}
+
+function writeReconciliation(
+  handover: FinishedHandover,
+  node: MeshNode,
+): v.InferOutput<typeof reconciliationOutput> {
+  return {
+    mark: handover.mark.text,
+    serverId: handover.mark.owner,
+    outcome: handover.state,
+    undone: writeCorrections(handover.state === 'reconciled' ? handover.undone : [], node),
+    corrections: writeCorrections(correctionsOf(handover), node),
+  }
 }
 
 /** Runs a write. One that names a session gets its scope, and its result gets the position that includes it. */

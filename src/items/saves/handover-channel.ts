@@ -10,6 +10,7 @@ import {
   nextRequest,
   type PendingHandover,
 } from './core/handover.js'
+import { isClaimable } from './core/save-mark.js'
 import {
   answerFromTuple,
   encodeAnswer,
@@ -61,6 +62,8 @@ export class HandoverChannel {
     if (!link) return undefined
     if (request.mark.kind === 'remote' && predates(request.mark.owner, '0.3.0'))
       return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
+    if (isClaimable(request.mark) && predates(request.mark.owner, '0.4.0'))
+      return { status: 'busy', detail: 'it has gone back to a version before 0.4.0; upgrade it again' }
     if (request.step === 'probe' && predates(request.mark.owner, '0.4.0'))
       return {
         status: 'busy',

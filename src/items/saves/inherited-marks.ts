@@ -1,14 +1,9 @@
 import { assertInvariant } from '../../base/model/errors.js'
-import { armLimit, pause } from '../../base/util/deadline.js'
+import { armLimit } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
-import {
-  beginHandover,
-  correctionsOf,
-  type FinishedHandover,
-  type Handover,
-  isPending,
-} from './core/handover.js'
+import { alertOfDropped, handOverCarried } from './carried-handover.js'
+import { correctionsOf, type FinishedHandover } from './core/handover.js'
 import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { HandoverChannel } from './handover-channel.js'
@@ -16,9 +11,6 @@ import type { LoadedSave } from './save-loader.js'
 import type { CheckedSaveOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 
-/** The pause before a request is repeated doubles from the first value to the second. */
-const FIRST_PAUSE_MS = 10
-const MAX_PAUSE_MS = 1_000
 /** How long a login waits for the owners of carried marks that are linked again. */
 const LOGIN_WAIT_MS = 500
 
@@ -97,31 +89,17 @@ export class InheritedMarks {
 
   private async reconcileOne(mark: SaveMark): Promise<void> {
     const { signal } = this.session
-    let handover: Handover = beginHandover(mark)
-    let pauseMs = FIRST_PAUSE_MS
-    while (isPending(handover)) {
-      const before: string | undefined = handover.obstacle?.reason
-      handover = await this.channel.advance(handover, { signal })
-      // The save may come from a mesh that no longer exists, where there is no server to retire.
-      if (isPending(handover) && handover.obstacle?.reason === 'unknown' && this.isAccepted(mark))
-        handover = { state: 'unverifiable', mark, detail: handover.obstacle.detail }
-      if (isPending(handover) && handover.obstacle) {
-        pauseMs = handover.obstacle.reason === before ? Math.min(2 * pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS
-        await pause(this.parts.host.environment.scheduler, pauseMs, signal)
-      }
-      if (signal.aborted) return
-    }
+    const handover = await handOverCarried(this.parts, this.channel, mark, {
+      accept: this.options.accept,
+      signal,
+    })
+    if (!handover || signal.aborted) return
     this.carried = this.carried.filter((other) => other !== mark)
     this.unsaved = [...this.unsaved, handover]
     this.session.correctLate(correctionsOf(handover))
   }
 
-  private isAccepted({ checkpoint, text }: SaveMark): boolean {
-    return this.options.accept === text || this.parts.acceptances.use(checkpoint)
-  }
-
   private announce(outcome: FinishedHandover): void {
-    const { key } = this.session
     const serverId = outcome.mark.owner
     if (outcome.state === 'reconciled') {
       const { corrections, undone } = outcome
@@ -129,15 +107,11 @@ export class InheritedMarks {
         this.report({ serverId, outcome: 'reconciled', undone, corrections })
       return
     }
-    if (outcome.mark.text !== this.options.accept)
-      this.parts.alert(
-        { scope: key, serverId },
-        `server ${serverId} cannot reconcile the save of ${key} (${outcome.detail}). The save stays as it is, so moves that followed it on that server may be doubled or lost`,
-      )
+    if (outcome.mark.text !== this.options.accept) alertOfDropped(this.parts, outcome.mark, outcome.detail)
     this.report({ serverId, outcome: outcome.state, undone: [], corrections: [] })
   }
 
-  private report(report: SaveReconciliation): void {
+  report(report: SaveReconciliation): void {
     const { onReconciled } = this.options
     const { alert, host } = this.parts
     const scope = this.session.key

@@ -5,7 +5,6 @@ import {
   ConflictError,
   InvalidArgumentError,
   OverloadedError,
-  SaveDamagedError,
   SaveUnverifiableError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
@@ -18,14 +17,17 @@ import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js
 import { beginMark } from '../checkpoints/marking.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import type { Storage } from '../storage/storage.js'
-import { correctionsOf } from './core/handover.js'
+import { correctionsOf, type FinishedHandover } from './core/handover.js'
+import { type RemoteSave, readCarried, readSave } from './core/remote-save.js'
 import type { SaveCorrection } from './core/save-correction.js'
-import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './core/save-mark.js'
+import { wrapState } from './core/save-envelope.js'
+import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from './core/save-mark.js'
 import { nextState, type SessionEvent, type SessionState } from './core/session-machine.js'
 import type { HandoverChannel } from './handover-channel.js'
+import { RemoteCarriedMarks } from './remote-carried-marks.js'
 import { SaveLoader } from './save-loader.js'
 import type { SaveOwner } from './save-owner.js'
-import type { SaveParts } from './save-parts.js'
+import { movesReplicated, type SaveParts } from './save-parts.js'
 import { Trade, type TradeStep } from './trade.js'
 
 /** The most saves that games in other processes are opening at once. */
@@ -38,18 +40,14 @@ const OUTCOME_KEPT_MS = 60_000
  */
 const CONFIRMING_REQUESTS = 3
 
-/** What a game has stored beside its state. */
-export interface RemoteSave {
-  readonly mark: string
-  /** The highest position among the results that the state contains. */
-  readonly position?: number | undefined
-  /** Whether the game ended the session at this position with no operation in flight. */
-  readonly closed?: boolean | undefined
-}
-
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
   readonly accept?: boolean | undefined
+  readonly refuseOutdated?: boolean | undefined
+  /** The game's store compares a revision, which the game has just replaced, so no earlier session can write the save. */
+  readonly claimed?: boolean | undefined
+  /** How long the owner of a claimed save may be silent before its mark is carried instead. */
+  readonly takeOverAfterMs?: number | undefined
   readonly timeoutMs: number
   /** Stands for the request of the game, and is the same for all calls in it. */
   readonly request: object
@@ -61,22 +59,28 @@ export interface RemoteSession {
   /** Whether operations may begin before the first `confirm`. */
   readonly isReady: boolean
   readonly corrections: readonly SaveCorrection[]
+  /** The handovers that have yielded the corrections, or have failed for good. */
+  readonly outcomes?: readonly FinishedHandover[]
+  /** The marks that every save has to carry until `reconcile` has an outcome for them. */
+  readonly carried?: readonly string[]
+  readonly isTakeOver?: boolean
+  readonly isOutdated?: boolean
 }
 
-type Loaded = {
-  readonly corrections: readonly SaveCorrection[]
+/** A mark that a stored save no longer carries. */
+interface SettledMark {
+  readonly mark: string
+  readonly outcome: FinishedHandover['state']
+}
+
+type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'outcomes'> & {
   /** The mark of a save that was handed over, whose owner is released once a newer save is stored. */
   readonly handedOver?: SaveMark | undefined
 } & (
-  | { readonly how: 'loaded' }
-  /** This server has gone back to `mark` without sealing it. */
-  | { readonly how: 'resumed'; readonly mark: Mark }
-)
-
-/** A save that the game made with `checkpoints.begin`, before it used sessions. */
-interface ManualSave extends MarkFacts {
-  readonly kind: 'manual'
-}
+    | { readonly how: 'loaded' }
+    /** This server has gone back to `mark` without sealing it. */
+    | { readonly how: 'resumed'; readonly mark: Mark }
+  )
 
 interface Opening {
   /** The text of the mark that is being loaded. */
@@ -109,7 +113,8 @@ export class RemoteSessions {
    * The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. It is
    * removed with the session's first mark.
    */
-  private readonly replaced = new WeakMap<Mark, SaveMark>()
+  private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
+  private readonly carried: RemoteCarriedMarks
   /** Most operations name the same session as the one before. */
   private lastParsed: SaveMark | undefined
 
@@ -118,7 +123,9 @@ export class RemoteSessions {
     private readonly owner: SaveOwner,
     private readonly channel: HandoverChannel,
     private readonly neighbours: Neighbours,
-  ) {}
+  ) {
+    this.carried = new RemoteCarriedMarks(parts, channel, neighbours.stopped)
+  }
 
   /**
    * Opens a session, and ends any earlier one of the scope. It returns undefined while the save is being reconciled, and
@@ -132,38 +139,66 @@ export class RemoteSessions {
   ): RemoteSession | undefined {
     const key = scopeKey(scope)
     const mark = save && readSave(key, save)
+    const carried = [...new Set(save?.carried)].map((text) => readCarried(key, text))
+    if (options.takeOverAfterMs !== undefined && !options.claimed)
+      throw new InvalidArgumentError(
+        'takeOverAfterMs needs claimed, because only a new revision in the store fences an absent server',
+      )
     this.parts.host.requireWritable()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (this.owner.isReconciling(key)) return undefined
-    if (mark === undefined) return this.begin(key, { how: 'loaded', corrections: [] })
-    if (mark.kind !== 'manual' && mark.isClean)
-      return this.begin(key, { how: 'loaded', corrections: [], handedOver: mark })
-    const opening = this.openings.get(key)
-    if (!opening) this.startOpening(key, mark, options)
-    opening?.onAsked?.(opening.text === mark.text, options.request)
-    if (!opening?.outcome) return undefined
-    this.openings.delete(key)
-    if (opening.text !== mark.text) return undefined
-    const loaded = opening.outcome()
-    // Another server has taken the save since this one went back to it, so it has to be loaded anew.
-    if (loaded.how === 'resumed' && this.parts.log.newestMark(key) !== loaded.mark) return undefined
-    return this.begin(key, loaded)
+    if (mark === undefined) return this.begin(key, { how: 'loaded', corrections: [] }, options)
+    if (mark.kind === 'manual')
+      return this.poll(key, mark.text, options, (opening) => this.loadManual(mark, options, opening))
+
+    const { outdated } = this.parts
+    if (!outdated.has(mark)) return this.openSave(mark, carried, options)
+    if ((options.refuseOutdated || !mark.isClean) && !options.accept) outdated.refuse(mark)
+    // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
+    const equivalent = options.claimed ? undefined : outdated.equivalentOf(mark)
+    const session = equivalent
+      ? this.poll(key, mark.text, options, async (opening) => ({
+          ...(await this.handOver(equivalent, carried, options, opening)),
+          handedOver: mark,
+        }))
+      : this.openSave(mark, carried, options)
+    if (session) outdated.loaded(mark)
+    return session && { ...session, isOutdated: true }
   }
 
   /**
    * Notes that a save of this session is stored. That frees the operations in it, and lets a new session begin.
    * @throws InvalidArgumentError, ScopeClosedError
    */
-  confirm(session: string, position: number, isClosed: boolean): void {
-    const { journal, log } = this.parts
-    const { checkpoint } = this.parse(session)
+  confirm(session: string, position: number, isClosed: boolean, settled: readonly SettledMark[] = []): void {
+    const { journal, log, outdated } = this.parts
+    const first = this.parse(session)
+    const { checkpoint } = first
+    for (const { mark, outcome } of settled) this.carried.stored(readCarried(checkpoint.scope, mark), outcome)
     const mark = this.requireLive(checkpoint)
     const replaced = this.replaced.get(mark)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
-    if (replaced) void this.channel.ask({ step: 'release', mark: replaced, offset: 0 })
+    if (!replaced) return
+    outdated.replaced(replaced.save, replaced.isUnchanged ? first : undefined)
+    void this.channel.ask({ step: 'release', mark: replaced.save, offset: 0 })
+  }
+
+  /**
+   * Returns the outcome for a mark that the session's save carries, or undefined while its owner has not answered.
+   * @throws InvalidArgumentError, SaveDamagedError, ScopeClosedError, OverloadedError
+   */
+  reconcile(session: string, mark: string): FinishedHandover | undefined {
+    const { checkpoint } = this.parse(session)
+    this.requireLive(checkpoint)
+    return this.carried.poll(readCarried(checkpoint.scope, mark))
+  }
+
+  /** See `movesReplicated`. @throws InvalidArgumentError */
+  replicated(session: string, timeoutMs: number): Promise<void> {
+    return movesReplicated(this.parts, this.parse(session).checkpoint.scope, timeoutMs)
   }
 
   /**
@@ -192,7 +227,37 @@ export class RemoteSessions {
     return new Trade(this.parts, home, steps)
   }
 
-  private begin(scope: string, loaded: Loaded): RemoteSession {
+  private openSave(
+    mark: SaveMark,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
+  ): RemoteSession | undefined {
+    const { scope } = mark.checkpoint
+    return mark.isClean && carried.length === 0
+      ? this.begin(scope, { how: 'loaded', corrections: [], handedOver: mark }, options)
+      : this.poll(scope, mark.text, options, (opening) => this.load(mark, carried, options, opening))
+  }
+
+  /** Starts to load the save with this mark, or begins its session if that has finished. */
+  private poll(
+    scope: string,
+    text: string,
+    options: RemoteOpenOptions,
+    load: (opening: Opening) => Promise<Loaded>,
+  ): RemoteSession | undefined {
+    const opening = this.openings.get(scope)
+    if (!opening) this.startOpening(scope, text, load)
+    opening?.onAsked?.(opening.text === text, options.request)
+    if (!opening?.outcome) return undefined
+    this.openings.delete(scope)
+    if (opening.text !== text) return undefined
+    const loaded = opening.outcome()
+    // Another server has taken the save since this one went back to it, so it has to be loaded anew.
+    if (loaded.how === 'resumed' && this.parts.log.newestMark(scope) !== loaded.mark) return undefined
+    return this.begin(scope, loaded, options)
+  }
+
+  private begin(scope: string, loaded: Loaded, { claimed = false }: RemoteOpenOptions): RemoteSession {
     const { corrections, handedOver } = loaded
     const { log, serverId } = this.parts
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
@@ -200,30 +265,33 @@ export class RemoteSessions {
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
     const { facts } = beginMark(this.parts, scope, 'managed', stage)
     const mark = log.require(facts)
-    if (handedOver) this.replaced.set(mark, handedOver)
+    if (handedOver)
+      this.replaced.set(mark, {
+        save: handedOver,
+        isUnchanged: loaded.how === 'loaded' && corrections.length === 0,
+      })
     const { text } = makeSaveMark({
       owner: serverId,
       kind: 'remote',
       isClean: false,
       checkpoint: facts,
       position: mark.at,
+      hasRevision: claimed,
     })
-    return { mark: text, position: mark.at, isReady: stage === 'open', corrections }
+    return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open' }
   }
 
-  private startOpening(scope: string, mark: SaveMark | ManualSave, options: RemoteOpenOptions): void {
+  private startOpening(scope: string, text: string, load: (opening: Opening) => Promise<Loaded>): void {
     if (this.openings.size >= MAX_REMOTE_OPENINGS)
       throw new OverloadedError(`${MAX_REMOTE_OPENINGS} saves are being opened; try again`)
-    const opening: Opening = { text: mark.text }
+    const opening: Opening = { text }
     this.openings.set(scope, opening)
     const finish = async (outcome: () => Loaded) => {
       opening.outcome = outcome
       await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
       if (this.openings.get(scope) === opening) this.openings.delete(scope)
     }
-    const loading =
-      mark.kind === 'manual' ? this.loadManual(mark, options, opening) : this.load(mark, options, opening)
-    loading.then(
+    load(opening).then(
       (loaded) => finish(() => loaded),
       (error: unknown) =>
         finish(() => {
@@ -234,25 +302,64 @@ export class RemoteSessions {
 
   private async load(
     mark: SaveMark,
-    { accept, timeoutMs }: RemoteOpenOptions,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
     opening: Opening,
   ): Promise<Loaded> {
-    const { host, serverId } = this.parts
-    const { checkpoint, owner } = mark
-    const untilMs = host.environment.clock.monotonicMs() + timeoutMs
-    if (owner === serverId && mark.kind === 'remote') {
+    const untilMs = this.deadlineOf(options)
+    // A session that has lost a claimable save may still ask about its mark, which is harmless only after a seal.
+    if (
+      mark.owner === this.parts.serverId &&
+      mark.kind === 'remote' &&
+      !mark.hasRevision &&
+      carried.length === 0
+    ) {
       // The handover refuses, or accepts, a save that this server cannot go back to.
-      const resumed = await this.resume(checkpoint, mark.position, untilMs, opening).catch(ignoreUnverifiable)
+      const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, opening).catch(
+        ignoreUnverifiable,
+      )
       if (resumed) return resumed
     }
+    return this.handOver(mark, carried, options, opening, untilMs)
+  }
+
+  /** Presents the save to the library's loader as a store that never changes. */
+  private async handOver(
+    mark: SaveMark,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
+    opening: Opening,
+    untilMs = this.deadlineOf(options),
+  ): Promise<Loaded> {
+    const { scope } = mark.checkpoint
+    const state = wrapState(null, [], { mayBeTakenOver: isClaimable(mark), carried })
     const game = {
-      read: async () => ({ state: null, mark: mark.text }),
+      read: async () => ({ state, mark: mark.text }),
       stopped: this.neighbours.stopped,
-      confirmWanted: () => this.confirmWanted(checkpoint.scope, opening),
+      ...(!isClaimable(mark) && { confirmWanted: () => this.confirmWanted(scope, opening) }),
     }
-    const options = { accept: accept ? mark.text : undefined, timeoutMs }
-    const loader = new SaveLoader(this.parts, this.channel, checkpoint.scope, game, options, untilMs)
-    return { how: 'loaded', corrections: correctionsOf((await loader.load()).handover), handedOver: mark }
+    const accept = options.accept ? mark.text : undefined
+    const loaded = await new SaveLoader(
+      this.parts,
+      this.channel,
+      scope,
+      game,
+      { ...options, accept },
+      untilMs,
+    ).load()
+    const outcomes = [loaded.returned, loaded.handover].filter((outcome) => outcome !== undefined)
+    return {
+      how: 'loaded',
+      corrections: outcomes.flatMap(correctionsOf),
+      outcomes,
+      carried: loaded.carried.map(({ text }) => text),
+      isTakeOver: loaded.isTakeOver,
+      handedOver: loaded.isTakeOver ? undefined : mark,
+    }
+  }
+
+  private deadlineOf({ timeoutMs }: RemoteOpenOptions): number {
+    return this.parts.host.environment.clock.monotonicMs() + timeoutMs
   }
 
   /**
@@ -275,16 +382,12 @@ export class RemoteSessions {
     throw new AbortedError(`the game no longer asks for the save of ${scope}`)
   }
 
-  private async loadManual(
-    facts: MarkFacts,
-    { accept, timeoutMs }: RemoteOpenOptions,
-    opening: Opening,
-  ): Promise<Loaded> {
-    const untilMs = this.parts.host.environment.clock.monotonicMs() + timeoutMs
+  private async loadManual(facts: MarkFacts, options: RemoteOpenOptions, opening: Opening): Promise<Loaded> {
+    const untilMs = this.deadlineOf(options)
     const resumed = await this.resume(facts, undefined, untilMs, opening).catch(ignoreUnverifiable)
     if (resumed) return resumed
     const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
-    if (!accept && !this.parts.acceptances.use(facts))
+    if (!options.accept && !this.parts.acceptances.use(facts))
       throw new SaveUnverifiableError(save, 'a checkpoint is valid only on its own server, and for a time')
     this.parts.logger.warn(save, 'a save was accepted without reconciliation; items may be doubled or lost')
     return { how: 'loaded', corrections: [] }
@@ -306,7 +409,7 @@ export class RemoteSessions {
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
     const corrections = await this.owner.goBack(facts, position)
     const resumed = log.require(facts)
-    return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed) }
+    return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
   }
 
   private parse(session: string): SaveMark {
@@ -333,24 +436,6 @@ function stateOf(mark: Mark): SessionState {
 function stageAfter(state: SessionState, event: SessionEvent): RemoteStage | undefined {
   const next = nextState(state, event)
   return next === 'opening' || next === 'open' ? next : undefined
-}
-
-/**
- * Returns the mark of a session with the game's position in it, or the facts of a manual checkpoint.
- * @throws SaveDamagedError
- */
-function readSave(
-  scope: string,
-  { closed = false, mark: text, position }: RemoteSave,
-): SaveMark | ManualSave {
-  const manual = parseMark(text)?.facts
-  if (manual && manual.scope !== scope) throw new SaveDamagedError(scope, `it belongs to ${manual.scope}`)
-  if (manual) return { ...manual, kind: 'manual' }
-  const mark = markOfStored({ state: null, mark: text }, scope)!
-  if (mark.kind === 'embedded') return mark
-  if (position === undefined || position < mark.position)
-    throw new SaveDamagedError(scope, 'its position is missing or altered')
-  return makeSaveMark({ ...mark, isClean: closed, position })
 }
 
 function ignoreUnverifiable(error: unknown): undefined {

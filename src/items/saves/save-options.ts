@@ -143,6 +143,11 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly ifOffline?: boolean | undefined
   /**
+   * Rejects with SaveUnverifiableError if this server knows the save to be an older copy, as after a restore of the game's
+   * store alone. By default such a save is loaded if it was closed, and `onReconciled` and an alert report it.
+   */
+  readonly refuseOutdated?: boolean | undefined
+  /**
    * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
    * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
    */
@@ -201,6 +206,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   onSaveFailed: true,
   maxUnsavedMs: true,
   ifOffline: true,
+  refuseOutdated: true,
   accept: true,
   timeoutMs: true,
   callbackTimeoutMs: true,
@@ -234,7 +240,7 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   for (const name of ['onReconciled', 'onSaveFailed'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'function')
       refuse(`${name} must be a function`)
-  for (const name of ['comparesAndSwaps', 'ifOffline'] as const)
+  for (const name of ['comparesAndSwaps', 'ifOffline', 'refuseOutdated'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       refuse(`${name} must be true or false`)
   if (options.signal && typeof options.signal.addEventListener !== 'function')

@@ -15,7 +15,7 @@ import { releaseIds, undoToMark } from '../checkpoints/undo-to-mark.js'
 import type { HandoverRequest } from './core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from './core/owner-rules.js'
 import type { SaveCorrection } from './core/save-correction.js'
-import { isOfSession, type SaveMark } from './core/save-mark.js'
+import { isClaimable, isOfSession, type SaveMark } from './core/save-mark.js'
 import { type NetChange, netChanges, undoneChanges } from './corrections.js'
 import { type HandoverAnswer, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveParts } from './save-parts.js'
@@ -150,6 +150,8 @@ export class SaveOwner {
       isCertain: isCertain(),
     })
     if (notYet) return notYet
+    // A copy from just before the close lacks nothing but the flag.
+    if (save.kind === 'remote' && log.isClosedAt(checkpoint, save.position)) return DONE
 
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
@@ -157,6 +159,7 @@ export class SaveOwner {
     // An embedded session makes later marks by itself. After a remote one, any later mark is that of another session.
     const successor = save.kind === 'embedded' ? remote : log.newestMark(scope)
     const verdict = judgeMark({
+      isClaimable: isClaimable(save),
       hasUnfencedSuccessor: !!successor && successor !== mark && !this.fencedBy.get(successor)?.has(asker),
       hasRemoteSession: remote !== undefined,
       isDurablySealed: this.settled.has(mark),
@@ -168,7 +171,7 @@ export class SaveOwner {
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     this.running.add(scope)
-    this.seal(checkpoint, mark)
+    this.seal(save, mark)
       .catch((error: unknown) =>
         this.parts.logger.warn({ scope, error }, 'the reconciliation of a save was interrupted'),
       )
@@ -176,7 +179,8 @@ export class SaveOwner {
     return UNDOING
   }
 
-  private async seal(checkpoint: MarkFacts, mark: Mark): Promise<void> {
+  private async seal(save: SaveMark, mark: Mark): Promise<void> {
+    const { checkpoint } = save
     const { acknowledge, freedIds, host, journal, log, partition, unfinishedWithdrawals, whenDurable } =
       this.parts
     const { scope } = checkpoint
@@ -199,7 +203,7 @@ export class SaveOwner {
     }
     // The seal frees the operations that have been undone.
     const undone = this.pageOf(undoneChanges(log.since(scope, log.require(checkpoint))))
-    const position = changeMarks(journal, [log.sealing(checkpoint)])
+    const position = changeMarks(journal, [log.sealing(checkpoint, isClaimable(save))])
     const sealed = log.require(checkpoint)
     const withIds = log.since(scope, sealed).filter(({ operationId }) => operationId !== undefined)
     const homes = [...new Set(withIds.map((operation) => operation.partition))].flatMap(

@@ -8,6 +8,7 @@ import type { Storage } from '../storage/storage.js'
 import type { Acceptances } from './acceptances.js'
 import type { Standing } from './core/handover.js'
 import type { FreedIds } from './freed-ids.js'
+import type { OutdatedSaves } from './outdated-saves.js'
 import type { StoreTurns } from './store-turns.js'
 
 /** The parts of a node that save sessions depend on. */
@@ -31,6 +32,7 @@ export interface SaveParts extends CheckpointParts {
   /** The present key and the full text of an item that may have been renamed. */
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
   readonly acceptances: Acceptances
+  readonly outdated: OutdatedSaves
   readonly freedIds: FreedIds
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */
@@ -44,4 +46,14 @@ export interface SaveParts extends CheckpointParts {
    * host is linked, and never rejects.
    */
   readonly replicated: (partition: string, timeoutMs: number) => Promise<void>
+}
+
+/** Waits briefly for a peer to hold a scope's moves. If this server never returns, they survive only there. */
+export async function movesReplicated(
+  { log, replicated }: SaveParts,
+  scope: string,
+  timeoutMs: number,
+): Promise<void> {
+  const partitions = new Set(log.since(scope, { at: 0 }).map(({ partition }) => partition))
+  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs)))
 }

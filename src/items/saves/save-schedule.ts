@@ -25,6 +25,8 @@ export interface SaveBacklog {
   readonly oldestUnsavedMs: number
   /** The session with the oldest unsaved move, among the failing ones if there are any. */
   readonly worst: SaveLag | undefined
+  /** Describes an outdated save that a game has presented within the last day. */
+  readonly outdated?: string | undefined
 }
 
 /** The session whose saves are scheduled. */

@@ -124,6 +124,7 @@ export class Saves {
       failing: failing.length,
       oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
       worst: oldestOf(failing) ?? oldestOf(lags),
+      outdated: this.#parts.outdated.problem,
     }
   }
 

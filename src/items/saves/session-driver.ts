@@ -34,7 +34,7 @@ import { OperationGate } from './operation-gate.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
 import type { CheckedSaveOptions, SaveApplyContext } from './save-options.js'
 import type { HeldScope } from './save-owner.js'
-import type { SaveParts } from './save-parts.js'
+import { movesReplicated, type SaveParts } from './save-parts.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from './save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from './save-writer.js'
 import type { SavedStock } from './saved-stock.js'
@@ -154,12 +154,14 @@ export class SessionDriver
     const { contents, loaded } = await this.load(untilMs)
     await parts.pacer.admit()
     requireNotAborted(options.signal, key)
+    if (loaded.mark?.isClean && parts.outdated.has(loaded.mark)) this.admitOutdated(loaded.mark)
     this.step('loaded')
     await this.apply(contents, correctionsOf(loaded.handover))
     requireNotAborted(options.signal, key)
     // The scope stays fenced until the stored save names this server as its owner.
     await this.write()
     this.step('saved')
+    if (loaded.mark?.isClean) parts.outdated.replaced(loaded.mark)
     parts.log.fence.lift(key, this)
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
@@ -183,6 +185,14 @@ export class SessionDriver
     } finally {
       release()
     }
+  }
+
+  /** @throws SaveUnverifiableError */
+  private admitOutdated(mark: SaveMark): void {
+    const { accept, refuseOutdated } = this.options
+    if (refuseOutdated && accept !== mark.text) this.parts.outdated.refuse(mark)
+    this.parts.outdated.loaded(mark)
+    this.inherited.report({ serverId: mark.owner, outcome: 'outdated', undone: [], corrections: [] })
   }
 
   /** @throws SaveDamagedError, InvalidArgumentError */
@@ -458,17 +468,11 @@ export class SessionDriver
     )
     // After a power cut the storages must not be older than the save.
     await save.durable()
-    if (this.options.takeOverAfterMs !== undefined) await this.replicated(this.options.takeOverAfterMs)
+    const { takeOverAfterMs } = this.options
+    if (takeOverAfterMs !== undefined)
+      await movesReplicated(this.parts, this.key, Math.min(REPLICATION_WAIT_MS, takeOverAfterMs / 4))
     this.requireNotEnded()
     return save
-  }
-
-  /** If this server never returns, the storages' side of the saved moves survives only on its peers. */
-  private async replicated(takeOverAfterMs: number): Promise<void> {
-    const { log, replicated } = this.parts
-    const partitions = new Set(log.since(this.key, { at: 0 }).map(({ partition }) => partition))
-    const timeoutMs = Math.min(REPLICATION_WAIT_MS, takeOverAfterMs / 4)
-    await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs)))
   }
 
   /** Takes the snapshot and its mark in one synchronous step, so that no operation can fall between them. */

@@ -8,6 +8,7 @@ import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import { Acceptances } from '../../items/saves/acceptances.js'
 import { FreedIds } from '../../items/saves/freed-ids.js'
+import { OutdatedSaves } from '../../items/saves/outdated-saves.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
@@ -71,11 +72,13 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { config, directory, durableState, environment, gossip, registry, settlements, view } = core
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
+  const alert: SaveParts['alert'] = (fields, message) =>
+    config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message)
+  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts.latestRestore)
   return {
     ...parts,
     logger: config.logger,
-    alert: (fields, message) =>
-      config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message),
+    alert,
     storage: (id, world) => core.storages.open(id, world),
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
@@ -94,7 +97,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepare(item).text : item }
     },
-    acceptances: new Acceptances(registry.parts.store, environment.clock, parts.latestRestore),
+    acceptances,
+    outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),

@@ -264,6 +264,11 @@ export const CHECKS = {
   },
 
   *saves({ saves }) {
+    if (saves?.outdated)
+      yield warning(
+        saves.outdated,
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept` lets a refused one load.',
+      )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst
     const oldest = `the oldest unsaved move of ${scope} was made ${describeSpan(unsavedMs)} ago`

@@ -12,6 +12,8 @@ export interface ScopeFacts {
 
 /** What the owner's undo log says about the mark. */
 export interface MarkStanding {
+  /** Whether the game's store decides which session has the save, so that no later session needs to be ended here. */
+  readonly isClaimable: boolean
   /** Whether a session has begun after the mark, and after the asker's last fence. */
   readonly hasUnfencedSuccessor: boolean
   readonly hasRemoteSession: boolean
@@ -39,9 +41,9 @@ export function judgeScope({
 /** Decides the next step in the life of a mark, which is kept, then undone and sealed, and at last released. */
 export function judgeMark(mark: MarkStanding): 'undo-and-seal' | 'send-corrections' | NotDone {
   // The asker's player may have left it and come back here, and this game would keep the moves that are undone.
-  if (mark.hasUnfencedSuccessor) return { status: 'unfenced' }
+  if (mark.hasUnfencedSuccessor && !mark.isClaimable) return { status: 'unfenced' }
   // A game in another process may be opening the same save here. Sealing once more ends its session.
-  if (mark.isDurablySealed && !mark.hasRemoteSession) return 'send-corrections'
+  if (mark.isDurablySealed && (mark.isClaimable || !mark.hasRemoteSession)) return 'send-corrections'
   const withdrawal = mark.undecidedWithdrawal
   return withdrawal
     ? busy(`its provisional withdrawal ${withdrawal.id} is still ${withdrawal.state}`)

@@ -16,10 +16,13 @@ export interface SaveCorrection {
 
 /** What became of the moves that followed a save on the server which wrote it. See `SessionOptions.onReconciled`. */
 export interface SaveReconciliation {
-  /** The server on which the earlier session ended without a last save. */
+  /** The server that wrote the save. */
   readonly serverId: string
-  /** Unless this is 'reconciled', that server's unsaved moves are unknown, and their items may be doubled or lost. */
-  readonly outcome: 'reconciled' | 'unverifiable' | 'owner-retired'
+  /**
+   * Unless this is 'reconciled', the moves that followed the save are unknown, and their items may be doubled or lost.
+   * 'outdated' means that the save was closed, and is an older copy of one that a later session has replaced.
+   */
+  readonly outcome: 'reconciled' | 'unverifiable' | 'owner-retired' | 'outdated'
   /**
    * The moves that were undone in the storages, summed by item. A positive amount was inserted and is the player's again,
    * and a negative one was taken and is back in its storage. The list is only for telling the player: it has at most 256

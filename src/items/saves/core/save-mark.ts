@@ -10,9 +10,9 @@ export const MOVED = 'moved:'
 const CHECKSUM_LENGTH = 8
 /**
  * Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`, and `save2:` with a position in place of the
- * session id. The checksum covers all that follows it.
+ * session id, or `save3:` if that save also has a revision. The checksum covers all that follows it.
  */
-const SAVE_MARK = /^save[12]:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
+const SAVE_MARK = /^save[123]:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$/su
 
 interface MarkOfSave {
   /** The server that wrote the save, and that alone knows what was done after it. */
@@ -33,6 +33,8 @@ interface RemoteMark extends MarkOfSave {
   readonly kind: 'remote'
   /** The save also contains the operations that follow the checkpoint and are numbered below this. */
   readonly position: number
+  /** Whether the save's store compares a revision. The mark could not serve as one, because all saves of a session share it. */
+  readonly hasRevision?: boolean
 }
 
 /** The parsed mark of a save that a session wrote. */
@@ -42,9 +44,14 @@ export function makeSaveMark(mark: EmbeddedMark | RemoteMark): SaveMark {
   const [format, detail] =
     mark.kind === 'embedded'
       ? ['save1', mark.session]
-      : ['save2', mark.position.toString(16).padStart(2 * SESSION_ID_BYTES, '0')]
+      : [mark.hasRevision ? 'save3' : 'save2', mark.position.toString(16).padStart(2 * SESSION_ID_BYTES, '0')]
   const body = `${mark.isClean ? 'closed' : 'open'}:${detail}:${mark.checkpoint.text}`
   return { ...mark, text: `${format}:${checksumOf(body)}:${body}` }
+}
+
+/** Whether a game fences the session of this mark in its store, before it asks any server about the save. */
+export function isClaimable(mark: SaveMark): boolean {
+  return mark.kind === 'remote' && mark.hasRevision === true
 }
 
 export function isOfSession(mark: SaveMark, session: string): boolean {
@@ -62,7 +69,11 @@ export function parseSaveMark(text: unknown): SaveMark | undefined {
     owner: inner.serverId,
     ...(found[0].startsWith('save1')
       ? { kind: 'embedded', session: found[4]! }
-      : { kind: 'remote', position: Number.parseInt(found[4]!, 16) }),
+      : {
+          kind: 'remote',
+          position: Number.parseInt(found[4]!, 16),
+          hasRevision: found[0].startsWith('save3'),
+        }),
     isClean: found[3] === 'closed',
     checkpoint: inner.facts,
   }

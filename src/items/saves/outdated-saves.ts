@@ -1,0 +1,84 @@
+import { SaveUnverifiableError } from '../../base/model/errors.js'
+import type { SaveMark } from './core/save-mark.js'
+import type { SaveParts } from './save-parts.js'
+
+/** The most scopes whose replaced save is remembered. The one with the oldest login is forgotten first. */
+const MAX_REMEMBERED = 16_384
+/** How long the health check reports the latest outdated save. */
+const REPORTED_MS = 24 * 60 * 60 * 1000
+
+interface Succession {
+  /** The checkpoint of the save that a session loaded. */
+  readonly replaced: string
+  /** The mark with which that session began, if it began with exactly the items of that save. */
+  readonly successor: SaveMark | undefined
+}
+
+/**
+ * Notices an older copy of a closed save. Such a save is loaded without asking anybody, so a server can only go by the
+ * later sessions that it has had itself: by its journal for its own saves, and by its memory for those of other servers.
+ */
+export class OutdatedSaves {
+  private readonly successions = new Map<string, Succession>()
+  private latest: { readonly message: string; readonly untilMs: number } | undefined
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
+  ) {}
+
+  /** What the health check has to report, if anything. */
+  get problem(): string | undefined {
+    return this.latest && this.nowMs() < this.latest.untilMs ? this.latest.message : undefined
+  }
+
+  /** The first save of a session is stored in place of the one that it loaded. */
+  replaced({ checkpoint }: SaveMark, successor?: SaveMark): void {
+    const { successions } = this
+    successions.delete(checkpoint.scope)
+    successions.set(checkpoint.scope, { replaced: checkpoint.text, successor })
+    if (successions.size > MAX_REMEMBERED) successions.delete(successions.keys().next().value!)
+  }
+
+  has(mark: SaveMark): boolean {
+    const { log, serverId } = this.parts
+    return (
+      this.successionOf(mark) !== undefined ||
+      (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
+    )
+  }
+
+  /** A mark whose reconciliation makes an outdated save right again, which exists until a move after it is confirmed. */
+  equivalentOf(mark: SaveMark): SaveMark | undefined {
+    const successor = this.successionOf(mark)?.successor
+    const isIntact =
+      successor?.kind === 'remote' && this.parts.log.retainsFrom(successor.checkpoint, successor.position)
+    return isIntact ? successor : undefined
+  }
+
+  /** @throws SaveUnverifiableError unless an operator has accepted the save */
+  refuse(mark: SaveMark): void {
+    if (this.parts.acceptances.use(mark.checkpoint)) return
+    this.report(mark, 'was refused')
+    const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
+    throw new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')
+  }
+
+  loaded(mark: SaveMark): void {
+    this.report(mark, 'was loaded, so items may be doubled or lost')
+  }
+
+  private report({ checkpoint: { scope } }: SaveMark, outcome: string): void {
+    const message = `an outdated copy of the save of ${scope} ${outcome}`
+    this.latest = { message, untilMs: this.nowMs() + REPORTED_MS }
+    this.parts.alert({ scope }, message)
+  }
+
+  private successionOf({ checkpoint }: SaveMark): Succession | undefined {
+    const found = this.successions.get(checkpoint.scope)
+    return found?.replaced === checkpoint.text ? found : undefined
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+}
