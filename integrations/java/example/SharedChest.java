@@ -16,10 +16,7 @@ public final class SharedChest implements Inventory {
         public final Map<String, Long> items = new HashMap<>();
         public String stamp;
 
-        /**
-         * Stands for making the engine's stack. The node spells items in its own way, so this goes by their parts. The
-         * game makes its items from ids without the default namespace, and from components.
-         */
+        /** Stands for making the engine's stack from the item's id and components. */
         public String kindOf(Item item) {
             return item.shortId() + (item.components().isEmpty() ? "" : new TreeMap<>(item.components()));
         }
@@ -35,7 +32,7 @@ public final class SharedChest implements Inventory {
     /** Call it when the player logs in, and {@code session.close()} when he logs out. */
     public SharedChest(SiloMeshClient mesh, String id, Player player) {
         this.player = player;
-        session = InventorySession.open(mesh, Scope.player(id), player.stamp, this);
+        session = InventorySession.builder(mesh, Scope.player(id)).refuseOutdated().open(player.stamp, this);
         vault = session.storage("vault");
     }
 

@@ -13,7 +13,7 @@ final class Account {
     private static final long MOST_EXPECTED = 1L << 46;
 
     private final Scope scope;
-    private final Inventory inventory;
+    private final ItemContainer inventory;
     private final Runnable stamp;
     private final Map<Item, Long> owed = new LinkedHashMap<>();
     /** Items that have left the inventory and whose move is unanswered. A save counts them as owed. */
@@ -26,7 +26,7 @@ final class Account {
     private boolean hasWarned;
 
     /** {@code stamp} stores the present state of this account, or throws. */
-    Account(Scope scope, Inventory inventory, Runnable stamp) {
+    Account(Scope scope, ItemContainer inventory, Runnable stamp) {
         this.scope = scope;
         this.inventory = inventory;
         this.stamp = stamp;
@@ -34,6 +34,11 @@ final class Account {
 
     Map<Item, Long> debts() {
         return new LinkedHashMap<>(owed);
+    }
+
+    /** Whether items have arrived that did not fit. */
+    boolean isOwedItems() {
+        return owed.values().stream().anyMatch(amount -> amount > 0);
     }
 
     Map<Item, Long> forStamp() {
@@ -94,7 +99,7 @@ final class Account {
     void settle() {
         for (int sign : new int[] {-1, 1, -1}) {
             for (Map.Entry<Item, Long> debt : debts().entrySet()) {
-                if (Long.signum(debt.getValue()) == sign && !isFrozen) {
+                if (Long.signum(debt.getValue()) == sign && debt.getKey().isComplete() && !isFrozen) {
                     try {
                         exchange(owed, debt.getKey(), debt.getValue());
                     } catch (RuntimeException | Error failure) {

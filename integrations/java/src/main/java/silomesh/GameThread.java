@@ -35,10 +35,24 @@ final class GameThread implements Executor {
         offer();
     }
 
-    /** Adds tasks that stay separate, so that one which closes the client cannot reorder the others. */
     void executeAll(Iterable<Runnable> more) {
         more.forEach(tasks::add);
         offer();
+    }
+
+    /** Queues a task for the next {@link #offer}. */
+    GameThread add(Runnable task) {
+        tasks.add(task);
+        return this;
+    }
+
+    /** This thread if it has that executor, and otherwise a new one. */
+    GameThread on(Executor other) {
+        return other == executor ? this : new GameThread(other);
+    }
+
+    boolean hasExecutorOf(GameThread other) {
+        return executor == other.executor;
     }
 
     void executeAfter(long delayMs, Runnable task) {
@@ -59,7 +73,8 @@ final class GameThread implements Executor {
         }
     }
 
-    private void offer() {
+    /** Asks the executor to run the queued tasks. */
+    void offer() {
         if (isAccepted()) {
             return;
         }

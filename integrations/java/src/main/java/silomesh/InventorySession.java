@@ -1,12 +1,14 @@
 package silomesh;
 
 import java.lang.System.Logger.Level;
+import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -23,14 +25,25 @@ import java.util.function.Supplier;
  * session.close(); // at logout, before the engine's last save
  * }</pre>
  *
- * <p>Use a session only on the game's thread.
+ * <p>{@link #builder} has further options, and loads players from a {@link SaveStore}. Use a session only on the
+ * thread of its executor.
  */
 public final class InventorySession implements AutoCloseable {
     private static final long ASK_AGAIN_MS = 20;
     private static final long SETTLE_EVERY_MS = 1_000;
-    /** The node keeps every move since the last confirmed save, so one is due after so many moves, or so long. */
-    private static final int MOVES_BETWEEN_SAVES = 4_096;
-    private static final long NANOS_BETWEEN_SAVES = TimeUnit.MINUTES.toNanos(5);
+    private static final long RECONCILE_EVERY_MS = 500;
+
+    /** A session passes through these in order, and may skip any but the last. */
+    private enum Phase {
+        /** No stored save leads to this session yet, so a crash could not undo a move. */
+        OPENING,
+        OPEN,
+        /** The inventory is gone, and the moves in flight are ending. */
+        RELEASING,
+        /** The outcome of a move is unknown. A later position would include it, so nothing more is booked. */
+        IN_DOUBT,
+        ENDED
+    }
 
     /**
      * What a move has done.
@@ -42,33 +55,44 @@ public final class InventorySession implements AutoCloseable {
 
     private final SiloMeshClient client;
     private final Scope scope;
-    private final Inventory inventory;
+    private final SessionThread thread;
+    private final SessionContext context;
+    private final Saver saver;
     private final Account account;
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    /** Completes when a session that is being released has no move in flight. */
+    private final CompletableFuture<Void> idle = new CompletableFuture<>();
 
+    private volatile Phase phase = Phase.OPENING;
     /** Null until the node has opened the session. The stored stamp is left alone until then. */
     private String mark;
     private long position;
-    /** Set by {@link #release}, and completes when no move is in flight. */
-    private CompletableFuture<Void> idle;
-    private boolean isClosed;
-    private boolean hasEnded;
-    private boolean isInDoubt;
+    private List<String> carried = List.of();
+    private boolean wasTakenOver;
     private int inFlight;
     /** How many moves have been booked, and how many of them the stamp includes. Only those count after the end. */
     private long bookings;
     private long keptBookings;
     private boolean isSettlingLater;
-    private boolean isSaving;
-    private int unsavedMoves;
-    private long savedAtNanos = System.nanoTime();
 
-    private InventorySession(SiloMeshClient client, Scope scope, Inventory inventory) {
+    InventorySession(
+            SiloMeshClient client,
+            Scope scope,
+            SessionBuilder.Options options,
+            ItemContainer inventory,
+            Function<SessionContext, Saver> saverOf) {
         this.client = client;
-        this.scope = Objects.requireNonNull(scope);
-        this.inventory = Objects.requireNonNull(inventory);
+        this.scope = scope;
+        this.thread = new SessionThread(client, options.executor());
+        this.context = new SessionContext(client, scope, options, thread, () -> !hasEnded(), this::fail);
+        this.saver = saverOf.apply(context);
         this.account = new Account(scope, inventory, this::keep);
+    }
+
+    /** Begins to describe a session with options. */
+    public static SessionBuilder builder(SiloMeshClient client, Scope scope) {
+        return new SessionBuilder(client, scope);
     }
 
     /**
@@ -78,7 +102,7 @@ public final class InventorySession implements AutoCloseable {
      * @param stamp the one that was loaded with the items, or null if the save has none
      */
     public static InventorySession open(SiloMeshClient client, Scope scope, String stamp, Inventory inventory) {
-        return new InventorySession(client, scope, inventory).begin(stamp, false);
+        return builder(client, scope).open(stamp, inventory);
     }
 
     /**
@@ -86,7 +110,7 @@ public final class InventorySession implements AutoCloseable {
      * and {@code SAVE_OWNER_RETIRED}. Items that were moved after that save may be doubled or lost.
      */
     public static InventorySession accept(SiloMeshClient client, Scope scope, String stamp, Inventory inventory) {
-        return new InventorySession(client, scope, inventory).begin(stamp, true);
+        return builder(client, scope).accept().open(stamp, inventory);
     }
 
     /** Completes when moves are possible. If it fails, the session has ended; open another to try again. */
@@ -96,10 +120,38 @@ public final class InventorySession implements AutoCloseable {
 
     /** Whether moves are possible now. */
     public boolean isReady() {
-        return ready.isDone() && !hasEnded && idle == null;
+        return phase == Phase.OPEN;
     }
 
-    /** Completes after {@link #close}, and fails if the session ends in any other way. The stamp stays valid. */
+    /** Whether this login took the save from a server that was away. It is known once the session is ready. */
+    public boolean wasTakenOver() {
+        return wasTakenOver;
+    }
+
+    /** Whether a server that is away has yet to say what followed a save that was taken from it. */
+    public boolean awaitsCorrections() {
+        return !carried.isEmpty();
+    }
+
+    /**
+     * Continues on another executor, as when the player changes worlds, with the moves in flight. It may be called on any
+     * thread, and waits for a callback of this session that is running on another.
+     */
+    public void moveTo(Executor executor) {
+        thread.moveTo(Objects.requireNonNull(executor));
+    }
+
+    /** Saves now, and completes once the node knows of that. */
+    public CompletableFuture<Void> save() {
+        return isReady() && !account.isMoving()
+                ? saver.save().thenApply(confirmed -> null)
+                : CompletableFuture.failedFuture(refusal());
+    }
+
+    /**
+     * Completes after {@link #close}, which with a {@link SaveStore} includes the last save. It fails if the session ends
+     * in any other way. The stamp stays valid.
+     */
     public CompletableFuture<Void> ended() {
         return ended.copy();
     }
@@ -130,23 +182,7 @@ public final class InventorySession implements AutoCloseable {
      */
     @Override
     public void close() {
-        if (hasEnded) {
-            return;
-        }
-        // A chest returns to this server, and could not move again until a save had replaced a closed stamp.
-        if (mark != null && inFlight == 0 && !account.isMoving() && scope.kind().equals("player")) {
-            isClosed = true;
-            try {
-                keep();
-                save();
-            } catch (RuntimeException | Error failure) {
-                Workers.LOG.log(Level.ERROR, "the last stamp of " + scope + " was not kept", failure);
-            }
-        } else if (unsavedMoves > 0 && keptBookings == bookings && !account.isMoving() && client.isConnected()) {
-            // The node would keep these moves until the chunk is loaded again, and it has room for only so many.
-            save();
-        }
-        end(null);
+        close(null);
     }
 
     /**
@@ -158,70 +194,122 @@ public final class InventorySession implements AutoCloseable {
      * @return completes when the node has released the scope
      */
     public CompletableFuture<Void> release(Consumer<Map<Item, Long>> drop) {
-        if (hasEnded || idle != null) {
+        if (phase.compareTo(Phase.OPEN) > 0) {
             return CompletableFuture.failedFuture(closedError());
         }
         account.freeze();
-        idle = new CompletableFuture<>();
-        client.game().execute(this::noteIdle);
+        phase = Phase.RELEASING;
+        thread.execute(this::noteIdle);
         CompletableFuture<Void> released = CompletableFuture.allOf(ready, idle).thenCompose(done -> {
-            if (hasEnded) {
+            if (hasEnded()) {
                 throw closedError();
             }
             drop.accept(debts());
             debts().forEach((item, amount) -> account.owe(item, -amount));
-            isClosed = true;
-            keep();
-            CompletableFuture<?> saved = save();
-            end(null);
+            keep(true);
+            CompletableFuture<?> saved = saver.save();
+            end(null, () -> CompletableFuture.completedFuture(null));
             return saved.thenApply(confirmed -> null);
         });
-        endIfFailed(released);
+        context.endIfFailed(released);
         return released;
     }
 
+    GameThread thread() {
+        return thread.target();
+    }
+
+    /** The future completes once a last save that only this session would write has begun. */
+    CompletableFuture<?> closeFromAnyThread() {
+        CompletableFuture<Void> closed = CompletableFuture.runAsync(this::close, thread);
+        return saver instanceof StoreSaver ? closed : CompletableFuture.completedFuture(null);
+    }
+
+    private boolean hasEnded() {
+        return phase == Phase.ENDED;
+    }
+
     private void noteIdle() {
-        if (idle != null && (inFlight == 0 || hasEnded)) {
+        if (inFlight == 0 || hasEnded()) {
             idle.complete(null);
         }
     }
 
+    private void close(Throwable reason) {
+        if (!hasEnded() && mark != null && inFlight == 0 && !account.isMoving() && saver.closesStamp()) {
+            try {
+                keep(true);
+            } catch (RuntimeException | Error failure) {
+                Workers.LOG.log(Level.ERROR, "the last stamp of " + scope + " was not kept", failure);
+            }
+        }
+        end(reason, () -> saver.finish(true));
+    }
+
     /** Ends the session and leaves the stamp as it is. */
-    void end(Throwable reason) {
-        if (hasEnded) {
+    private void fail(Throwable reason) {
+        end(reason, () -> saver.finish(false));
+    }
+
+    private void end(Throwable reason, Supplier<CompletableFuture<?>> saveLast) {
+        if (hasEnded()) {
             return;
         }
-        hasEnded = true;
+        phase = Phase.ENDED;
         account.freeze();
+        // The last snapshot precedes all callbacks, because a game reacts to them by discarding the player.
+        boolean matchesStamp = mark != null && !account.isMoving();
+        CompletableFuture<?> saved = matchesStamp ? saveLast.get() : CompletableFuture.completedFuture(null);
         client.sessions().remove(scope, this);
         ready.completeExceptionally(reason == null ? closedError() : reason);
-        if (reason == null) {
-            ended.complete(null);
-        } else {
+        if (reason != null) {
             ended.completeExceptionally(reason);
         }
+        saved.whenCompleteAsync((done, failure) -> {
+            if (failure == null) {
+                ended.complete(null);
+            } else {
+                ended.completeExceptionally(SiloMeshException.unwrap(failure));
+            }
+        }, saved.isDone() ? Runnable::run : thread);
         noteIdle();
+        thread.end();
     }
 
+    /** An inventory that is owed items has proved to be full, so another kind would only enlarge its stamp. */
     long spaceFor(Item item, Map<Item, Long> beside) {
-        return account.spaceFor(item, beside);
+        return account.isOwedItems() && !saver.hasRoomFor(item) ? 0 : account.spaceFor(item, beside);
     }
 
-    /** Runs the first half of a move, and turns whatever it throws into a failed future. */
-    <T> CompletableFuture<T> attempt(Supplier<CompletableFuture<T>> move) {
+    /** Runs the first half of a move of these items, and turns whatever it throws into a failed future. */
+    <T> CompletableFuture<T> attempt(Collection<Item> items, Supplier<CompletableFuture<T>> move) {
         if (!isReady() || account.isMoving()) {
-            String message = ready.isDone() ? "an inventory must not move items itself" : "the session is not ready";
-            boolean isOver = hasEnded || idle != null;
-            return CompletableFuture.failedFuture(
-                    isOver ? closedError() : new SiloMeshException("CONFLICT", message, !ready.isDone(), false));
+            return CompletableFuture.failedFuture(refusal());
+        }
+        if (!items.stream().allMatch(Item::isComplete)) {
+            return describe(items).thenCompose(described -> attempt(items, move));
         }
         try {
+            saver.admitMove();
             // A player must not store items that are owed.
             settle();
-            return hasEnded ? CompletableFuture.failedFuture(closedError()) : move.get();
+            return hasEnded() ? CompletableFuture.failedFuture(closedError()) : move.get();
         } catch (RuntimeException | Error failure) {
             return CompletableFuture.failedFuture(failure);
         }
+    }
+
+    /** An inventory that goes by the parts of an item would take an incomplete one for the plain item. */
+    private CompletableFuture<Void> describe(Collection<Item> items) {
+        return CompletableFuture.allOf(items.stream()
+                .filter(item -> !item.isComplete())
+                .map(item -> thread.call("describe", Map.of("item", item)).thenAccept(result -> {
+                    item.describe(Json.object(result.get("item")));
+                    if (!item.isComplete()) {
+                        throw new SiloMeshException("DEFINITION_MISSING", "the node lacks the data of " + item, true, false);
+                    }
+                }))
+                .toArray(CompletableFuture<?>[]::new));
     }
 
     /** Takes up to these amounts out of the inventory. The caller passes the result to {@link #send} or back. */
@@ -247,7 +335,7 @@ public final class InventorySession implements AutoCloseable {
             Map<Item, Long> offered,
             Map<Item, Long> expected,
             Function<Map<String, Object>, Moved<T>> read) {
-        if (hasEnded) {
+        if (hasEnded()) {
             return CompletableFuture.failedFuture(closedError());
         }
         operation.put("session", mark);
@@ -255,7 +343,7 @@ public final class InventorySession implements AutoCloseable {
         Move<T> move = new Move<>(offered, expected, read);
         account.expect(expected, 1);
         inFlight++;
-        client.enqueue(Json.write(operation), move);
+        client.enqueue(Json.write(operation), thread, move);
         return move.future.copy();
     }
 
@@ -276,11 +364,12 @@ public final class InventorySession implements AutoCloseable {
 
         @Override
         public void book(Map<String, Object> result, SiloMeshException failure) {
-            if (hasEnded || isInDoubt) {
+            if (hasEnded() || phase == Phase.IN_DOUBT) {
                 return;
             }
-            // The flag stays set if the outcome is unknown or unreadable. A later position would include this move.
-            isInDoubt = true;
+            // The doubt stays if the outcome is unknown or unreadable.
+            Phase before = phase;
+            phase = Phase.IN_DOUBT;
             if (failure != null && failure.isIndeterminate()) {
                 return;
             }
@@ -292,21 +381,24 @@ public final class InventorySession implements AutoCloseable {
                 position = Math.max(position, (Long) result.getOrDefault("position", 0L));
             }
             inFlight--;
-            unsavedMoves++;
             booking = ++bookings;
-            isInDoubt = false;
+            phase = before;
         }
 
         @Override
         public void complete(Map<String, Object> result, SiloMeshException failure) {
             try {
-                if (!hasEnded) {
+                if (!hasEnded()) {
                     keep();
                     settle();
                 }
+                if (phase == Phase.OPEN && result.containsKey("position")) {
+                    saver.moved();
+                }
             } finally {
-                if (isInDoubt || failure != null && failure.code().matches("SCOPE_CLOSED|INSTANCE_FENCED")) {
-                    end(failure != null ? failure : SiloMeshException.unknownOutcome("a move has no known outcome"));
+                boolean isFenced = failure != null && failure.code().matches("SCOPE_CLOSED|INSTANCE_FENCED");
+                if (phase == Phase.IN_DOUBT || isFenced) {
+                    fail(failure != null ? failure : SiloMeshException.unknownOutcome("a move has no known outcome"));
                 }
                 if (booking <= keptBookings && failure == null) {
                     future.complete(moved.value());
@@ -314,120 +406,138 @@ public final class InventorySession implements AutoCloseable {
                     future.completeExceptionally(failure != null ? failure : closedError());
                 }
             }
-            if (idle != null) {
+            if (phase == Phase.RELEASING) {
                 // The other results of this request have been booked, and complete first.
-                client.game().execute(InventorySession.this::noteIdle);
-            }
-            boolean isOld = System.nanoTime() - savedAtNanos > NANOS_BETWEEN_SAVES;
-            if ((isOld || unsavedMoves >= MOVES_BETWEEN_SAVES) && !isSaving && !hasEnded) {
-                save();
+                thread.execute(InventorySession.this::noteIdle);
             }
         }
     }
 
-    private InventorySession begin(String stamp, boolean accepts) {
+    InventorySession begin() {
         InventorySession earlier = client.sessions().put(scope, this);
         if (earlier != null) {
-            earlier.end(SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again"));
+            earlier.yieldTo(this);
         }
         try {
-            Stamp loaded = Stamp.parse(stamp);
-            if (loaded.isTorn() && !accepts) {
-                throw SiloMeshException.refused("SAVE_UNVERIFIABLE", scope + " was saved from within Inventory.insert"
-                        + " or extract, so one stack may be doubled or lost; InventorySession.accept loads it as it is");
-            }
-            ask(loaded, accepts);
+            saver.load(this::open);
         } catch (SiloMeshException damaged) {
-            end(damaged);
+            fail(damaged);
         }
         return this;
     }
 
-    private void ask(Stamp loaded, boolean accepts) {
-        if (hasEnded) {
-            return;
+    /** An engine has loaded its save already, whereas a login from a store waits for this session's last one. */
+    private void yieldTo(InventorySession later) {
+        SiloMeshException reason = SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again");
+        if (later.saver instanceof StoreSaver) {
+            thread.execute(() -> close(reason));
+        } else if (thread().hasExecutorOf(later.thread())) {
+            fail(reason);
+        } else {
+            thread.execute(() -> fail(reason));
         }
+    }
+
+    private void open(Stamp loaded, Map<String, Object> ofSaver) {
+        SessionBuilder.Options options = context.options();
+        if (loaded.isTorn() && !options.accepts()) {
+            throw SiloMeshException.refused("SAVE_UNVERIFIABLE", scope + " was saved from within Inventory.insert"
+                    + " or extract, so one stack may be doubled or lost; InventorySession.accept loads it as it is");
+        }
+        // A node of 0.3.0 refuses the fields that it does not know, so they are sent only when they matter.
         Map<String, Object> fields = Json.fields(
                 "scope", scope,
                 "mark", loaded.mark(),
                 "position", loaded.position(),
                 "closed", loaded.isClosed(),
-                "accept", accepts);
-        endIfFailed(client.call("saves.open", fields).thenAccept(result -> {
-            if (result.containsKey("pending")) {
-                client.game().executeAfter(ASK_AGAIN_MS, () -> ask(loaded, accepts));
-            } else if (!hasEnded) {
-                opened(loaded, result);
-            }
-        }));
-        client.flush();
+                "carried", loaded.carried().isEmpty() ? null : loaded.carried(),
+                "refuseOutdated", options.refusesOutdated() ? true : null,
+                "accept", options.accepts());
+        fields.putAll(ofSaver);
+        context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result));
     }
 
     private void opened(Stamp loaded, Map<String, Object> result) {
-        loaded.account().forEach(account::owe);
-        for (Map<String, Object> correction : Json.objects(result.get("corrections"))) {
-            account.owe(Item.fromJson(correction.get("item")), Json.exactQuantity(correction, "amount"));
+        saver.opened();
+        if (hasEnded()) {
+            return;
         }
+        loaded.account().forEach(account::owe);
+        Reconciliation.sumsOf(result.get("corrections")).forEach(account::owe);
+        Json.objects(result.getOrDefault("reconciliations", List.of())).forEach(saver::reconciled);
         mark = (String) result.get("mark");
         position = (Long) result.get("position");
+        carried = Json.strings(result.getOrDefault("carried", List.of()));
+        wasTakenOver = result.containsKey("takenOver");
         keep();
         settle();
-        CompletableFuture<?> saved = save();
+        if (result.containsKey("outdated")) {
+            saver.report(new Reconciliation(null, Reconciliation.Outcome.OUTDATED, Map.of(), Map.of()));
+        }
+        CompletableFuture<?> saved = saver.save();
+        carried.forEach(this::reconcile);
         if (Boolean.TRUE.equals(result.get("ready"))) {
-            ready.complete(null);
+            becomeReady();
         } else {
-            endIfFailed(saved.thenRun(() -> ready.complete(null)));
+            context.endIfFailed(saved.thenRun(this::becomeReady));
         }
     }
 
-    private void endIfFailed(CompletableFuture<?> step) {
-        step.whenComplete((done, failure) -> {
-            if (failure != null) {
-                end(SiloMeshException.unwrap(failure));
-            }
+    private void becomeReady() {
+        if (phase == Phase.OPENING) {
+            phase = Phase.OPEN;
+        }
+        ready.complete(null);
+    }
+
+    /** The corrections enter the stamp as the mark leaves it, so that every save has exactly one of the two. */
+    private void reconcile(String carriedMark) {
+        context.poll("saves.reconcile", Map.of("session", mark, "mark", carriedMark), RECONCILE_EVERY_MS, result -> {
+            Map<String, Object> reconciliation = Json.object(result.get("reconciliation"));
+            Reconciliation.sumsOf(reconciliation.get("corrections")).forEach(account::owe);
+            carried = carried.stream().filter(other -> !other.equals(carriedMark)).toList();
+            keep();
+            saver.reconciled(reconciliation);
+            settle();
+            saver.save();
         });
     }
 
-    /** Has the game save, and then tells the node that the moves so far need never be undone. */
-    private CompletableFuture<?> save() {
-        Map<String, Object> saved = Json.fields("session", mark, "position", position, "closed", isClosed);
-        isSaving = true;
-        unsavedMoves = 0;
-        savedAtNanos = System.nanoTime();
-        return CompletableFuture.completedFuture(inventory)
-                .thenCompose(each -> each.save().thenApply(done -> saved))
-                .whenCompleteAsync((done, failure) -> {
-                    isSaving = false;
-                    if (failure != null) {
-                        Workers.LOG.log(Level.WARNING, "the save of " + scope + " has failed", failure);
-                    }
-                }, client.game())
-                .thenCompose(fields -> client.call("saves.confirm", fields));
+    private void keep() {
+        keep(false);
     }
 
     /** A stamp that was not kept leaves the previous one, which is right only while nothing more happens. */
-    private void keep() {
+    private void keep(boolean isClosed) {
         try {
-            inventory.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp()).text());
+            saver.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp(), carried));
             keptBookings = bookings;
         } catch (RuntimeException | Error failure) {
-            end(failure);
+            fail(failure);
             throw failure;
         }
     }
 
     private void settle() {
-        if (hasEnded || account.isMoving()) {
+        if (hasEnded() || account.isMoving()) {
             return;
         }
         account.settle();
         if (!isSettlingLater && !account.debts().isEmpty()) {
             isSettlingLater = true;
-            client.game().executeAfter(SETTLE_EVERY_MS, () -> {
+            describe(account.debts().keySet()).whenComplete((done, failure) -> context.later(SETTLE_EVERY_MS, () -> {
                 isSettlingLater = false;
                 settle();
-            });
+            }));
         }
+    }
+
+    private SiloMeshException refusal() {
+        return switch (phase) {
+            case OPENING -> new SiloMeshException("CONFLICT", "the session is not ready", true, false);
+            case OPEN -> SiloMeshException.refused("CONFLICT", "an inventory must not move items itself");
+            default -> closedError();
+        };
     }
 
     private SiloMeshException closedError() {

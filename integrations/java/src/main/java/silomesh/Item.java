@@ -2,19 +2,30 @@ package silomesh;
 
 import java.util.Base64;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 
 /**
  * A kind of item. Keep the instances that a machine uses on every tick, since each is encoded only once.
  *
- * <p>The node decides which spellings mean the same kind. Two items that it has returned are equal exactly if they are
- * of one kind, whereas an item that the game has made equals only one that was made in the same way.
+ * <p>Items of one kind are equal, whether they come from a text, from parts or from the node. The exception is a text
+ * that only the node can read, such as a saved stack or the hashed key of a large item. It equals only the same text, and
+ * a session has the node fill in its parts before the inventory sees it.
  */
 public final class Item {
-    private final Map<String, Object> fields;
+    /** The component that holds opaque bytes. */
+    static final String BYTES = "silo:bytes";
+    /** Longer data may be missing from an equal item that has only a hashed key, so the hash code leaves it out. */
+    private static final int LONGEST_HASHED = 256;
+
     private final String json;
     private final String text;
+    /** For a text, null until they are needed, and empty until the node has described one that only it can read. */
+    private volatile Map<String, Object> fields;
+    private volatile Identity identity;
+
+    private record Identity(String kind, int hash) {}
 
     private Item(Map<String, Object> fields, String json, String text) {
         this.text = text;
@@ -24,7 +35,7 @@ public final class Item {
 
     /** An item by its id, its key, or its text as in Minecraft's {@code /give}: {@code diamond_sword[damage=5]}. */
     public static Item of(String text) {
-        return new Item(Map.of(), Json.write(Objects.requireNonNull(text)), text);
+        return new Item(null, Json.write(Objects.requireNonNull(text)), text);
     }
 
     /**
@@ -51,12 +62,12 @@ public final class Item {
 
     /** The canonical key, or null unless the node has returned this item. */
     public String key() {
-        return (String) fields.get("key");
+        return text == null ? (String) fields.get("key") : null;
     }
 
     /** The id, or null if the item was made from a text. */
     public String id() {
-        return (String) fields.get("id");
+        return text == null ? (String) fields.get("id") : null;
     }
 
     /**
@@ -64,34 +75,91 @@ public final class Item {
      * leaves out again. For an item that the game has made, it is the id as given.
      */
     public String shortId() {
-        if (text != null) {
+        if (isUnread()) {
             return text.split("[\\[{]", 2)[0];
         }
-        return (String) fields.getOrDefault("shortId", id());
+        return (String) fields().getOrDefault("shortId", fields().get("id"));
     }
 
-    /** The item's data, which is empty if it has none or was made from a text. */
+    /** The item's data, which is empty if it has none. */
     public Map<String, Object> components() {
-        return Collections.unmodifiableMap(Json.object(fields.getOrDefault("components", Map.of())));
+        return Collections.unmodifiableMap(Json.object(fields().getOrDefault("components", Map.of())));
     }
 
     /** The opaque bytes, or null if the item has none. */
     public byte[] bytes() {
-        return fields.get("bytes") instanceof String base64 ? Base64.getDecoder().decode(base64) : null;
+        return fields().get("bytes") instanceof String base64 ? Base64.getDecoder().decode(base64) : null;
+    }
+
+    /** A string that equal items share: the id without the default namespace, and then any data as sorted JSON. */
+    public String kind() {
+        return identity().kind();
+    }
+
+    /**
+     * False if the components and the bytes are unknown: for a large item whose data has not reached this server, and for
+     * a text that only the node can read. A session passes only complete items to its inventory.
+     */
+    public boolean isComplete() {
+        return !isUnread() && !fields.containsKey("incomplete");
     }
 
     String json() {
         return json;
     }
 
+    /** Fills in the parts. The item may already be in a map, so it keeps its hash code and stays equal to its like. */
+    void describe(Map<String, Object> described) {
+        int hash = hashCode();
+        Map<String, Object> parts = new LinkedHashMap<>(described);
+        parts.put("key", key());
+        fields = parts;
+        if (text == null) {
+            identity = new Identity(identify().kind(), hash);
+        }
+    }
+
+    private boolean isUnread() {
+        return fields().isEmpty();
+    }
+
+    private Map<String, Object> fields() {
+        if (fields == null) {
+            synchronized (this) {
+                fields = Objects.requireNonNullElseGet(fields, () -> ItemText.read(text));
+            }
+        }
+        return fields;
+    }
+
+    private Identity identity() {
+        if (identity == null) {
+            identity = isUnread() ? new Identity(text, text.hashCode()) : identify();
+        }
+        return identity;
+    }
+
+    private Identity identify() {
+        // The node knows the default namespace of its mesh, and has left it out already.
+        String id = key() == null ? ItemData.withoutNamespace(shortId()) : shortId();
+        if (fields.containsKey("incomplete")) {
+            return new Identity(key(), id.hashCode());
+        }
+        Map<String, Object> parts = ItemData.canonical(components());
+        parts.putAll(Json.fields(BYTES, fields.get("bytes")));
+        String data = parts.isEmpty() ? "" : Json.write(parts);
+        return new Identity(id + data, id.hashCode() + (data.length() > LONGEST_HASHED ? 0 : data.hashCode()));
+    }
+
     @Override
     public boolean equals(Object other) {
-        return other instanceof Item item && toString().equals(item.toString());
+        return other instanceof Item item
+                && (key() != null && item.key() != null ? key().equals(item.key()) : kind().equals(item.kind()));
     }
 
     @Override
     public int hashCode() {
-        return toString().hashCode();
+        return identity().hash();
     }
 
     @Override

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
 /** Reads and writes JSON as maps, lists, strings, booleans, longs and doubles, because the JDK has no such class. */
@@ -50,6 +51,11 @@ final class Json {
 
     static List<Map<String, Object>> objects(Object value) {
         return ((List<?>) value).stream().map(Json::object).toList();
+    }
+
+    /** The constant for a word like {@code storage-lacks}. */
+    static <E extends Enum<E>> E constant(Class<E> type, Object word) {
+        return Enum.valueOf(type, word.toString().toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
     static List<String> strings(Object value) {

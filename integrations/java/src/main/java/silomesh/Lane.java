@@ -6,8 +6,11 @@ import java.net.ConnectException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -31,13 +34,14 @@ final class Lane {
 
     /** Gets the outcome of a call on the game's thread: its result, or else its failure. */
     interface Receiver {
-        /** Runs for all calls of a request before any of them completes, and must not call into the game. */
+        /** Runs for all calls of a session in a request before any of them completes, and must not call into the game. */
         default void book(Map<String, Object> result, SiloMeshException failure) {}
 
         void complete(Map<String, Object> result, SiloMeshException failure);
     }
 
-    private record Call(String operation, Receiver receiver, CompletableFuture<Void> done) {}
+    /** Without a session, the outcome goes to the client's executor. */
+    private record Call(String operation, SessionThread session, Receiver receiver, CompletableFuture<Void> done) {}
 
     private final String name;
     private final String instance;
@@ -72,7 +76,7 @@ final class Lane {
     }
 
     /** Returns the reason if the call is refused, in which case the receiver hears nothing. */
-    synchronized SiloMeshException enqueue(String operation, Receiver receiver) {
+    synchronized SiloMeshException enqueue(String operation, SessionThread session, Receiver receiver) {
         if (isEnding) {
             return SiloMeshClient.notConnected();
         }
@@ -84,7 +88,7 @@ final class Lane {
             notifyAll();
         }
         newest = new CompletableFuture<>();
-        waiting.add(new Call(operation, receiver, newest));
+        waiting.add(new Call(operation, session, receiver, newest));
         return null;
     }
 
@@ -254,14 +258,15 @@ final class Lane {
      * book all of them before the game can save.
      */
     private void deliver(List<Call> calls, List<Map<String, Object>> results, SiloMeshException ofAll) {
-        List<Runnable> bookings = new ArrayList<>();
+        Map<SessionThread, List<Runnable>> bookings = new LinkedHashMap<>();
         List<Runnable> completions = new ArrayList<>();
         for (int index = 0; index < calls.size(); index++) {
             Call call = calls.get(index);
             Map<String, Object> result = ofAll == null ? results.get(index) : Map.of();
             Object error = result.get("error");
             SiloMeshException failure = error == null ? ofAll : SiloMeshException.fromJson(error);
-            bookings.add(() -> call.receiver().book(result, failure));
+            bookings.computeIfAbsent(call.session(), session -> new ArrayList<>())
+                    .add(() -> call.receiver().book(result, failure));
             completions.add(() -> {
                 try {
                     call.receiver().complete(result, failure);
@@ -270,8 +275,17 @@ final class Lane {
                 }
             });
         }
-        completions.add(0, () -> bookings.forEach(GameThread::run));
-        game.executeAll(completions);
+        Set<GameThread> threads = new LinkedHashSet<>();
+        bookings.forEach((session, all) -> threads.add(queue(session, () -> all.forEach(GameThread::run))));
+        // The completions stay separate tasks, so that one which closes the client cannot reorder the others.
+        for (int index = 0; index < calls.size(); index++) {
+            threads.add(queue(calls.get(index).session(), completions.get(index)));
+        }
+        threads.forEach(GameThread::offer);
+    }
+
+    private GameThread queue(SessionThread session, Runnable task) {
+        return session == null ? game.add(task) : session.add(task);
     }
 
     private static List<String> operationsOf(List<Call> calls) {

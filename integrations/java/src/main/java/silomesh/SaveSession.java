@@ -17,7 +17,9 @@ import java.util.function.Supplier;
  * <p>Use a session only on the game's thread.
  *
  * @param <S> a copy of the state that the game saves
+ * @deprecated Use {@link InventorySession}, which opens the saves of this class.
  */
+@Deprecated(since = "0.4.0")
 public final class SaveSession<S> {
     /**
      * What the game stores.

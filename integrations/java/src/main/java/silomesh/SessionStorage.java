@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import silomesh.InventorySession.Moved;
 
 /**
@@ -34,9 +37,15 @@ public final class SessionStorage {
      * inventory at once, so that the player cannot use them twice, and what does not fit returns.
      */
     public CompletableFuture<Long> insert(Item item, long most) {
-        return session.attempt(() -> {
+        return session.attempt(List.of(item), () -> {
             Map<Item, Long> offered = session.offer(Map.of(item, requireLimit(most)));
-            return move("insert", item, offered.getOrDefault(item, 0L), offered, -1);
+            if (offered.isEmpty()) {
+                return CompletableFuture.completedFuture(0L);
+            }
+            return session.send(operation("insert", item, offered.get(item)), offered, Map.of(), result -> {
+                long moved = Json.quantity(result, "amount");
+                return new Moved<>(Map.of(item, -moved), moved);
+            });
         });
     }
 
@@ -45,8 +54,12 @@ public final class SessionStorage {
      * for rights from other servers, and holds its space meanwhile.
      */
     public CompletableFuture<Long> take(Item item, long most) {
-        return session.attempt(
-                () -> move("take", item, Math.min(requireLimit(most), session.spaceFor(item, Map.of())), Map.of(), 1));
+        return take(item, most, Taken::amount);
+    }
+
+    /** Like {@link #take}, and says why if it moves fewer. */
+    public CompletableFuture<Taken> takeWithReason(Item item, long most) {
+        return take(item, most, Function.identity());
     }
 
     /**
@@ -54,7 +67,8 @@ public final class SessionStorage {
      * lacks the items or the space.
      */
     public CompletableFuture<Void> trade(Map<Item, Long> inserts, Map<Item, Long> takes) {
-        return session.attempt(() -> {
+        List<Item> items = Stream.concat(inserts.keySet().stream(), takes.keySet().stream()).toList();
+        return session.attempt(items, () -> {
             Map<Item, Long> gains = new LinkedHashMap<>();
             List<Map<String, Object>> steps = new ArrayList<>();
             inserts.forEach((item, amount) -> {
@@ -90,16 +104,25 @@ public final class SessionStorage {
         return most;
     }
 
-    private CompletableFuture<Long> move(String name, Item item, long amount, Map<Item, Long> offered, int sign) {
-        if (amount == 0) {
-            return CompletableFuture.completedFuture(0L);
-        }
+    private <T> CompletableFuture<T> take(Item item, long most, Function<Taken, T> answer) {
+        return session.attempt(List.of(item), () -> {
+            long amount = Math.min(requireLimit(most), session.spaceFor(item, Map.of()));
+            Optional<Shortfall> ofInventory = amount < most ? Optional.of(Shortfall.NO_SPACE) : Optional.empty();
+            if (amount == 0) {
+                return CompletableFuture.completedFuture(answer.apply(new Taken(0, ofInventory)));
+            }
+            return session.send(operation("take", item, amount), Map.of(), Map.of(item, amount), result -> {
+                Taken given = Taken.fromJson(result);
+                Taken taken = given.amount() < amount ? given : new Taken(amount, ofInventory);
+                return new Moved<>(Map.of(item, taken.amount()), answer.apply(taken));
+            });
+        });
+    }
+
+    private Map<String, Object> operation(String name, Item item, long amount) {
         Map<String, Object> operation = operation(name);
         operation.putAll(Map.of("item", item, "amount", Long.toString(amount)));
-        return session.send(operation, offered, sign > 0 ? Map.of(item, amount) : Map.of(), result -> {
-            long moved = Json.quantity(result, "amount");
-            return new Moved<>(Map.of(item, sign * moved), moved);
-        });
+        return operation;
     }
 
     private Map<String, Object> operation(String name) {

@@ -21,7 +21,7 @@ public final class SessionTransfer {
 
     /** Offers the container's contents to an input, and returns how many items moved. The others return. */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
-        return session.attempt(() -> {
+        return session.attempt(contents.keySet(), () -> {
             contents.values().forEach(SessionStorage::requireLimit);
             Map<Item, Long> offered = session.offer(new LinkedHashMap<>(contents));
             if (offered.isEmpty()) {
@@ -45,7 +45,7 @@ public final class SessionTransfer {
      * @param freeSpace how many of any kind fit, or 0 if only the kinds in the container do
      */
     public CompletableFuture<Long> fetch(Map<Item, Long> contents, long freeSpace) {
-        return session.attempt(() -> {
+        return session.attempt(contents.keySet(), () -> {
             Map<Item, Long> space = new LinkedHashMap<>();
             contents.keySet().forEach(item -> Stamp.book(space, item, session.spaceFor(item, Map.of())));
             boolean isAnyKind = SessionStorage.requireLimit(freeSpace) > 0;

@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * A game's connection to the silo-mesh node that runs beside it.
@@ -53,7 +54,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
     /** These wait for other servers, so they have a lane of their own and never delay the items. */
     private static final Pattern STRONG = Pattern.compile(
-            "flush|ledger\\.search|strongCounters\\..*"
+            "flush|saves\\.replicate|ledger\\.search|strongCounters\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
     private record Connection(ServerIdentity node, Lane main, Lane strong) {
@@ -67,6 +68,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final GameThread game;
     private final Workers workers;
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
+    private final StoreThreads storeThreads = new StoreThreads();
     private final Views views = new Views(this);
     private final ManualSaves manualSaves = new ManualSaves();
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
@@ -144,7 +146,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     public CompletableFuture<Void> disconnect() {
         Closing closing = new Closing();
         return Workers.detached("disconnect", game, () -> {
-            closing.finish(CLOSE_TIMEOUT, () -> {});
+            closing.finish(CLOSE_TIMEOUT, thread -> {});
             return null;
         });
     }
@@ -160,11 +162,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      * two more seconds at most. Call it on the game's thread, where it also runs the outstanding callbacks, even if the
      * executor no longer accepts any. Elsewhere it runs them only in that case.
      *
-     * @param timeout how long to wait for the node's answers
+     * @param timeout how long to wait for the node's answers, and then again for last saves in a {@link SaveStore}
      * @return the calls that got no answer, which are logged too
      */
     public CloseReport close(Duration timeout) {
-        return new Closing().finish(timeout, game::runForClose);
+        return new Closing().finish(timeout, GameThread::runForClose);
     }
 
     @Override
@@ -350,9 +352,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     /** The receiver hears of a refusal at once. */
-    void enqueue(String operation, Lane.Receiver receiver) {
+    void enqueue(String operation, SessionThread session, Lane.Receiver receiver) {
         Connection current = connection;
-        SiloMeshException refusal = current == null ? notConnected() : current.main().enqueue(operation, receiver);
+        SiloMeshException refusal =
+                current == null ? notConnected() : current.main().enqueue(operation, session, receiver);
         if (refusal != null) {
             receiver.book(Map.of(), refusal);
             receiver.complete(Map.of(), refusal);
@@ -365,6 +368,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     Map<Scope, InventorySession> sessions() {
         return sessions;
+    }
+
+    StoreThreads storeThreads() {
+        return storeThreads;
     }
 
     Views views() {
@@ -394,7 +401,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static <T> CompletableFuture<T> enqueue(
             Lane lane, String operation, Function<Map<String, Object>, T> decode) {
         CompletableFuture<T> future = new CompletableFuture<>();
-        SiloMeshException refusal = lane.enqueue(operation, (result, failure) -> {
+        SiloMeshException refusal = lane.enqueue(operation, null, (result, failure) -> {
             try {
                 if (failure == null) {
                     future.complete(decode.apply(result));
@@ -523,13 +530,19 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             }
         }
 
-        CloseReport finish(Duration timeout, Runnable runCallbacks) {
+        CloseReport finish(Duration timeout, Consumer<GameThread> runTasks) {
+            Runnable runCallbacks = () -> Stream.concat(open.stream().map(InventorySession::thread), Stream.of(game))
+                    .distinct()
+                    .forEach(runTasks);
             Workers.join(endingLanes, timeout.toMillis());
             runCallbacks.run();
             workers.stop(threads);
-            game.execute(() -> open.forEach(InventorySession::close));
+            List<CompletableFuture<?>> snapshots = new ArrayList<>();
+            open.forEach(session -> snapshots.add(session.closeFromAnyThread()));
             game.execute(() -> shown.forEach(StorageView::close));
             game.setClosed(connection == null);
+            runCallbacks.run();
+            storeThreads.awaitLastSaves(snapshots, timeout);
             runCallbacks.run();
             List<String> unknown = new ArrayList<>();
             List<String> unsent = new ArrayList<>();

@@ -1,5 +1,6 @@
 package silomesh;
 
+import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,20 +13,28 @@ import java.util.Map;
  * @param isClosed whether the session ended there with no move in flight
  * @param isTorn whether the inventory was being changed, so that the two may not match
  * @param account the items that the inventory is owed, or owes if negative; it includes those offered in flight
+ * @param carried the marks of sessions that were taken over, and that their servers have yet to reconcile
  */
-record Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account) {
+record Stamp(
+        String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried) {
     private static final long VERSION = 1;
+    /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
+    private static final long CARRYING_VERSION = 2;
+
+    static Stamp parse(byte[] bytes) {
+        return parse(new String(bytes, StandardCharsets.UTF_8));
+    }
 
     /** Reads a stamp, the mark of a {@link SaveSession}, or null. */
     static Stamp parse(String text) {
         if (text == null || text.isEmpty() || text.startsWith("mark1:")) {
-            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of());
+            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of(), List.of());
         }
         long version;
         try {
             Map<String, Object> fields = Json.object(Json.parse(text));
             version = (Long) fields.get("siloMesh");
-            if (version == VERSION) {
+            if (version == VERSION || version == CARRYING_VERSION) {
                 return of(fields);
             }
         } catch (RuntimeException malformed) {
@@ -34,16 +43,22 @@ record Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<I
         throw SiloMeshException.refused("INVALID_ARGUMENT", "the stamp has format " + version + "; upgrade the client");
     }
 
+    /** Whether the session that wrote it may still be playing. */
+    boolean isInUse() {
+        return mark != null && !isClosed;
+    }
+
     String text() {
         List<List<Object>> entries = account.entrySet().stream()
                 .map(entry -> List.<Object>of(entry.getKey(), entry.getValue()))
                 .toList();
         return Json.write(Json.fields(
-                "siloMesh", VERSION,
+                "siloMesh", carried.isEmpty() ? VERSION : CARRYING_VERSION,
                 "mark", mark,
                 "position", position,
                 "closed", isClosed ? true : null,
                 "torn", isTorn ? true : null,
+                "carried", carried.isEmpty() ? null : carried,
                 "account", entries.isEmpty() ? null : entries));
     }
 
@@ -63,6 +78,8 @@ record Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<I
         }
         String mark = fields.get("mark").toString();
         boolean isClosed = Boolean.TRUE.equals(fields.get("closed"));
-        return new Stamp(mark, (long) fields.get("position"), isClosed, fields.containsKey("torn"), account);
+        boolean isCarrying = fields.get("siloMesh").equals(CARRYING_VERSION);
+        List<String> carried = isCarrying ? Json.strings(fields.get("carried")) : List.of();
+        return new Stamp(mark, (long) fields.get("position"), isClosed, fields.containsKey("torn"), account, carried);
     }
 }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /**
  * A named collection of items that the servers share. An instance is immutable and may be kept. Calls take effect in
@@ -120,6 +121,11 @@ public final class Storage {
         return move("take", BORROWING, item, most);
     }
 
+    /** Like {@link #take}, and says why if it takes fewer. */
+    public CompletableFuture<Taken> takeWithReason(Item item, long most) {
+        return move("take", BORROWING, item, most, Taken::fromJson);
+    }
+
     /** Takes the whole amount if this server holds the rights. Otherwise it returns 0, and the node fetches them. */
     public CompletableFuture<Long> tryWithdraw(Item item, long amount) {
         return move("tryWithdraw", "", item, amount);
@@ -231,12 +237,17 @@ public final class Storage {
         return new Page(entries, (Long) result.get("total"), (String) result.get("next"));
     }
 
-    /** Writes the JSON directly, because a tick may make thousands of these calls on the game's thread. */
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {
+        return move(name, options, item, amount, result -> Json.quantity(result, "amount"));
+    }
+
+    /** Writes the JSON directly, because a tick may make thousands of these calls on the game's thread. */
+    private <T> CompletableFuture<T> move(
+            String name, String options, Item item, long amount, Function<Map<String, Object>, T> read) {
         String operation = "{\"op\":\"" + name + "\",\"item\":" + item.json() + ",\"amount\":" + Json.quantity(amount)
                 + "," + options + attribution;
         client.manualSaves().writingIn(scope);
-        return client.enqueue(operation, result -> Json.quantity(result, "amount"));
+        return client.enqueue(operation, read);
     }
 
     private String read(String name, Object... fields) {

@@ -97,7 +97,7 @@ final class Workers {
         return thread;
     }
 
-    private static Thread daemon(String name, Runnable task) {
+    static Thread daemon(String name, Runnable task) {
         Thread thread = new Thread(task, "silo-mesh " + name);
         thread.setDaemon(true);
         return thread;

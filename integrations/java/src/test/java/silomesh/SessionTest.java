@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import silomesh.ContainerTransfer.Direction;
 
 /** The sessions of the client. Each case has a scope and a storage of its own, under one name. */
+@SuppressWarnings("deprecation")
 final class SessionTest extends NodeFixture {
     private static final String GOLD_KEY = "minecraft:gold";
     private static final Item GOLD = Item.of(GOLD_KEY);

@@ -1,0 +1,114 @@
+package silomesh;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** The options of an {@link InventorySession}. Finish with {@link #open} for an engine's save, or with {@link #load}. */
+public final class SessionBuilder {
+    record Options(
+            Executor executor,
+            boolean accepts,
+            boolean refusesOutdated,
+            Duration takeOverAfter,
+            Duration autosaveEvery,
+            Consumer<Reconciliation> onReconciled) {}
+
+    private final SiloMeshClient client;
+    private final Scope scope;
+    private Executor executor;
+    private boolean accepts;
+    private boolean refusesOutdated;
+    private Duration takeOverAfter;
+    private Duration autosaveEvery;
+    private Consumer<Reconciliation> onReconciled = reconciliation -> {};
+
+    SessionBuilder(SiloMeshClient client, Scope scope) {
+        this.client = Objects.requireNonNull(client);
+        this.scope = Objects.requireNonNull(scope);
+    }
+
+    /**
+     * Calls the inventory and completes the session's futures on this executor, such as the thread of the player's world.
+     * The default is the client's executor, which also runs whatever remains once the session has ended.
+     */
+    public SessionBuilder executor(Executor executor) {
+        this.executor = Objects.requireNonNull(executor);
+        return this;
+    }
+
+    /** Takes a save as it is if it can never be reconciled. See {@link InventorySession#accept}. */
+    public SessionBuilder accept() {
+        accepts = true;
+        return this;
+    }
+
+    /**
+     * Fails with {@code SAVE_UNVERIFIABLE} if the node knows the save to be an older copy. By default such a save is
+     * loaded if it was closed, and is reported to {@link #onReconciled} and in the log.
+     */
+    public SessionBuilder refuseOutdated() {
+        refusesOutdated = true;
+        return this;
+    }
+
+    /**
+     * Lets a player log in while the server that last had the save is away. The login waits so long for that server's
+     * last save, and the session reconciles the save when the server is back. Two seconds suit players. Moves fail with
+     * {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It needs {@link #load}.
+     */
+    public SessionBuilder takeOverAfter(Duration patience) {
+        takeOverAfter = requirePositive("takeOverAfter", patience);
+        return this;
+    }
+
+    /** Saves at this interval, beside the save after each move. The default is 30 seconds. It needs {@link #load}. */
+    public SessionBuilder autosaveEvery(Duration interval) {
+        autosaveEvery = requirePositive("autosaveEvery", interval);
+        return this;
+    }
+
+    /** Tells the game what was undone or corrected, or that nothing could be, once that outcome is saved. */
+    public SessionBuilder onReconciled(Consumer<Reconciliation> listener) {
+        onReconciled = Objects.requireNonNull(listener);
+        return this;
+    }
+
+    /** Like {@link InventorySession#open}, with these options. Call it on the session's executor. */
+    public InventorySession open(String stamp, Inventory inventory) {
+        if (takeOverAfter != null || autosaveEvery != null) {
+            throw new IllegalStateException("takeOverAfter and autosaveEvery need a SaveStore; use load, not open");
+        }
+        return begin(inventory, context -> new EngineSaver(context, inventory, stamp));
+    }
+
+    /** The same for a stamp that is kept as bytes. */
+    public InventorySession open(byte[] stamp, BinaryInventory inventory) {
+        return open(stamp == null ? null : new String(stamp, StandardCharsets.UTF_8), inventory);
+    }
+
+    /**
+     * Begins a session that loads the player from a store and saves there, and fences any earlier one on any server. It
+     * may be called on any thread. The player must not play before the session is {@linkplain InventorySession#ready()
+     * ready}, nor after it has {@linkplain InventorySession#ended() ended}.
+     */
+    public InventorySession load(SaveStore store, StoredInventory inventory) {
+        Objects.requireNonNull(store);
+        return begin(inventory, context -> new StoreSaver(context, inventory, store));
+    }
+
+    private InventorySession begin(ItemContainer inventory, Function<SessionContext, Saver> saver) {
+        Options options = new Options(executor, accepts, refusesOutdated, takeOverAfter, autosaveEvery, onReconciled);
+        return new InventorySession(client, scope, options, Objects.requireNonNull(inventory), saver).begin();
+    }
+
+    private static Duration requirePositive(String name, Duration duration) {
+        if (duration.toMillis() < 1) {
+            throw new IllegalArgumentException(name + ": a millisecond or more expected, not " + duration);
+        }
+        return duration;
+    }
+}
