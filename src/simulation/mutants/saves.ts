@@ -2,16 +2,20 @@ import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
 import { InheritedMarks } from '../../items/saves/inherited-marks.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
+import { RemoteCarriedMarks } from '../../items/saves/remote-carried-marks.js'
+import { RemoteSessions } from '../../items/saves/remote-sessions.js'
 import { SaveLoader } from '../../items/saves/save-loader.js'
 import { SaveOwner } from '../../items/saves/save-owner.js'
 import { SaveWriter } from '../../items/saves/save-writer.js'
 import { SessionDriver, type SessionEvents } from '../../items/saves/session-driver.js'
 import { SessionInventory } from '../../items/saves/session-inventory.js'
 import { Settlement } from '../../items/withdrawals/core/settlement.js'
+import { RevisionStore } from '../workloads/revision-store.js'
 import type { Mutant } from './mutant.js'
 
 const shared = { workload: 'saves', invariant: 'U2' } as const
 const ofTakeOvers = { workload: 'take-overs', invariant: 'U2', withinSeeds: 60 } as const
+const ofClaims = { workload: 'claimed-saves', invariant: 'U2', withinSeeds: 30 } as const
 
 /** Save sessions that skip one of the steps on which conservation depends. */
 export const saveMutants: readonly Mutant[] = [
@@ -133,6 +137,53 @@ export const saveMutants: readonly Mutant[] = [
       run.override(SaveLoader.prototype, 'load', (original) => {
         return function (this: SaveLoader) {
           return original.call(Object.assign(this, { options: { timeoutMs: 0 } }))
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-store-compares-the-mark-of-a-remote-session',
+    apply(run) {
+      run.override(RevisionStore.prototype, 'hasRevisionOf', () => {
+        return function (this: RevisionStore, row) {
+          return this.row.mark === row.mark
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-remote-login-drops-its-carried-marks',
+    apply(run) {
+      run.override(RemoteSessions.prototype, 'open', (original) => {
+        return function (this: RemoteSessions, scope, save, options) {
+          return original.call(this, scope, save && { ...save, carried: [] }, options)
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'an-owner-is-released-before-its-corrections-are-saved',
+    apply(run) {
+      run.override(RemoteCarriedMarks.prototype, 'poll', (original) => {
+        return function (this: RemoteCarriedMarks, mark) {
+          const outcome = original.call(this, mark)
+          if (outcome) this.stored(mark, outcome.state)
+          return outcome
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-remote-login-waits-for-a-silent-owner',
+    invariant: 'U4',
+    apply(run) {
+      run.override(RemoteSessions.prototype, 'open', (original) => {
+        return function (this: RemoteSessions, scope, save, options) {
+          return original.call(this, scope, save, { ...options, takeOverAfterMs: undefined })
         }
       })
     },

@@ -215,7 +215,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
     return forRollbacks(forStrong(withoutForgetting(options), random.fork('strong')))
   if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
-  if (workload === 'saves' || workload === 'take-overs') return forSaves(options)
+  if (['saves', 'take-overs', 'claimed-saves'].includes(workload)) return forSaves(options)
   if (workload === 'repeated-ids' || workload === 'requests') return forIds(withoutForgetting(options))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
@@ -229,7 +229,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
 
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
-  if (['saves', 'take-overs', 'containers', 'repeated-ids', 'requests'].includes(workload))
+  if (['saves', 'take-overs', 'claimed-saves', 'containers', 'repeated-ids', 'requests'].includes(workload))
     return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
   return workload === 'withdrawals' || workload === 'renames'
     ? { ...rates, partition: Math.max(rates.partition, 4) }

@@ -34,7 +34,7 @@ export function savedItems({ scope, stored }: Traveller): { items: number; owed:
 
 const travellers = new WeakMap<Run, Traveller[]>()
 
-/** The travellers of a run. Only the workloads `saves` and `take-overs` have any. */
+/** The travellers of a run. Only the workloads of saves have any. */
 export function travellersOf(run: Run): Traveller[] {
   const all = travellers.get(run) ?? []
   travellers.set(run, all)

@@ -13,6 +13,7 @@ const WITH_KEEPERS = [
   'checkpoints',
   'saves',
   'take-overs',
+  'claimed-saves',
   'requests',
   'membership',
   'worlds',

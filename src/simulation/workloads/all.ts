@@ -3,6 +3,7 @@ import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
 import { checkpoints } from './checkpoints.js'
 import { chests } from './chests.js'
+import { claimedSaves } from './claimed-saves.js'
 import { containers } from './containers.js'
 import { copyHunt } from './copy-hunt.js'
 import { counters, flood } from './counters.js'
@@ -103,6 +104,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     checkpoints,
     saves,
     takeOvers,
+    claimedSaves,
     worlds,
     worldHunt,
     crossings,

@@ -48,11 +48,7 @@ export const saves: Workload = {
     const travellers = travellersOf(run)
     const random = run.cluster.kernel.random.fork('last-visits')
     for (const [number, traveller] of travellers.entries()) logOutForGood(run, traveller, random.fork(number))
-    comeAbout(run, 'U2', 'saves that are reconciled', LEFT_WITHIN_MS, () => {
-      const staying = travellers.find(({ hasLeft }) => !hasLeft)
-      if (staying) return `that of ${staying.scope.player} is not`
-      return new Set(storedOnEachServer(run)).size > 1 ? 'the servers disagree about the storages' : undefined
-    })
+    awaitLastLogouts(run)
   },
 }
 
@@ -79,7 +75,21 @@ export const takeOvers: Workload = {
   },
 }
 
-function ambush(run: Run, { server }: Visit, random: SeededRandom, untilUs: number): void {
+export function awaitLastLogouts(run: Run): void {
+  comeAbout(run, 'U2', 'saves that are reconciled', LEFT_WITHIN_MS, () => {
+    const staying = travellersOf(run).find(({ hasLeft }) => !hasLeft)
+    if (staying) return `that of ${staying.scope.player} is not`
+    return new Set(storedOnEachServer(run)).size > 1 ? 'the servers disagree about the storages' : undefined
+  })
+}
+
+/** Cuts off or kills a server for a while. */
+export function ambush(
+  run: Run,
+  { server }: Pick<Visit, 'server'>,
+  random: SeededRandom,
+  untilUs: number,
+): void {
   const { cluster } = run
   const awayMs = random.integer(AWAY_MS.least, AWAY_MS.most)
   if (run.nowUs + awayMs * 1_000 >= untilUs) return

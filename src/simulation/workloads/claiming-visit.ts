@@ -1,0 +1,179 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { Run } from '../run/run.js'
+import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES } from '../run/travellers.js'
+import type { GameLane } from './game-lane.js'
+import type { PlayerRow, RevisionStore } from './revision-store.js'
+
+const MOST_TICK_MS = 120
+
+interface Correction {
+  readonly amount: string
+}
+
+interface Reconciliation {
+  readonly mark: string
+  readonly outcome: string
+  readonly corrections: readonly Correction[]
+}
+
+/** The fields of all results that a visit reads. */
+interface Result {
+  readonly error?: { readonly code: string; readonly message: string }
+  readonly pending?: true
+  readonly mark: string
+  readonly position?: number
+  readonly amount: string
+  readonly carried?: readonly string[]
+  readonly corrections: readonly Correction[]
+  readonly reconciliations?: readonly Reconciliation[]
+  readonly reconciliation: Reconciliation
+}
+
+/**
+ * The stay of a player at a game that keeps players in its own store, as the Java client does it. A visit knows nothing of
+ * later ones, and plays on until the store or its node refuses it.
+ */
+export class ClaimingVisit {
+  phase: 'opening' | 'open' | 'closing' | 'ended' = 'opening'
+  live: PlayerRow | undefined
+  /** The last row that this visit knows it has stored. */
+  private stored: PlayerRow | undefined
+  private readonly unsaved: Reconciliation[] = []
+  private isWriting = false
+  private inFlight = 0
+
+  constructor(
+    private readonly run: Run,
+    private readonly player: string,
+    private readonly store: RevisionStore,
+    readonly lane: GameLane,
+    private readonly random: SeededRandom,
+    private readonly movesUntilUs: number,
+  ) {
+    this.claim()
+  }
+
+  logOut(): void {
+    if (!this.isLive) return
+    this.phase = this.live ? 'closing' : 'ended'
+    if (this.live) this.live = { ...this.live, closed: this.inFlight === 0 }
+  }
+
+  crash(): void {
+    this.phase = 'ended'
+  }
+
+  private get isLive(): boolean {
+    return this.phase === 'opening' || this.phase === 'open'
+  }
+
+  private claim(): void {
+    this.store.read((row) => {
+      const claimed = { ...row }
+      if (this.isLive)
+        this.store.write(claimed, row, (isStored) => (isStored ? this.open(claimed) : this.claim()))
+    })
+  }
+
+  private open(row: PlayerRow): void {
+    const { held, ...stamp } = row
+    const options = {
+      claimed: true,
+      refuseOutdated: true,
+      takeOverAfterMs: this.random.pick([50, 500]),
+      timeoutMs: 1_000,
+    }
+    this.stored = row
+    this.call({ op: 'saves.open', scope: { player: this.player }, ...stamp, ...options }, (result) => {
+      const { carried = [], corrections, mark, position = 0, reconciliations = [] } = result
+      this.live = { held: held + sumOf(corrections), mark, position, carried }
+      this.unsaved.push(...reconciliations)
+      for (const each of carried) this.reconcile(each)
+      this.tick()
+    })
+  }
+
+  private reconcile(mark: string): void {
+    this.call({ op: 'saves.reconcile', session: this.live!.mark, mark }, ({ reconciliation }) => {
+      const live = this.live!
+      const carried = live.carried.filter((other) => other !== mark)
+      this.live = { ...live, held: live.held + sumOf(reconciliation.corrections), carried }
+      this.unsaved.push(reconciliation)
+    })
+  }
+
+  private tick(): void {
+    const { random, run } = this
+    if (this.phase === 'ended' || run.over) return
+    if (this.phase === 'open' && this.inFlight < 3 && run.nowUs < this.movesUntilUs) this.move()
+    if (this.live !== this.stored && !this.isWriting) this.save(this.live!)
+    run.cluster.after(random.integer(1, MOST_TICK_MS), () => this.tick())
+  }
+
+  private move(): void {
+    const { random } = this
+    const isTake = random.chance(0.5)
+    const operation = {
+      ...(isTake ? { op: 'take', timeoutMs: 50 } : { op: 'insert' }),
+      storage: random.pick(TRAVELLERS_STORAGES),
+      item: TRAVELLERS_ITEM,
+      amount: random.integer(1, isTake ? 20 : 9),
+      session: this.live!.mark,
+    }
+    this.inFlight++
+    this.call(operation, ({ amount, position = 0 }) => {
+      const live = this.live!
+      this.inFlight--
+      this.live = {
+        ...live,
+        held: live.held + Number(amount) * (isTake ? 1 : -1),
+        position: Math.max(live.position!, position),
+      }
+    })
+  }
+
+  private save(row: PlayerRow): void {
+    const settled = this.unsaved.splice(0).map(({ mark, outcome }) => ({ mark, outcome }))
+    this.isWriting = true
+    this.store.write(row, this.stored!, (isStored) => {
+      if (!isStored) this.phase = 'ended'
+      if (this.phase === 'ended') return
+      const dropped = settled.find(({ outcome }) => outcome !== 'reconciled')
+      if (dropped) this.fail('U2', `${dropped.mark} is ${dropped.outcome}`)
+      this.isWriting = false
+      this.stored = row
+      const { closed, mark: session, position } = row
+      this.lane.call<Result>({ op: 'saves.confirm', session, position, closed, settled }, ({ error }) => {
+        if (error) this.refused(error)
+        else if (this.phase === 'opening') this.phase = 'open'
+      })
+      if (this.phase === 'closing' && row === this.live) this.phase = 'ended'
+    })
+  }
+
+  /** Repeats a call while it is pending. A result that arrives after the logout is not booked. */
+  private call(operation: object, receive: (result: Result) => void): void {
+    if (!this.isLive) return
+    this.lane.call<Result>(operation, (result) => {
+      if (result.error) this.refused(result.error)
+      else if (result.pending) this.call(operation, receive)
+      else if (this.isLive) receive(result)
+    })
+  }
+
+  /** Anything may happen to a visit that has lost its claim. */
+  private refused({ code, message }: NonNullable<Result['error']>): void {
+    const isLockedOut = code === 'SAVE_OWNER_UNAVAILABLE' && message.includes('down or cut off')
+    const isPassing = code === 'SCOPE_CLOSED' || (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
+    if (this.store.row === this.stored && !isPassing) this.fail(isLockedOut ? 'U4' : 'U2', message)
+    this.phase = 'ended'
+  }
+
+  private fail(invariant: string, problem: string): void {
+    this.run.fail(invariant, `the save of ${this.player} has failed: ${problem}`, this.lane.server.number)
+  }
+}
+
+function sumOf(corrections: readonly Correction[]): number {
+  return corrections.reduce((sum, { amount }) => sum + Number(amount), 0)
+}
