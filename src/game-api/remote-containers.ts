@@ -29,6 +29,8 @@ export interface Visit {
 interface Running {
   readonly run: ContainerRun
   readonly visitedMs: number
+  /** Stops counting the transfer's actor as a machine in the ledger. */
+  readonly detach: (() => void) | undefined
 }
 
 /** Runs the container transfers of games on the library's `ContainerRun`, with a stand-in for the container. */
@@ -59,11 +61,14 @@ export class RemoteContainers {
   }
 
   /** Moves what the transfer allows now. @throws what the storage throws; nothing has moved */
-  visit(resolved: ResolvedTransfer, visit: Visit): RunState | 'disabled' {
+  visit(resolved: ResolvedTransfer, { container, options }: Visit): RunState | 'disabled' {
     if (!resolved.transfer.enabled) return 'disabled'
     const nowMs = this.core.environment.clock.monotonicMs()
     const nowUs = Math.floor(nowMs * 1_000)
-    const run = this.runOf(resolved, nowMs)
+    const { x, y, z } = resolved.transfer.position
+    const { by = `container:${x},${y},${z}` } = options
+    const visit = { container, options: { ...options, by } }
+    const run = this.runOf(resolved, by, nowMs)
     if (resolved.transfer.direction === 'input') {
       // A crash must keep all deposits together with their outcome, or none.
       const transaction = resolved.storage.transaction()
@@ -82,23 +87,33 @@ export class RemoteContainers {
   }
 
   stop(): void {
-    for (const { run } of this.running.values()) run.stop()
+    for (const { detach, run } of this.running.values()) {
+      run.stop()
+      detach?.()
+    }
     this.running.clear()
   }
 
-  private runOf({ storage, transfer }: ResolvedTransfer, nowMs: number): ContainerRun {
-    let run = this.running.get(transfer.id)?.run
+  private runOf({ storage, transfer }: ResolvedTransfer, by: string, nowMs: number): ContainerRun {
+    const before = this.running.get(transfer.id)
+    let run = before?.run
+    before?.detach?.()
     this.running.delete(transfer.id)
-    for (const [id, { run: other, visitedMs }] of this.running) {
+    for (const [id, { detach, run: other, visitedMs }] of this.running) {
       if (this.running.size < MAX_REMOTE_TRANSFERS && nowMs - visitedMs < RESTING_MS) break
       other.stop()
+      detach?.()
       this.running.delete(id)
     }
     if (run?.parts.transfer !== transfer || run.parts.storage !== storage) {
       run?.stop()
       run = new ContainerRun(this.partsOf(transfer, storage), Math.floor(nowMs * 1_000), run)
     }
-    this.running.set(transfer.id, { run, visitedMs: nowMs })
+    this.running.set(transfer.id, {
+      run,
+      visitedMs: nowMs,
+      detach: this.core.durableState.ledger?.machines.attach(by),
+    })
     return run
   }
 

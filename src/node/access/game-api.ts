@@ -9,7 +9,7 @@ export interface GameApiAccess
     Readonly<
       Pick<NodeCore, 'config' | 'environment' | 'off' | 'on' | 'partition' | 'partitions' | 'stopping'>
     > {
-  readonly durableState: Pick<NodeCore['durableState'], 'partitions' | 'requests'>
+  readonly durableState: Pick<NodeCore['durableState'], 'ledger' | 'partitions' | 'requests'>
   readonly events: Pick<NodeCore['events'], 'server'>
   readonly registry: Pick<NodeCore['registry'], 'containerFeed' | 'names'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>
