@@ -11,8 +11,6 @@ const PLACEHOLDER = /\$\{.*?\}|<.*?>/g
 const NO_ADVICE = /^simulation,/
 
 const silent = { write: () => true }
-const program = createProgram({ ...processContext(), stdout: silent, stderr: silent }, () => undefined)
-disarm(program)
 
 /** Makes every action do nothing, and every option accept a placeholder. */
 function disarm(command: Command): void {
@@ -23,6 +21,8 @@ function disarm(command: Command): void {
 
 /** Returns why the real parser refuses a line, if it does. */
 function refusalOf(line: string): string | undefined {
+  const program = createProgram({ ...processContext(), stdout: silent, stderr: silent }, () => undefined)
+  disarm(program)
   const words = line
     .replace(PLACEHOLDER, 'x')
     .replace(/\|\w+| …/g, '')
