@@ -64,11 +64,14 @@ export interface SupplyCount {
 export async function countSupply(core: NodeCore, signal: AbortSignal): Promise<SupplyCount> {
   const items = new Map<string, ItemSupply>()
   let uncounted: Quantity = 0
+  const supplyOf = (id: string) => {
+    if (!items.has(id) && items.size < MAX_SUPPLY_ITEMS) items.set(id, new ItemSupply())
+    return items.get(id)
+  }
   const count = (holding: Holding) => {
     if (holding.quantity <= 0) return
-    const id = idOfKey(holding.item)
-    if (!items.has(id) && items.size < MAX_SUPPLY_ITEMS) items.set(id, new ItemSupply())
-    const supply = items.get(id)
+    // Most keys are bare ids, which need no parsing.
+    const supply = items.get(holding.item) ?? supplyOf(idOfKey(holding.item))
     if (supply) supply.add(holding)
     else uncounted = addQuantities(uncounted, holding.quantity)
   }

@@ -55,6 +55,7 @@ export class Layers {
 
   /** Returns the current cells of a block, followed by those that the storage has in `tails`. */
   currentOf(ordinal: number, block: Buffer, tails: readonly Tail[] = []): Buffer {
+    if (!this.hasOutgrownBlock(ordinal) && this.isAboveFloors(block)) return Buffer.from(block)
     const cell = new PackedCells(this.vocabulary, block)
     const gather = () => {
       if (this.isCurrent(ordinal, cell)) cell.copyTo(gathered)
@@ -63,6 +64,16 @@ export class Layers {
     while (cell.next()) gather()
     for (const tail of tails) tail.forEachOf(ordinal, cell, gather)
     return Buffer.from(gathered.written)
+  }
+
+  private isAboveFloors(block: Buffer): boolean {
+    let [writer, floor] = [-1, 0]
+    for (const cell = new PackedCells(this.vocabulary, block); cell.next(); ) {
+      if (cell.writer !== writer) floor = this.floorOf(cell.writer)
+      writer = cell.writer
+      if (cell.number <= floor) return false
+    }
+    return true
   }
 
   /** Returns a cursor for each layer in which the writer has cells above that number, current or not. */

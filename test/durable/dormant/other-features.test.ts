@@ -2,6 +2,7 @@ import t from 'tap'
 import { Survey } from '../../../src/audit/core/survey.js'
 import { readUnsent } from '../../../src/durable/commit/unsent-writes.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { scanHoldings } from '../../../src/node/status/storage-scan.js'
 import type { CounterValue } from '../../../src/state/model/cell.js'
 import { storageTotals } from '../../../src/state/partition/dormant/scans.js'
 import { BOOK, ORE, packsOf, passUntil, sharedOf, sleepyMesh, untilAsleep, vault } from './vaults.js'
@@ -23,6 +24,7 @@ t.test(
     await mesh.pass(500)
     await untilAsleep(mesh, a)
     t.match([...storageTotals(sharedOf(a))], [{ totalItems: 12, totalKinds: 1 }])
+    t.match([...scanHoldings(coreOf(a))], [{ item: ORE, quantity: 12 }])
   },
 )
 

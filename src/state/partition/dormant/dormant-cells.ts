@@ -19,7 +19,7 @@ import { addToSums, emptySums, totalOf } from '../bucket-sums.js'
 import type { Definitions } from '../definitions.js'
 import type { ReplicaState } from '../replica-state.js'
 import type { Replicas } from '../replicas.js'
-import { bitOf, IS_ZEROING, itemTotals, summarize } from './summary.js'
+import { bitOf, IS_ZEROING, itemTotals, plainItemTotals, summarize } from './summary.js'
 
 /** Finding a cell takes a scan of its storage. A larger storage than this is woken instead. */
 const MAX_SCANNED_BYTES = 4_096
@@ -167,7 +167,8 @@ export class DormantCells {
 
   /** The quantities in a dormant storage, by the keys under which they were written. @throws StorageDamagedError */
   totalsOf(ordinal: number): Map<string, Quantity> {
-    return itemTotals(this.cellsOf(ordinal), (writer) => this.writerAt(writer).state)
+    const stateOf = (writer: number) => this.writerAt(writer).state
+    return plainItemTotals(this.cellsOf(ordinal), stateOf) ?? itemTotals(this.cellsOf(ordinal), stateOf)
   }
 
   summarize(cells: PackedCells): Summary {

@@ -267,7 +267,7 @@ export class Sleepers {
     const { partition, table } = this
     if (namespace.isGone || !this.isPacked(namespace) || !this.maySleep(namespace)) return false
     const entries = [...namespace.entries.values()]
-    const rows = entries.flatMap((entry) => table.cellsOf(entry))
+    const rows = this.rowsOf(entries)
     // A cell that was altered in memory must stay where the check of cells finds it, and where a repair replaces it.
     if (this.sumOf(rows) !== namespace.packedSum) {
       namespace.packedIn = CHANGED
@@ -401,7 +401,7 @@ export class Sleepers {
 
   private captureInto(block: ByteWriter, namespace: Namespace): void {
     const { cells, table } = this
-    const rows = [...namespace.entries.values()].flatMap((entry) => table.cellsOf(entry))
+    const rows = this.rowsOf(namespace.entries.values())
     block.clear()
     for (const row of rows) {
       const state = this.partition.stateAt(table.replicaOf(row))
@@ -474,6 +474,13 @@ export class Sleepers {
     writer.cells += sign
     addToSums(writer.sums, table.entryHashOf(table.entryOf(row)), sign * hash)
     return hash
+  }
+
+  /** Packing calls this for every storage, and `flatMap` is much slower than these loops. */
+  private rowsOf(entries: Iterable<EntryRow>): CellRow[] {
+    const rows: CellRow[] = []
+    for (const entry of entries) for (const row of this.table.cellsOf(entry)) rows.push(row)
+    return rows
   }
 
   private sumOf(rows: readonly CellRow[]): number {

@@ -27,6 +27,18 @@ interface SummedCell {
 
 type StateOf = (writer: number) => ReplicaState
 
+/** Spares `itemTotals` its grouping. Returns undefined if a fold or a pass makes one cell depend on another. */
+export function plainItemTotals(cells: PackedCells, stateOf: StateOf): Map<string, Quantity> | undefined {
+  const totals = new Map<string, Quantity>()
+  while (cells.next()) {
+    const value = cells.value()
+    if (value.passed !== undefined || stateOf(cells.writer).coveredBy.length > 0) return undefined
+    const item = cells.itemKey()
+    totals.set(item, addQuantities(totals.get(item) ?? 0, counterContribution(value)))
+  }
+  return totals
+}
+
 export function itemTotals(cells: PackedCells, stateOf: StateOf): Map<string, Quantity> {
   const totals = new Map<string, Quantity>()
   for (const [item, ofItem] of groupByItem(cells, stateOf)) totals.set(item, totalOf(ofItem))
