@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
+import { copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
@@ -51,6 +51,10 @@ t.test('the Luanti mod', async (t) => {
     `return { mark = "${node.checkpoints.begin(scope).mark}", account = '${account}' }`,
   )
   vault.deposit('silo_mesh_test:ticket', 3, { scope })
+  await copyFile(
+    new URL('../../../integrations/debt-cases.json', import.meta.url),
+    join(directory, 'debt-cases.json'),
+  )
   const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
     if (line.includes('"new token"')) void changeToken().then(() => own.deposit('former:ticket', 5))
   })
@@ -58,4 +62,6 @@ t.test('the Luanti mod', async (t) => {
   t.same([own.quantity('silo_mesh_test:ticket'), own.quantity('former:ticket')], [99n, 0n])
   t.equal(vault.quantity('silo_mesh_test:ticket'), 11n)
   t.equal(vault.quantity('minecraft:diamond'), 1n)
+  const { entries } = await node.ledger.search({ by: 'machine:(5,3,1)' })
+  t.match(entries, [{ type: 'withdraw', storage: 'vault:sam' }], 'a refill is a machine in the ledger')
 })

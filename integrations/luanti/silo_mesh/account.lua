@@ -64,12 +64,15 @@ function accounts.settle(meta)
 		return
 	end
 	local list = inventory:get_size("out") > 0 and "out" or "main"
-	for identity, entry in pairs(accounts.read(meta)) do
-		if entry.count > 0 then
-			pay_out(inventory, list, account, entry.item, entry.count)
-		else
+	local entries = accounts.read(meta)
+	-- Debts are collected first, because that makes space.
+	for identity, entry in pairs(entries) do
+		if entry.count < 0 then
 			collect_debt(inventory, account, identity)
 		end
+	end
+	for _, entry in pairs(entries) do
+		pay_out(inventory, list, account, entry.item, entry.count)
 	end
 	accounts.write(meta, account)
 end

@@ -14,6 +14,8 @@ local SAVED_AFTER_S = (tonumber(minetest.settings:get("server_map_save_interval"
 local MOST_WISHES = 8
 local FORGET_AFTER_S = SAVED_AFTER_S + 60
 local TAKE_TIMEOUT_MS = 500
+-- The ledger keeps the lines of such actors apart, so that they cannot crowd out those of players.
+local MACHINE = "machine:"
 -- After these a save can never be reconciled.
 local FINAL_ERRORS = { SAVE_UNVERIFIABLE = true, SAVE_OWNER_RETIRED = true, SAVE_DAMAGED = true }
 
@@ -126,6 +128,19 @@ local function confirm_saved(state, meta)
 	end
 end
 
+local function explain(player_name, amount, reason)
+	minetest.chat_send_player(player_name, ("The chest took out %s: %s."):format(amount, reason))
+end
+
+-- A click asks for a whole stack, so getting the last few items needs no explanation.
+local function explain_short_take(move, result)
+	local why = result.shortfall or result.error
+	local is_rest = why and why.reason == "storage-lacks" and result.amount ~= "0"
+	if move.op == "take" and why and not is_rest and not move.by:find(MACHINE, 1, true) then
+		explain(move.by, result.amount or 0, why.message)
+	end
+end
+
 local function send_moves(state, meta, moves)
 	local mark, position = meta:get("mark"), tonumber(meta:get("position"))
 	local changes, unanswered, is_in_doubt = {}, #moves, false
@@ -146,6 +161,7 @@ local function send_moves(state, meta, moves)
 				position = math.max(position, result.position or 0)
 				table.insert(changes, { item = move.item, amount = (move.op == "take" and 1 or -1) * result.amount })
 			end
+			explain_short_take(move, result)
 			unanswered = unanswered - 1
 			if unanswered == 0 then
 				answer(state, book)
@@ -161,22 +177,24 @@ end
 
 local function start_exchange(state, meta)
 	local inventory, account, moves = meta:get_inventory(), accounts.read(meta), {}
+	local machine = MACHINE .. minetest.pos_to_string(state.pos)
+	local filler = not state.is_filled_by_hand and machine or nil
 	local refill = minetest.deserialize(meta:get("refill") or "return nil")
 	if refill and not state.wishes[1] and inventory:is_empty("out") and items.is_native(refill) then
-		state.wishes[1] = take_of(refill)
+		state.wishes[1] = take_of(refill, machine)
 	end
 	for slot, stack in ipairs(inventory:get_list("main")) do
 		local item = items.from_stack(stack)
 		if item then
 			accounts.book(account, item, stack:get_count())
 			inventory:set_stack("main", slot, "")
-			table.insert(moves, { op = "insert", item = item, amount = stack:get_count() })
+			table.insert(moves, { op = "insert", item = item, amount = stack:get_count(), by = filler })
 		end
 	end
 	for _, wish in ipairs(state.wishes) do
 		table.insert(moves, wish)
 	end
-	state.wishes = {}
+	state.wishes, state.is_filled_by_hand = {}, false
 	if moves[1] then
 		accounts.write(meta, account)
 		send_moves(state, meta, moves)
@@ -229,9 +247,18 @@ end
 function exchange.wish(pos, item, player_name)
 	local meta = minetest.get_meta(pos)
 	local state = state_of(pos, meta)
-	if #state.wishes < MOST_WISHES and meta:get_inventory():room_for_item("out", items.to_stack(item)) then
+	if not meta:get_inventory():room_for_item("out", items.to_stack(item)) then
+		explain(player_name, 0, "it has no space for more")
+	elseif #state.wishes < MOST_WISHES then
 		table.insert(state.wishes, take_of(item, player_name))
 		exchange.visit(pos)
+	end
+end
+
+-- Tubes and hoppers act as fake players, or as nobody.
+function exchange.filled(pos, player)
+	if player and player:is_player() and not player.is_fake_player then
+		state_of(pos, minetest.get_meta(pos)).is_filled_by_hand = true
 	end
 end
 

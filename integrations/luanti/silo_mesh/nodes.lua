@@ -86,6 +86,9 @@ local function register(name, colour, lists, definition)
 		allow_metadata_inventory_put = function(pos, list, _, stack, player)
 			return list == "main" and is_allowed(pos, player) and stack:get_count() or 0
 		end,
+		on_metadata_inventory_put = function(pos, _, _, _, player)
+			exchange.filled(pos, player)
+		end,
 		allow_metadata_inventory_take = function(pos, _, _, stack, player)
 			return is_allowed(pos, player) and stack:get_count() or 0
 		end,

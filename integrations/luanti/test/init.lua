@@ -10,6 +10,13 @@ assert(not jit or jit.status(), "the compiler must stay on for other mods")
 
 minetest.register_alias("former:ticket", "silo_mesh_test:ticket")
 
+local run_debt_cases = dofile(minetest.get_modpath("silo_mesh_test") .. "/debts.lua")
+
+local chat = ""
+function minetest.chat_send_player(_, message)
+	chat = message
+end
+
 local formspec = ""
 function minetest.show_formspec(_, _, shown)
 	formspec = shown
@@ -145,6 +152,7 @@ local function scenario()
 	local former, personal = CHEST:offset(2, 0, 0), CHEST:offset(4, 0, 0)
 	place(personal, "silo_mesh:personal_chest")
 	minetest.registered_nodes["silo_mesh:personal_chest"].after_place_node(personal, player)
+	run_debt_cases(CHEST:offset(8, 0, 0))
 	moved_before_a_crash(CHEST:offset(6, 0, 0))
 	place(former, "silo_mesh:chest")
 	for name, value in pairs(dofile(minetest.get_worldpath() .. "/former.lua")) do
@@ -162,7 +170,10 @@ local function scenario()
 	search(("石"):rep(70) .. "\255", "a search is cut between characters", "search;;" .. ("石"):rep(64) .. "]")
 	await("and is answered", shows("0-0 of 0"))
 	submit({ [search("diamond", "foreign item", "(not of this game)")] = "" })
-	submit({ [search("NO. 17]", "search, with the name escaped", "No. 17\\]\\;")] = "" })
+	local button = search("NO. 17]", "search, with the name escaped", "No. 17\\]\\;")
+	submit({ [button] = "" })
+	submit({ [button] = "" })
+	await("a short take says why", function() return chat == "The chest took out 0: the storage has no more." end)
 	await("take", function() return not inventory:is_empty("out") end)
 	assert(inventory:get_stack("out", 1):get_meta():get_string("description") == "No. 17];")
 	assert(inventory:get_stack("out", 2):is_empty(), "the foreign item was taken")
@@ -171,6 +182,7 @@ local function scenario()
 
 	inventory:set_list("out", {})
 	inventory:add_item("main", "silo_mesh_test:ticket 50")
+	chest.on_metadata_inventory_put(CHEST, "main", 1, inventory:get_stack("main", 1), player)
 	await("what does not fit returns", function() return inventory:get_stack("out", 1):get_count() == 39 end)
 	inventory:set_list("out", {})
 	await("an empty chest can be dug", function() return chest.can_dig(CHEST) end)
