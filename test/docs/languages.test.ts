@@ -25,6 +25,13 @@ const ROWS: readonly Row[] = [
     ['Inventory.save', 'InventorySession.close'],
     NO_INVENTORY,
   ],
+  [
+    'take a save over',
+    ['node.saves.open'],
+    ['saves.reconcile', 'saves.replicate'],
+    ['SessionBuilder.takeOverAfter'],
+    NO_INVENTORY,
+  ],
   ['see debts', ['session.debts'], 'the game keeps the account', ['InventorySession.debts'], NO_INVENTORY],
   ['insert', ['vault.insert'], ['insert'], ['SessionStorage.insert'], ['storage insert']],
   ['take', ['vault.take'], ['take'], ['SessionStorage.take'], ['storage take']],
