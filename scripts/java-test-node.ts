@@ -1,8 +1,22 @@
-/** The node of the Java client's tests. It prints its URL, and runs until its standard input ends. */
-import { text } from 'node:stream/consumers'
-import { startLossyNode } from './play/lossy-node.js'
+/**
+ * The node of the Java client's tests. It prints its URL, and runs until its standard input ends. The line `start <directory>`
+ * starts a second server and is answered with that one's URL, and `stop` stops it.
+ */
+import { createInterface } from 'node:readline'
+import { serveGameApi } from '../src/game-api.js'
+import { MeshNode } from '../src/index.js'
+import { startLossyNode, TEST_MESH } from './play/lossy-node.js'
 
-const { stop, url } = await startLossyNode(process.argv[2]!)
+const { node, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
 console.log(url)
-await text(process.stdin)
+let second: MeshNode | undefined
+for await (const line of createInterface(process.stdin)) {
+  await second?.stop()
+  const dataDir = /^start (.+)/.exec(line)?.[1]
+  second = dataDir
+    ? await MeshNode.start({ ...TEST_MESH, serverId: 'b', dataDir, peers: [node.address] })
+    : undefined
+  console.log(second ? (await serveGameApi(second, { port: 0, tokenFile })).url : 'stopped')
+}
+await second?.stop()
 await stop()

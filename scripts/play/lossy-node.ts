@@ -7,12 +7,17 @@ import { buffer } from 'node:stream/consumers'
 import { serveGameApi } from '../../src/game-api.js'
 import { MeshNode } from '../../src/index.js'
 
+export const TEST_MESH = {
+  clusterId: 'test',
+  secret: new Uint8Array(32),
+  listen: { host: '127.0.0.1', port: 0 },
+}
+
 /** Starts a node behind a proxy that loses the first answer to every numbered request, and to every long poll. */
 export async function startLossyNode(directory: string) {
   const node = await MeshNode.start({
     serverId: 'a',
-    clusterId: 'test',
-    secret: new Uint8Array(32),
+    ...TEST_MESH,
     found: true,
     ephemeral: true,
     ledger: {},

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { Replay } from '../../src/durable/commit/replay.js'
 import { MAX_REQUEST_CLIENTS, RequestLog } from '../../src/durable/requests/request-log.js'
+import { gameApiAccess } from '../../src/node/access/game-api.js'
 import { coreOf } from '../../src/node/internals.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { gameOf, move } from './virtual-game.js'
@@ -346,4 +347,28 @@ t.test('a search of the ledgers says who has moved items, and which servers it l
   mesh.cut('a', 'b')
   await mesh.pass(30_000)
   t.same((await call(search)).servers[1], { serverId: 'b', state: 'unreachable' })
+})
+
+t.test('the ledger counts a container transfer as a machine, whatever its actor', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a', { ledger: {} })
+  const place = { world: 'w', position: { x: 1, y: 2, z: 3 } }
+  const anchor = await mesh.passUntil(a.anchors.create({ storage: 'vault', ...place }, { timeoutMs: 30_000 }))
+  const { id } = await mesh.passUntil(
+    a.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'input' }),
+  )
+  const { call } = gameOf(mesh, a)
+  for (const by of [{}, { by: 'world:chest-7' }]) {
+    await call({ op: 'containerTransfers.offer', id, stacks: [{ item: 'ore', amount: 1 }], ...by })
+    await mesh.pass(5_000)
+  }
+  const { entries } = await call({ op: 'ledger.search', storage: 'vault' })
+  const { machines } = gameApiAccess(a).durableState.ledger!
+  t.strictSame(
+    entries.map(({ by }: { by: string }) => [by, machines.has(by)]),
+    [
+      ['container:1,2,3', true],
+      ['world:chest-7', true],
+    ],
+  )
 })

@@ -287,3 +287,88 @@ t.test('a session in the process of the node keeps its scope', async (t) => {
   await t.rejects(player.insert(saved, 1), { code: 'SCOPE_CLOSED' })
   t.match(await player.load(saved), { error: { code: 'CONFLICT' } })
 })
+
+t.test('a claimed save opens without its server, and is corrected once that is back', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const options = { claimed: true, takeOverAfterMs: 500 }
+  const saved = await atA.insert(await atA.logIn(options), 4)
+  await atA.insert(saved, 20)
+  a.storage('vault').tryWithdraw('gem', 10)
+  mesh.cut('a', 'b')
+  t.match(await atB.load({ ...saved, takeOverAfterMs: 500 }), { error: { message: /needs claimed/ } })
+  const opened = await atB.load({ ...saved, ...options })
+  t.match(opened, { takenOver: true, ready: false, carried: { length: 1 } })
+  await atB.confirm(opened)
+  const [mark] = opened.carried
+  const ask = () => atB.call({ op: 'saves.reconcile', session: opened.mark, mark })
+  t.strictSame(await ask(), { pending: true })
+  mesh.heal()
+  await mesh.pass(25_000)
+  t.match((await ask()).reconciliation, {
+    serverId: 'a',
+    undone: [{ amount: '14' }],
+    corrections: [{ amount: '-6' }],
+  })
+  await atB.confirm(opened, { settled: [{ mark, outcome: 'reconciled' }] })
+  await mesh.pass(1_000)
+  t.strictSame(a.saves.unreconciled(), [])
+})
+
+t.test('a save that an engine wrote is not taken over', async (t) => {
+  await using mesh = new TestMesh()
+  const { atA, atB } = await twoServers(mesh)
+  const saved = await atA.logIn()
+  mesh.cut('a', 'b')
+  t.match(await atB.load({ ...saved, claimed: true, takeOverAfterMs: 500, timeoutMs: 1_000 }), {
+    error: { code: 'SAVE_OWNER_UNAVAILABLE' },
+  })
+})
+
+t.test('a copy from just before the close opens once, if it is complete', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const first = await atA.logIn()
+  const complete = await atA.insert(first, 10)
+  await atA.confirm(complete, { closed: true })
+  t.match(await atB.load(first), { error: { code: 'SAVE_UNVERIFIABLE' } })
+  await atB.insert(await atB.logIn(complete), 1)
+  await mesh.pass(1_000)
+  t.equal(gems(a), 11n)
+  t.match(await atB.load(complete), { error: { code: 'SAVE_UNVERIFIABLE' } })
+})
+
+t.test('an outdated closed save is refused, or reported with its unconfirmed moves undone', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA } = await twoServers(mesh)
+  const old = { ...(await atA.logIn()), closed: true }
+  await atA.insert(await atA.logIn(old), 64)
+  t.match(await atA.load({ ...old, refuseOutdated: true }), { error: { code: 'SAVE_UNVERIFIABLE' } })
+  t.equal(gems(a), 64n)
+  t.match(await atA.load(old), { outdated: true, ready: false })
+  t.equal(gems(a), 0n)
+})
+
+for (const [style, options, isAtHome] of [
+  ['a Java player', {}, false],
+  ['a claimed save', { claimed: true }, false],
+  ['a Luanti chest, which returns to its server', {}, true],
+] as const)
+  t.test(`an operator settles and accepts ${style}`, async (t) => {
+    await using mesh = new TestMesh()
+    const { a, atA, atB } = await twoServers(mesh)
+    const next = isAtHome ? atA : atB
+    const saved = { ...(await atA.logIn(options)), ...options }
+    await atA.insert(saved, 30)
+    t.equal(await mesh.passUntil(a.saves.settle(scope)), 1)
+    const opened = await next.load(saved)
+    t.match(opened.corrections, [{ amount: '-30' }])
+    t.equal(gems(a), 30n)
+
+    await next.confirm(opened)
+    await mesh.pass(1_000)
+    t.match(await next.load(saved), { error: { code: 'SAVE_UNVERIFIABLE' } })
+    await mesh.passUntil(a.saves.acceptances.accept(scope, { timeoutMs: 30_000 }))
+    await mesh.pass(1_000)
+    await t.resolves(next.insert(await next.logIn(saved), 1))
+  })

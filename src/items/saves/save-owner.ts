@@ -50,9 +50,9 @@ export class SaveOwner {
   private readonly running = new Set<string>()
   /** The sealed marks that are known to be durable, and whose freed ids are being tracked, with what was undone. */
   private readonly settled = new WeakMap<Mark, readonly SaveCorrection[]>()
-  /** The servers that have fenced a scope while this was its newest mark. They go with the mark. */
+  /** The servers that have fenced a scope while this was its newest mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
-  /** The marks that sessions have found carried by another save. Each goes with the newest mark of its scope. */
+  /** The marks that sessions have found carried by another save. */
   private readonly carried = new WeakMap<Mark, SaveMark>()
 
   constructor(

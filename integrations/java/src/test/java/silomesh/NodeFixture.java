@@ -58,6 +58,12 @@ abstract class NodeFixture {
         mesh.close();
     }
 
+    /** Starts or stops a second server; see scripts/java-test-node.ts. */
+    static String command(String line) throws Exception {
+        node.outputWriter().append(line).append('\n').flush();
+        return node.inputReader().readLine();
+    }
+
     <T> T await(CompletableFuture<T> future) throws Exception {
         mesh.flush();
         return GAME.await(future, PATIENCE);

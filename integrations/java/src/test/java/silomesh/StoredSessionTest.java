@@ -1,0 +1,155 @@
+package silomesh;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class StoredSessionTest extends NodeFixture {
+    private static final Item GEM = Item.of("gem");
+
+    private static final class Purse implements StoredInventory {
+        long gems;
+
+        @Override
+        public void apply(byte[] state) {
+            gems = state == null ? 64 : state[0];
+        }
+
+        @Override
+        public byte[] snapshot() {
+            return new byte[] {(byte) gems};
+        }
+
+        @Override
+        public long count(Item item) {
+            return gems;
+        }
+
+        @Override
+        public long extract(Item item, long most) {
+            gems -= most;
+            return most;
+        }
+
+        @Override
+        public long insert(Item item, long most) {
+            gems += most;
+            return most;
+        }
+    }
+
+    /** One game's connection to the folder. */
+    private final class Link implements SaveStore {
+        volatile boolean isDown;
+        volatile boolean losesAnswers;
+
+        @Override
+        public Optional<Save> read(Scope scope) throws Exception {
+            return SaveStore.folder(folder).read(scope);
+        }
+
+        @Override
+        public boolean write(Scope scope, Save save, String replaces) throws Exception {
+            if (isDown) {
+                throw new IOException("the store is away on purpose");
+            }
+            boolean isStored = SaveStore.folder(folder).write(scope, save, replaces);
+            if (isStored && losesAnswers) {
+                throw new IOException("the answer is lost on purpose");
+            }
+            return isStored;
+        }
+    }
+
+    @TempDir
+    Path folder;
+    private final String id = UUID.randomUUID().toString();
+    private final Scope scope = Scope.player(id);
+    private final Link link = new Link();
+    private final Purse purse = new Purse();
+
+    @Test
+    void aSecondLoginGetsTheLastSaveDespiteLostAnswers() throws Exception {
+        InventorySession first = InventorySession.builder(mesh, scope).load(link, purse);
+        link.losesAnswers = true;
+        await(first.ready());
+        await(first.storage(id).insert(GEM, 10));
+        purse.gems -= 4;
+        Purse next = new Purse();
+        await(InventorySession.builder(mesh, scope).takeOverAfter(PATIENCE).load(new Link(), next).ready());
+        assertEquals("SCOPE_CLOSED", codeOf(first.ended()));
+        assertEquals(50, next.gems);
+
+        next.gems = 7;
+        mesh.close(PATIENCE);
+        assertEquals(7, link.read(scope).orElseThrow().state()[0], "closing the client writes the last save");
+        assertTrue(link.read(scope).orElseThrow().isSettled());
+    }
+
+    @Test
+    void aPlayerPlaysOnWhileTheLastServerIsAway(@TempDir Path directory) throws Exception {
+        try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
+            await(other.connect());
+            InventorySession first = impatient(other).load(link, purse);
+            await(first.ready());
+            link.isDown = true;
+            await(first.storage(id).insert(GEM, 20));
+            await(other.storage(id).take(GEM, 5));
+            command("stop");
+            assertEquals("SAVE_OVERDUE", codeOf(first.storage(id).insert(GEM, 1)));
+
+            InventorySession second = impatient(mesh).load(new Link(), new Purse());
+            await(second.ready());
+            assertTrue(second.wasTakenOver() && second.awaitsCorrections());
+            await(second.storage("elsewhere").insert(GEM, 4));
+            second.close();
+            await(second.ended());
+            link.isDown = false;
+            assertEquals("SCOPE_CLOSED", codeOf(first.ended()));
+        }
+        assertFalse(link.read(scope).orElseThrow().isSettled());
+        CompletableFuture<Reconciliation> report = new CompletableFuture<>();
+        await(impatient(mesh).onReconciled(report::complete).load(link, purse).ready());
+        assertEquals(60, purse.gems);
+        command("start " + directory);
+        assertEquals(
+                new Reconciliation("b", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 15L), Map.of(GEM, -5L)),
+                await(report));
+        assertEquals(55, link.read(scope).orElseThrow().state()[0]);
+        command("stop");
+    }
+
+    @Test
+    void movesInFlightFollowThePlayerToAnotherWorld() throws Exception {
+        TickExecutor overworld = new TickExecutor();
+        TickExecutor nether = new TickExecutor();
+        InventorySession session = InventorySession.builder(mesh, scope).executor(overworld).load(link, purse);
+        overworld.await(session.ready(), PATIENCE);
+        session.storage(id).insert(GEM, 10);
+        CompletableFuture<Long> taken = session.storage(id).take(GEM, 3);
+        assertEquals(7, await(mesh.storage(id).quantity(GEM)));
+        session.moveTo(nether);
+        overworld.runPending();
+        GAME.runPending();
+        assertEquals(54, purse.gems, "only the new world may touch the inventory");
+        assertEquals(3, nether.await(taken, PATIENCE));
+        session.close();
+        await(session.ended());
+        assertEquals(57, link.read(scope).orElseThrow().state()[0]);
+    }
+
+    private SessionBuilder impatient(SiloMeshClient client) {
+        return InventorySession.builder(client, scope).refuseOutdated().takeOverAfter(Duration.ofMillis(1));
+    }
+}
