@@ -387,6 +387,10 @@ t.test('a claim, a session, a trade and a level', async (t) => {
     ),
     [{}, { position: position + 1 }, {}],
   )
+  t.strictSame(await run({ op: 'saves.replicate', session }), [{}])
+  t.match(await run({ op: 'saves.reconcile', session, mark: session.slice(1) }), [
+    { error: { code: 'SAVE_DAMAGED' } },
+  ])
 })
 
 t.test('counters, state, locks and checkpoints', async (t) => {

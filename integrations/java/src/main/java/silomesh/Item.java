@@ -65,7 +65,7 @@ public final class Item {
         return text == null ? (String) fields.get("key") : null;
     }
 
-    /** The id, or null if the item was made from a text. */
+    /** The id, or null if the item was made from a text. Every item has a {@link #shortId}. */
     public String id() {
         return text == null ? (String) fields.get("id") : null;
     }
