@@ -33,6 +33,7 @@ const ROWS = rowsInFile(FILE_OPTIONS as Table).map(([name, row]) => ({
   key: snakeCase(name),
   variable: PREFIX + snakeCase(name).toUpperCase(),
   schema: 'fields' in row ? fileSchema(row.fields) : row.schema,
+  placeholder: row.flag?.match(/<.*>/)?.[0],
 }))
 
 /** Overrides are never written to the file. @throws ConfigError, DiskError */
@@ -66,7 +67,8 @@ export async function loadSettings(
 }
 
 /** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
-function readVariable({ key, schema, variable }: (typeof ROWS)[number], text: string): unknown {
+function readVariable(row: (typeof ROWS)[number], text: string): unknown {
+  const { key, schema, variable } = row
   if (!text.startsWith('{')) {
     if (key === 'listen') return parseHostAndPort(text, variable)
     if (key.endsWith('backend')) return parseBackend(text)
@@ -75,13 +77,13 @@ function readVariable({ key, schema, variable }: (typeof ROWS)[number], text: st
   const value = readings.find((reading) => v.is(schema, reading))
   if (value !== undefined) return value
   // The text is not repeated, because a backend's settings may contain a password.
-  throw new ConfigError(`${variable} holds no valid value: ${expectedForm(key, schema)}`)
+  throw new ConfigError(`${variable} holds no valid value: ${expectedForm(row)}`)
 }
 
-function expectedForm(key: string, schema: v.GenericSchema): string {
+function expectedForm({ key, placeholder, schema }: (typeof ROWS)[number]): string {
   const form = FORMS[schema.expects] ?? `one of ${schema.expects}`
   const rows = Object.entries(CONFIG_KEYS).filter(([name]) => name.split('.')[0] === key)
-  return `expected ${form}. ${rows.map(([name, meaning]) => `${name}: ${meaning}`).join('. ')}`
+  return `expected ${form}${placeholder ? `, as in ${placeholder}` : ''}. ${rows.map(([name, meaning]) => `${name}: ${meaning}`).join('. ')}`
 }
 
 function asJson(text: string): unknown[] {

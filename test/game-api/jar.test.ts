@@ -79,6 +79,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
       await host(t, 'mine', invite).next(),
       /Node.js does not start.*C:\\nowhere\\node.exe.*silo-mesh.properties/,
     )
+    appendFileSync(settings, `nodejs=${process.execPath}\nserver=My Mine\n`)
+    t.match(await host(t, 'mine', 'found').next(), /server in silo-mesh.properties "My Mine": only letters/)
     const write = (...lines: string[]) =>
       writeFileSync(settings, `\uFEFF${[`nodejs=${process.execPath}`, ...lines].join('\r\n')}`, 'utf16le')
     write(
@@ -111,6 +113,8 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
     await until(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
     await until(() => /"found" has no effect/.test(refused.log))
+    write('advertise=127.0.0.1:7001')
+    t.match(await host(t, 'mine', '').next(), /advertise in silo-mesh.properties.*ws:\/\/host:port/)
     write('keeper=maybe')
     t.match(
       await host(t, 'mine', '').next(),

@@ -32,7 +32,7 @@ record NodeSettings(Map<String, String> values) {
     private static final Pattern VARIABLE =
             Pattern.compile("(?:the variable )?\\bSILO_MESH_(?!TOKEN\\b|DATA_DIR\\b)([A-Z0-9_]+)");
     private static final Pattern OPTION = Pattern.compile("`\\w+` \\(`(\\w+)` in config\\.json\\)");
-    private static final Pattern NAME = Pattern.compile("(?<=^silo-mesh: ).*config\\.json: (server|cluster)_id\\b");
+    private static final Pattern NAME = Pattern.compile("(?<=^silo-mesh: ).*config\\.json: (server|cluster)[_ ]id\\b");
     private static final Pattern FLAG = Pattern.compile("(?<=^silo-mesh: |another )--(server|cluster|backend)\\b");
     private static final Pattern OVERRIDDEN = Pattern.compile("(?<=^silo-mesh: ).*config\\.json(?=: .*\\(with SILO)");
 
@@ -143,6 +143,7 @@ record NodeSettings(Map<String, String> values) {
         text = FLAG.matcher(text).replaceAll("$1 in " + FILE);
         text = OVERRIDDEN.matcher(text).replaceAll(FILE);
         text = text.replace("in config.json, or SILO_MESH_LISTEN and --http for one start", "in " + FILE);
+        text = text.replaceAll("(?<=set listen and advertise in ).*config\\.json", FILE);
         // EmbeddedNode.command stops the node for a command that needs that.
         text = text.replace("on one stopped server", "on one server");
         return VARIABLE.matcher(text).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);
