@@ -1,6 +1,7 @@
 /**
  * Runs one of the plays. That of integrations/minecraft has its own dependencies (about 560 MB), so this installs them
- * on first use, and again when its lock file changes. The others use the game API, and need Luanti or a JDK.
+ * on first use, and again when its lock file changes. Its bots also play on Minestom, which needs Maven and a JDK 25.
+ * The others need Luanti or a JDK 17.
  *
  * Exit code 0 when every item was found once, 1 when not, 2 when the play could not be run, and 64 for wrong usage.
  */
@@ -11,11 +12,13 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const USAGE = `usage: npm run play -- [options]
-  --game NAME       minecraft (default), luanti or java
+  --game NAME       minecraft (default), minestom, luanti or java
   --json            end with one line of JSON; the story goes to standard error
   --clicks N        how many clicks the bots make, at least 20 (default 300)
   --no-checkpoints  save players in the obvious way, to see a crash double their items
   --stay            afterwards leave the servers up for a Minecraft client, until Ctrl-C`
+
+const WITH_BOTS = ['minecraft', 'minestom']
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const integration = join(root, 'integrations', 'minecraft')
@@ -24,8 +27,11 @@ const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
 if (!existsSync(compiler) || !existsSync(join(root, 'dist', 'src', 'index.js'))) fail(2, 'run `npm ci` first')
 
 try {
-  const file =
-    options.game === 'minecraft' ? buildMinecraft() : join(root, 'dist', 'scripts', 'sidecar-play.js')
+  if (options.game === 'minestom')
+    options.minestom = (await import('../dist/scripts/play/minestom-build.js')).buildMinestom()
+  const file = WITH_BOTS.includes(options.game)
+    ? buildMinecraft()
+    : join(root, 'dist', 'scripts', 'sidecar-play.js')
   const { play } = await import(pathToFileURL(file).href)
   // mineflayer leaves timers running.
   process.exit((await play(options)) ? 0 : 1)
@@ -69,9 +75,10 @@ function readOptions() {
     if (!Number.isSafeInteger(clicks) || clicks < 20)
       throw new Error('--clicks must be a whole number of 20 or more')
     const { game } = values
-    if (!['minecraft', 'luanti', 'java'].includes(game))
-      throw new Error('--game must be minecraft, luanti or java')
-    if (values.stay && game !== 'minecraft') throw new Error('--stay works only with --game minecraft')
+    if (![...WITH_BOTS, 'luanti', 'java'].includes(game))
+      throw new Error('--game must be minecraft, minestom, luanti or java')
+    if (values.stay && !WITH_BOTS.includes(game))
+      throw new Error('--stay works only with --game minecraft or minestom')
     return { game, clicks, checkpoints: !values['no-checkpoints'], stay: values.stay, json: values.json }
   } catch (error) {
     return fail(64, `${error.message}\n${USAGE}`)

@@ -32,6 +32,14 @@ jobs:
           # The tests build earlier releases from the history.
           fetch-depth: 0
 
+      # Minestom needs 25. The last version is the default, on which the client is tested.
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: |
+            25
+            17
+
       - name: Install the backends
         env:
           DEBIAN_FRONTEND: noninteractive
@@ -74,7 +82,9 @@ jobs:
           distribution: temurin
           java-version: 17
       - run: npm ci
-      - run: npm run jar
+      # PowerShell would swallow the separator.
+      - run: npm run jar -- --check
+        shell: bash
       - uses: actions/upload-artifact@v4
         with:
           name: jar-${{ matrix.os }}

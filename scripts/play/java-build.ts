@@ -33,7 +33,8 @@ export function maven(folder: string, words: readonly string[], variables = {}):
   const all = ['--batch-mode', '--quiet', ...words].map((word) => (shell ? `"${word}"` : word))
   const { error, status } = spawnSync('mvn', all, {
     cwd: join(ROOT, 'integrations', folder),
-    env: { ...process.env, ...variables },
+    // A build is too short for the optimising compiler to pay.
+    env: { MAVEN_OPTS: '-XX:TieredStopAtLevel=1', ...process.env, ...variables },
     stdio: ['ignore', 2, 2],
     shell,
   })

@@ -1,9 +1,9 @@
 import { type EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Bot, createBot } from 'mineflayer'
-import { SLOT, WINDOW_ID } from '../plugin/chest-window.js'
-import type { ServerProcess } from './server-process.js'
-import { CHEST, type GameStack, VERSION } from './stage.js'
+import { SLOT } from '../plugin/chest-window.js'
+import type { Game, GameServer } from './game.js'
+import type { CHEST, GameStack } from './stage.js'
 
 const PATIENCE_MS = 60_000
 const CLICK_PAUSE_MS = 120
@@ -24,6 +24,10 @@ export class Tally {
   dropouts = 0
   /** Clicks after which the bot's own inventory held more or fewer items. */
   moves = 0
+  /** The moves out of the storage among them. */
+  takes = 0
+  /** Visits to another server than the player's previous one. */
+  switches = 0
 }
 
 /** The connection ended, which the play causes all the time. */
@@ -32,14 +36,16 @@ class Disconnected extends Error {}
 /** A player who goes from server to server, and clicks at random in the shared chest. */
 export class Player {
   /** The server on which the player has moved items during the present visit. */
-  activeOn: ServerProcess | undefined
+  activeOn: GameServer | undefined
+  private previous: GameServer | undefined
 
   constructor(
     readonly name: string,
     private readonly tally: Tally,
+    private readonly game: Game,
   ) {}
 
-  async play(servers: readonly ServerProcess[], firstServer: number, isOver: () => boolean): Promise<void> {
+  async play(servers: readonly GameServer[], firstServer: number, isOver: () => boolean): Promise<void> {
     for (let visit = firstServer; !isOver(); visit++) {
       const server = servers[visit % servers.length]!
       try {
@@ -53,14 +59,14 @@ export class Player {
   }
 
   /** The inventory as the client receives it after one more login, and the player's debts. */
-  async inventory(server: ServerProcess): Promise<GameStack[]> {
+  async inventory(server: GameServer): Promise<GameStack[]> {
     const untilMs = Date.now() + PATIENCE_MS
     for (;;) {
       try {
         await this.awaitCorrections(server)
         using connection = await this.logIn(server)
         const stacks = connection.bot.inventory.slots.flatMap((stack) =>
-          stack ? [{ name: stack.name, count: stack.count, nbt: stack.nbt }] : [],
+          stack ? [this.game.stackOf(stack)] : [],
         )
         return [...stacks, ...(await server.ask('reconciled-debts'))]
       } catch (error) {
@@ -70,31 +76,36 @@ export class Player {
   }
 
   /** A save that was taken over is reconciled only while its player is logged in. */
-  private async awaitCorrections(server: ServerProcess): Promise<void> {
+  private async awaitCorrections(server: GameServer): Promise<void> {
     using _connection = await this.logIn(server)
     await server.ask('reconciled-debts')
   }
 
-  private async visit(server: ServerProcess, isOver: () => boolean): Promise<void> {
-    const { tally } = this
+  private async visit(server: GameServer, isOver: () => boolean): Promise<void> {
+    const { game, tally } = this
     using connection = await this.logIn(server)
+    if (this.previous && this.previous !== server) tally.switches += 1
+    this.previous = server
     const { bot } = connection
-    const drawn = (action: () => unknown) => connection.after(action, bot, `setWindowItems:${WINDOW_ID}`)
+    const drawn = (action: () => unknown) =>
+      connection.after(action, bot, `setWindowItems:${bot.currentWindow?.id}`)
     const opened = (action: () => unknown) => connection.after(action, bot, 'windowOpen')
-    await opened(() => connection.useBlock(CHEST))
+    await opened(() => (game.chest ? connection.useBlock(game.chest) : bot.chat(game.command)))
+    let before = carried(bot)
     for (let click = 0; click < CLICKS_PER_VISIT && !isOver(); click++) {
       await sleep(CLICK_PAUSE_MS)
       if (Math.random() < 0.1) {
-        await opened(() => bot.chat(`/search ${Math.random() < 0.7 ? pick(SEARCHES) : ''}`))
+        await opened(() => bot.chat(`${game.command} ${Math.random() < 0.7 ? pick(SEARCHES) : ''}`.trim()))
         tally.searches += 1
       }
       const slot = chooseSlot(bot)
-      const before = carried(bot)
       await drawn(() => connection.click(slot))
       tally.clicks += 1
       if (slot === SLOT.next || slot === SLOT.previous) tally.pages += 1
       if (carried(bot) !== before) {
         tally.moves += 1
+        if (carried(bot) > before) tally.takes += 1
+        before = carried(bot)
         this.activeOn = server
       }
     }
@@ -103,8 +114,8 @@ export class Player {
     tally.dropouts += 1
   }
 
-  private async logIn(server: ServerProcess): Promise<Connection> {
-    const connection = new Connection(this.name, server.setup.gamePort)
+  private async logIn(server: GameServer): Promise<Connection> {
+    const connection = new Connection(this.name, server.setup.gamePort, this.game.version)
     connection.bot.on('messagestr', (text) => {
       if (text.includes('Please wait')) this.tally.waits += 1
       if (text.includes('continue from your last save')) this.tally.takeOvers += 1
@@ -121,18 +132,24 @@ class Connection implements Disposable {
   private readonly ended = new AbortController()
   private stateId = 0
 
-  constructor(username: string, port: number) {
+  constructor(username: string, port: number, version: string) {
     this.bot = createBot({
       host: '127.0.0.1',
       port,
       username,
-      version: VERSION,
+      version,
       auth: 'offline',
       physicsEnabled: false,
       hideErrors: true,
       logErrors: false,
     })
     this.bot._client.on('window_items', ({ stateId }) => (this.stateId = stateId))
+    // Minestom updates the player's slots apart from the open window. A real client shows them there, but mineflayer not.
+    this.events.on('setWindowItems:0', () => {
+      const { currentWindow, inventory } = this.bot
+      const own = inventory.slots.slice(inventory.inventoryStart, inventory.inventoryEnd)
+      currentWindow?.slots.splice(SLOT.inventory, own.length, ...own)
+    })
     this.bot.on('end', () => this.ended.abort())
     this.bot.on('error', () => this.ended.abort())
   }
@@ -157,9 +174,10 @@ class Connection implements Disposable {
   /** Sends the packet itself, because `clickWindow` would change the bot's slots by its own prediction. */
   click(slot: number): void {
     const mode = Math.random() < 0.6 ? 1 : 0
-    const claims = { changedSlots: [], cursorItem: { present: false } }
+    const hashesStacks = this.bot.registry.version['>=']('1.21.5')
+    const claims = { changedSlots: [], cursorItem: hashesStacks ? undefined : { present: false } }
     this.bot._client.write('window_click', {
-      windowId: WINDOW_ID,
+      windowId: this.bot.currentWindow?.id,
       stateId: this.stateId,
       slot,
       mouseButton: 0,

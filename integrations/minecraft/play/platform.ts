@@ -6,3 +6,7 @@ export const { freePort }: typeof import('../../../dist/src/platform/free-port.j
   await load('free-port.js')
 export const { Lane, LinkProxy }: typeof import('../../../dist/src/platform/link-proxy.js') =
   await load('link-proxy.js')
+export const { ForkedProgram }: typeof import('../../../dist/src/platform/forked-program.js') =
+  await load('forked-program.js')
+export const { serveParent }: typeof import('../../../dist/src/platform/serve-parent.js') =
+  await load('serve-parent.js')

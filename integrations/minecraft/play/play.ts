@@ -9,12 +9,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Player, Tally } from './bot.js'
+import type { GameServer } from './game.js'
+import { minestom } from './minestom.js'
 import { freePort, Lane, LinkProxy } from './platform.js'
-import { ServerProcess } from './server-process.js'
-import { FIRST_CONTENT, type GameStack, MACHINES, STARTER_KIT, VERSION } from './stage.js'
+import { flyingSquid } from './server-process.js'
+import type { GameStack, ServerName, ServerSetup } from './stage.js'
 import { compare, countItems } from './verdict.js'
 
 export interface PlayOptions {
+  /** The command line of a Minestom server. Without it, the servers are flying-squid. */
+  readonly minestom?: readonly string[]
   readonly clicks: number
   readonly checkpoints: boolean
   readonly stay: boolean
@@ -22,6 +26,7 @@ export interface PlayOptions {
 }
 
 const PLAYERS = ['Alex', 'Steve', 'Kai']
+const LEAST_SWITCHES = 10
 /** Long enough for logins and takes to run into their timeouts. */
 const CUT_MS = 6_000
 /** The play fails when nobody could click for this long. */
@@ -38,18 +43,19 @@ export async function play(options: PlayOptions): Promise<boolean> {
   await mkdir(join(directory, 'saves'))
   await writeFile(join(directory, 'secret'), randomBytes(32), { mode: 0o600 })
   const link = new Lane()
-  const meshPort = await freePort()
-  const proxy = await LinkProxy.open(link, link, () => meshPort)
-  const common = {
-    directory,
-    checkpoints: options.checkpoints,
-    mesh: { port: meshPort, proxy: proxy.address },
+  const proxies: { close(): void }[] = []
+  const setupOf = async (name: ServerName): Promise<ServerSetup> => {
+    const port = await freePort()
+    const proxy = await LinkProxy.open(link, link, () => port)
+    proxies.push(proxy)
+    const mesh = { port, proxy: proxy.address }
+    return { name, directory, checkpoints: options.checkpoints, gamePort: await freePort(), mesh }
   }
-  const lobby = new ServerProcess({ ...common, name: 'lobby', gamePort: await freePort() })
-  const mine = new ServerProcess({ ...common, name: 'mine', gamePort: await freePort() })
-  const servers = [lobby, mine]
+  const game = options.minestom ? minestom(options.minestom) : flyingSquid
+  const servers = game.servers(await setupOf('lobby'), await setupOf('mine'))
+  const [lobby, mine] = servers
   const tally = new Tally()
-  const players = PLAYERS.map((name) => new Player(name, tally))
+  const players = PLAYERS.map((name) => new Player(name, tally, game))
   const faults = { kills: 0, cuts: 0 }
   let isOver = false
 
@@ -69,7 +75,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
     }
   }
 
-  const killAndPlayOn = async (server: ServerProcess, other: ServerProcess) => {
+  const killAndPlayOn = async (server: GameServer, other: GameServer) => {
     const { name } = server.setup
     const guests = () => players.filter(({ activeOn }) => activeOn === server)
     await until(`somebody plays on ${name}`, () => guests().length > 0)
@@ -102,14 +108,17 @@ export async function play(options: PlayOptions): Promise<boolean> {
     await clicks(0.15)
     await killAndPlayOn(lobby, mine)
     await clicks(0.15)
+    await until('the players have changed servers often enough', () => tally.switches >= LEAST_SWITCHES)
   }
 
   try {
     say(
-      `starting two Minecraft ${VERSION} servers${options.checkpoints ? '' : ' that save without checkpoints'}`,
+      `starting two ${game.title} servers for Minecraft ${game.version}${options.checkpoints ? '' : ' that save without checkpoints'}`,
     )
-    await Promise.all(servers.map((server) => server.start()))
-    await lobby.ask('furnish')
+    for (const server of servers) await server.start()
+    const kit = await lobby.ask('kit')
+    const { stock } = game
+    const expected = [...(await lobby.ask('furnish')), ...stock, ...PLAYERS.flatMap(() => kit)]
     say(`${PLAYERS.join(', ')} begin to play`)
     const playing = players.map((player, number) => player.play(servers, number, () => isOver))
     await Promise.all([direct().finally(() => (isOver = true)), ...playing])
@@ -121,11 +130,14 @@ export async function play(options: PlayOptions): Promise<boolean> {
     const inMachines = [...(await lobby.ask('machines')), ...(await mine.ask('machines'))]
     const stored = await lobby.ask('storage')
     const converged = compare(stored, await mine.ask('storage')).differences.length === 0
-    const stock = Object.values(MACHINES).flatMap((machine) => [...machine.stock])
-    const expected = [...FIRST_CONTENT, ...stock, ...PLAYERS.flatMap(() => STARTER_KIT)]
     const { lost, duplicated, differences } = compare(expected, [...carried, ...inMachines, ...stored])
     const fed = countItems(stock) - countItems(await mine.ask('machines'))
-    const passed = lost === 0 && duplicated === 0 && converged && tally.moves > 0 && fed > 0
+    const hasPlayed =
+      (tally.takeOvers > 0 || !options.checkpoints) &&
+      tally.takes > 0 &&
+      tally.moves > tally.takes &&
+      (fed > 0 || stock.length === 0)
+    const passed = lost === 0 && duplicated === 0 && converged && hasPlayed
     const items = {
       expected: countItems(expected),
       players: countItems(carried),
@@ -139,8 +151,9 @@ export async function play(options: PlayOptions): Promise<boolean> {
       `${items.players} items with the players, ${items.machines} in the machines and ${items.storage} in the storage, of ${items.expected}`,
     )
     say(
-      `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins, ${tally.takeOvers} with a save taken over; the quarry fed in ${fed} items`,
+      `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins, ${tally.takeOvers} with a save taken over`,
     )
+    if (stock.length > 0) say(`the quarry fed in ${fed} items`)
     if (!converged) say('the servers disagree about the storage')
     say(
       `${passed ? 'PASSED' : 'FAILED'}: ${lost} items lost, ${duplicated} duplicated (${faults.cuts} link cut, ${faults.kills} servers killed)`,
@@ -154,29 +167,35 @@ export async function play(options: PlayOptions): Promise<boolean> {
           converged,
           ...faults,
           ...tally,
+          take_overs: tally.takeOvers,
           fed,
           items,
           seconds: seconds(),
         }),
       )
-    if (options.stay) await stay(servers, say)
+    if (options.stay) await stay(servers, game.version, say)
     await Promise.all(servers.map((server) => server.kill()))
-    await rm(directory, { recursive: true })
+    if (passed || !options.checkpoints) await rm(directory, { recursive: true, maxRetries: 5 })
+    else console.error(`the servers' logs are in ${directory}`)
     return passed
   } catch (error) {
     throw new Error(`${(error as Error).message}; the servers' logs are in ${directory}`, { cause: error })
   } finally {
     isOver = true
-    proxy.close()
+    for (const proxy of proxies) proxy.close()
     await Promise.all(servers.map((server) => server.kill()))
   }
 }
 
 /** The count has closed the saves of the worlds, so the servers are started anew. */
-async function stay(servers: readonly ServerProcess[], say: (text: string) => void): Promise<void> {
+async function stay(
+  servers: readonly GameServer[],
+  version: string,
+  say: (text: string) => void,
+): Promise<void> {
   await Promise.all(servers.map((server) => server.kill()))
   await Promise.all(servers.map((server) => server.start()))
-  say(`the servers stay up for Minecraft Java Edition ${VERSION}; press Ctrl-C to end them`)
+  say(`the servers stay up for Minecraft Java Edition ${version}; press Ctrl-C to end them`)
   for (const { setup } of servers) say(`  ${setup.name}: 127.0.0.1:${setup.gamePort}`)
   await new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve))
 }

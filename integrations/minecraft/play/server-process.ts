@@ -1,53 +1,46 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
-import type { GameStack, ServerRequest, ServerSetup } from './stage.js'
+import type { Game, GameServer } from './game.js'
+import { ForkedProgram } from './platform.js'
+import { CHEST, type GameStack, MACHINES, type ServerRequest, type ServerSetup, VERSION } from './stage.js'
 
-/** A game server as the play sees it: a process that can be started, asked and killed. */
-export class ServerProcess {
-  private child: ChildProcess | undefined
-  /** Whether players can log in. */
+export const flyingSquid: Game = {
+  title: 'flying-squid',
+  version: VERSION,
+  command: '/search',
+  chest: CHEST,
+  stock: Object.values(MACHINES).flatMap((machine) => [...machine.stock]),
+  // The mine does not listen, and dials the lobby's proxy.
+  servers: (lobby, mine) => [new ServerProcess(lobby), new ServerProcess({ ...mine, mesh: lobby.mesh })],
+  stackOf: ({ count, name, nbt }) => ({ name, count, nbt }),
+}
+
+class ServerProcess implements GameServer {
   isUp = false
+  private readonly program
 
-  constructor(readonly setup: ServerSetup) {}
-
-  private get logFile(): string {
-    return join(this.setup.directory, `${this.setup.name}.log`)
+  constructor(readonly setup: ServerSetup) {
+    this.program = new ForkedProgram<Record<ServerRequest | 'started', () => GameStack[]>>({
+      id: `server ${setup.name}`,
+      module: new URL('./server.js', import.meta.url),
+    })
   }
 
   async start(): Promise<void> {
-    const log = openSync(this.logFile, 'a')
+    const log = openSync(join(this.setup.directory, `${this.setup.name}.log`), 'a')
     // flying-squid reads commands from its standard input, and exits when that ends.
-    this.child = fork(new URL('./server.js', import.meta.url), [JSON.stringify(this.setup)], {
-      stdio: ['pipe', log, log, 'ipc'],
-    })
+    this.program.launch([JSON.stringify(this.setup)], { stdio: ['pipe', log, log, 'ipc'] })
     closeSync(log)
-    await this.answer()
+    await this.program.ask('started')
     this.isUp = true
   }
 
   ask(request: ServerRequest): Promise<GameStack[]> {
-    this.child!.send(request)
-    return this.answer()
+    return this.program.ask(request)
   }
 
-  async kill(): Promise<void> {
-    const { child } = this
+  kill(): Promise<void> {
     this.isUp = false
-    if (child?.kill('SIGKILL')) await once(child, 'exit')
-  }
-
-  private answer(): Promise<GameStack[]> {
-    const child = this.child!
-    return new Promise((resolve, reject) => {
-      const exited = () => reject(new Error(`server ${this.setup.name} has exited; see ${this.logFile}`))
-      child.once('exit', exited)
-      child.once('message', ({ answer, error }: { answer: GameStack[]; error?: string }) => {
-        child.off('exit', exited)
-        if (error === undefined) resolve(answer)
-        else reject(new Error(`server ${this.setup.name}: ${error}`))
-      })
-    })
+    return this.program.kill()
   }
 }

@@ -10,6 +10,7 @@ import type { SavedInventory } from '../plugin/inventory.js'
 import { installSharedChest } from '../plugin/plugin.js'
 import type { Server } from '../plugin/squid.js'
 import { Stacks } from '../plugin/stacks.js'
+import { serveParent } from './platform.js'
 import {
   CHEST,
   FIRST_CONTENT,
@@ -100,6 +101,7 @@ await installSharedChest(server, {
 })
 
 const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
+  kit: async () => [...STARTER_KIT],
   async furnish() {
     if (!(await node.storages.get(STORAGE)))
       await node.storages.create({ id: STORAGE, capacity: { items: 100_000, kinds: 10_000 } })
@@ -108,7 +110,7 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
       await node.containerTransfers.create({ anchor: anchor.id, world, position, ...transfer })
     for (const [text, count] of asLoose(FIRST_CONTENT)) node.storage(STORAGE).deposit(text, count)
     await node.flush()
-    return []
+    return [...FIRST_CONTENT]
   },
   async 'close-saves'() {
     await node.saves.closeAll()
@@ -135,13 +137,7 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
   },
 }
 
-process.on('message', (request: ServerRequest) =>
-  ANSWERS[request]().then(
-    (answer) => process.send!({ answer }),
-    (error) => process.send!({ error: String(error) }),
-  ),
-)
-process.send!({ answer: [] })
+serveParent({ ...ANSWERS, started: () => [] })
 
 function inGame(text: string, count: number): GameStack {
   const { name, nbt } = stacks.stackOf(node.item(text), 1)!

@@ -91,9 +91,9 @@ export interface ServerSetup {
   readonly directory: string
   readonly gamePort: number
   readonly checkpoints: boolean
-  /** The lobby listens behind a proxy that the play can cut, and the mine dials that proxy. */
+  /** A node listens behind a proxy that the play can cut. */
   readonly mesh: { readonly port: number; readonly proxy: string }
 }
 
 /** What the play asks of a server process. Each request is answered with a list of stacks. */
-export type ServerRequest = 'furnish' | 'close-saves' | 'storage' | 'machines' | 'reconciled-debts'
+export type ServerRequest = 'kit' | 'furnish' | 'close-saves' | 'storage' | 'machines' | 'reconciled-debts'

@@ -1,0 +1,54 @@
+package vault;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import java.util.Map;
+import net.minestom.server.MinecraftServer;
+import net.minestom.server.inventory.PlayerInventory;
+import net.minestom.server.item.ItemStack;
+import net.minestom.server.item.Material;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import silomesh.Item;
+
+final class PlayerItemsTest {
+    private final PlayerItems items = new PlayerItems(new PlayerInventory(), List.of());
+
+    @BeforeAll
+    static void loadRegistries() {
+        MinecraftServer.init();
+    }
+
+    @Test
+    void everyStackComesBackFromItsItemAndFromASave() {
+        for (ItemStack stack : PlayServer.starterKit()) {
+            Item item = Stacks.itemOf(stack);
+            assertEquals(stack.withAmount(1), Stacks.stackOf(item));
+            items.insert(item, 3);
+            items.apply(items.snapshot());
+            assertEquals(3, items.count(item));
+        }
+    }
+
+    @Test
+    void aSaveHasTheStackOnTheCursor() {
+        items.inventory().setCursorItem(ItemStack.of(Material.COAL, 5));
+        items.apply(items.snapshot());
+        assertEquals(5, items.count(Item.of("minecraft:coal")));
+        assertEquals(ItemStack.AIR, items.inventory().getCursorItem());
+    }
+
+    @Test
+    void onlyWhatFitsIsInserted() {
+        assertEquals(36 * 16, items.insert(Item.of("minecraft:ender_pearl"), Long.MAX_VALUE));
+        assertEquals(0, items.insert(Item.of("minecraft:coal"), 1));
+    }
+
+    @Test
+    void anUnknownItemNeitherFitsNorCounts() {
+        for (Item item : List.of(Item.of("mod:gear"), Item.of("minecraft:coal", Map.of("mod:heat", 1)))) {
+            assertEquals(List.of(0L, 0L), List.of(items.insert(item, 1), items.count(item)));
+        }
+    }
+}
