@@ -388,8 +388,12 @@ t.test('a claim, a session, a trade and a level', async (t) => {
     [{}, { position: position + 1 }, {}],
   )
   t.strictSame(await run({ op: 'saves.replicate', session }), [{}])
-  t.match(await run({ op: 'saves.reconcile', session, mark: session.slice(1) }), [
+  const open = { op: 'saves.open', scope: { player: 'bob' }, claimed: true }
+  const [earlier, later] = await run(open, open)
+  const reconcile = (mark: string) => ({ op: 'saves.reconcile', session: later.mark, mark })
+  t.match(await run(reconcile(session), reconcile(earlier.mark)), [
     { error: { code: 'SAVE_DAMAGED' } },
+    { pending: true },
   ])
 })
 
