@@ -117,6 +117,10 @@ export class FileStore implements LedgerStore {
     return times.length > 0 ? Math.max(...times) : undefined
   }
 
+  hasMachineLine(filter: LedgerFilter): Promise<boolean> {
+    return this.reader.hasMachineLine(filter)
+  }
+
   async close(): Promise<void> {
     // With nothing written, the previous process's end marker is still the last line.
     if (this.lastPosition === 0) return

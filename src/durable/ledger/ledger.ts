@@ -135,8 +135,12 @@ export class Ledger {
   }
 
   /** The wall time before which lines of this actor, or of any, have been removed, or undefined if none has. */
-  keptSinceMs(by?: string): Promise<number | undefined> {
-    return this.store.keptSinceMs(by === undefined || this.machines.has(by))
+  async keptSinceMs(by?: string): Promise<number | undefined> {
+    const { machinesSinceMs, playersSinceMs } = await this.reach()
+    if (by === undefined || machinesSinceMs === playersSinceMs) return machinesSinceMs
+    // The name alone does not show a detached container, or a machine that is searched for without its prefix.
+    const isMachine = this.machines.has(by) || (await this.store.hasMachineLine({ by, loose: true }))
+    return isMachine ? machinesSinceMs : playersSinceMs
   }
 
   async reach(): Promise<LedgerReach> {

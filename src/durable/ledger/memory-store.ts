@@ -72,6 +72,10 @@ export class MemoryStore implements LedgerStore {
     return times.length > 0 ? Math.max(...times) : undefined
   }
 
+  async hasMachineLine(filter: LedgerFilter): Promise<boolean> {
+    return this.ofMachines.kept.some(({ entry }) => passes(entry, filter))
+  }
+
   async close(): Promise<void> {}
 
   private after(position: number, most = Number.POSITIVE_INFINITY): PlacedEntry[] {

@@ -41,6 +41,13 @@ export class SeriesReader {
     for (let run = await next(); run; run = await next()) yield run
   }
 
+  /** See `LedgerStore.hasMachineLine`. */
+  async hasMachineLine(filter: LedgerFilter): Promise<boolean> {
+    for await (const run of filesBackwards(this.machines, filter, Number.POSITIVE_INFINITY))
+      if (run.some(({ entry }) => entry.type !== 'gap')) return true
+    return false
+  }
+
   /** Leaves out the machines' lines that are older than the main series, which may have held their reversals. */
   private merged(direction: 'forwards' | 'backwards', open: (files: SeriesFiles) => RunSource): RunSource {
     const ofMachines = open(this.machines)

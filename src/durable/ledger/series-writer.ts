@@ -123,14 +123,17 @@ export class SeriesWriter implements SeriesFiles {
     const { clock, disk, directory } = this.options
     const beganRunningMs = this.runningMs()
     const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs())
-    const file = await disk.openAppend(segmentPath(directory, number, this.place.series))
-    // Discard what a failed earlier attempt left in the file.
-    if (file.size > 0) await file.truncate(0)
+    const path = segmentPath(directory, number, this.place.series)
+    const file = await disk.openAppend(path)
     try {
+      // Discard what a failed earlier attempt left in the file.
+      if (file.size > 0) await file.truncate(0)
       await file.append([header], { durable: true })
       await disk.syncDirectory(directory)
     } catch (error) {
       await file.close().catch(() => undefined)
+      // The next attempt may have another number, and empty files would displace full ones at the next start.
+      await disk.remove(path).catch(() => undefined)
       throw error
     }
     this.segments.push({ number, beganRunningMs, bytes: header.length })

@@ -26,6 +26,8 @@ export interface LedgerStore {
   backwards(filter: LedgerFilter, before: number): AsyncIterable<readonly PlacedEntry[]>
   /** The wall time before which entries have been removed, or undefined if none has. */
   keptSinceMs(withMachines: boolean): Promise<number | undefined>
+  /** Whether a line that passes the filter is kept under the budget of machines. */
+  hasMachineLine(filter: LedgerFilter): Promise<boolean>
   /** Marks a proper end. */
   close(): Promise<void>
 }

@@ -637,3 +637,34 @@ t.test('without a disk, machines also displace only their own lines', async (t) 
   await home.written(end + 1, end + 1 + MAX_ENTRIES_IN_MEMORY)
   t.same(await home.all(HOPPER), [], 'no line outlasts a later one that may be its undo')
 })
+
+t.test('a search learns of removed lines under any name that finds a machine', async (t) => {
+  for (const directory of ['data', undefined]) {
+    const home = new Home()
+    await home.open({ maxBytes: 64 * KIB, directory })
+    const detach = home.ledger.machines.attach('sorter')
+    for (let number = 0; number <= (directory ? 1_000 : MAX_ENTRIES_IN_MEMORY); number++) {
+      home.ledger.record(line(number, { by: number % 2 ? 'sorter' : 'machine:quarry' }))
+      if (number % 50 === 0) await home.run(home.ledger.flush())
+    }
+    detach()
+    for (const by of ['sorter', 'quarry']) t.ok(await home.run(home.ledger.keptSinceMs(by)), by)
+    t.equal(await home.run(home.ledger.keptSinceMs('steve')), undefined)
+  }
+})
+
+t.test("a full disk leaves no empty file for each attempt at a machine's line", async (t) => {
+  const home = new Home()
+  await home.open()
+  home.ledger.record(line(0, HOPPER))
+  await home.run(home.ledger.close())
+  await home.open()
+  await home.written(1, 2)
+  const before = await home.run(home.disk.list('data'))
+  home.storage.fault = (call) => (call === 'append' ? 'ENOSPC' : undefined)
+  home.ledger.record(line(2, HOPPER))
+  for (let attempt = 0; attempt < 5; attempt++) await home.run(home.ledger.flush())
+  t.same(await home.run(home.disk.list('data')), before)
+  home.storage.fault = () => undefined
+  t.same(await home.all(HOPPER), [line(0, HOPPER), line(2, HOPPER)])
+})
