@@ -556,6 +556,7 @@ export class DurableState {
     await earlier
     const { dormancy } = this
     if (!dormancy || this.openJournal.status !== 'ok') return
+    await dormancy.rescueDeleted()
     const isPacked = await dormancy.pack('stop')
     if (!isPacked)
       this.config.logger.info({}, 'not all storages were packed; the next start replays the others')

@@ -111,6 +111,17 @@ export class Dormancy {
     this.packsUntilMs = isWorthIt ? beganMs + this.options.limits.stopMs : Number.NEGATIVE_INFINITY
   }
 
+  /** The cells of a deleted pack vanish when its file is closed, so a stop rewrites it without a deadline. */
+  async rescueDeleted(): Promise<void> {
+    await this.findDeleted().catch((error: unknown) =>
+      this.options.logger.warn({ error }, 'the search for deleted packs failed'),
+    )
+    if (!this.faults().some(({ fault }) => fault === 'deleted')) return
+    this.packsUntilMs = Number.POSITIVE_INFINITY
+    this.retryAtMs = 0
+    await this.pack('stop')
+  }
+
   /** Keeps memory bounded while a journal is replayed. The packs that it writes count from the next snapshot on. */
   async duringReplay(): Promise<void> {
     if (!this.options.isEnabled || this.nowMs < this.steppedAtMs + this.options.limits.crowdedIdleMs) return

@@ -208,3 +208,13 @@ t.test('a pack that is deleted under a running server is reported and rewritten'
   mesh.crash('a')
   t.same(contents(await mesh.start('a')), stocked())
 })
+
+t.test('a stop rewrites a deleted pack that nobody has noticed', async (t) => {
+  const mesh = sleepyMesh(t)
+  const node = await mesh.start('a')
+  stock(node)
+  await untilAsleep(mesh, node)
+  await mesh.passUntil(coreOf(node).environment.disk.remove(`/data/${packsOf(node)[0]}`))
+  await mesh.passUntil(node.stop())
+  t.same(contents(await mesh.start('a')), stocked())
+})
