@@ -8,7 +8,13 @@ export const count = (value: string | number | bigint): string => BigInt(value).
 export function time(ms: number): string {
   const offsetMs = -new Date(ms).getTimezoneOffset() * 60_000
   const local = new Date(ms + offsetMs).toISOString().slice(0, 19).replace('T', ' ')
-  return `${local} ${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`
+  return `${local} ${zoneOffset(ms)}`
+}
+
+/** The offset of the browser's zone at that time, like `-05:00`. */
+export function zoneOffset(ms: number): string {
+  const offsetMs = -new Date(ms).getTimezoneOffset() * 60_000
+  return `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`
 }
 
 export const link = (query: Query): string => `#${queryText(query)}`

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
+import { zoneOffset } from './parts.js'
 
 /** Running totals by the name of their series, at a moment of the server's uptime. */
 export interface Reading {
@@ -10,6 +11,8 @@ export interface Reading {
 }
 
 const HEIGHT = 190
+/** The room that the last time on the axis needs beyond its tick. */
+const HALF_A_LABEL = 48
 /** These stand out against both the light and the dark background. */
 const COLOURS = ['#3b82f6', '#e08a00', '#d6488b', '#14a38b', '#8b6cf0', '#7f8c1f']
 const AXIS = { stroke: '#858e9c', grid: { stroke: '#858e9c30', width: 1 }, ticks: { show: false } }
@@ -37,11 +40,17 @@ export function RateChart({
     const scales: uPlot.Scales = { y: { range: (_, __, most) => [0, Math.max(1, 1.1 * most)] } }
     const size = () => ({ width: element.clientWidth, height: HEIGHT })
     const axes = [
-      { ...AXIS, space: 90, size: 30, values: (_: uPlot, at: number[]) => at.map(clockTime) },
+      { ...AXIS, space: 130, size: 30, values: (_: uPlot, at: number[]) => at.map(clockTime) },
       AXIS,
     ]
     const made = new uPlot(
-      { ...size(), series: [{ value: (_, at) => (at ? clockTime(at) : 'now') }, ...series], axes, scales },
+      {
+        ...size(),
+        series: [{ value: (_, at) => (at ? clockTime(at) : 'now') }, ...series],
+        axes,
+        scales,
+        padding: [null, HALF_A_LABEL, null, null],
+      },
       [[]],
       element,
     )
@@ -62,7 +71,8 @@ export function RateChart({
 }
 
 function clockTime(seconds: number): string {
-  return new Date(seconds * 1000).toTimeString().slice(0, 8)
+  const ms = seconds * 1000
+  return `${new Date(ms).toTimeString().slice(0, 8)} ${zoneOffset(ms)}`
 }
 
 /** A restart of the server leaves a gap, since its totals begin again. */
