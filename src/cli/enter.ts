@@ -8,6 +8,7 @@ import { snakeCase } from '../node/config/option-table.js'
 import type { CommandContext } from '../terminal/context.js'
 import type { CommonOptions } from './commands/common.js'
 import {
+  configPath,
   DEFAULT_LEDGER,
   editConfig,
   type FileConfig,
@@ -17,8 +18,8 @@ import {
 } from './config-file.js'
 import { homeOf } from './data-directory.js'
 import { UsageError } from './errors.js'
-import { configOfFlags } from './option-flags.js'
-import { enterSwarm, type SwarmFlags } from './swarm-flags.js'
+import { configOfFlags, flagsAgainst } from './option-flags.js'
+import { enterSwarm, type SwarmFlags, swarmFlagsAgainst } from './swarm-flags.js'
 
 export const DEFAULT_LISTEN = '127.0.0.1:0'
 /** Joining is retried, because an election or a DHT announcement may be in progress. */
@@ -40,7 +41,13 @@ export async function enter(context: CommandContext, token: string, options: Ent
   const { environment } = context
   const dataDir = homeOf(server, options.dataDir, context)
   const existing = await loadConfig(environment.disk, dataDir)
-  if (existing) requireSame(dataDir, existing, content, server)
+  if (existing) {
+    requireSame(dataDir, existing, content, server)
+    for (const flag of [...flagsAgainst(options, existing), ...swarmFlagsAgainst(options, existing)])
+      context.stderr.write(
+        `warning: ${flag} is ignored, because ${configPath(dataDir)} exists: edit that file\n`,
+      )
+  }
   const planned = existing ?? (await configOf(context, content, { ...options, server }))
   // Validate the options first, so that a wrong flag does not spend the token.
   nodeOptions(dataDir, planned)

@@ -51,6 +51,14 @@ export async function enterSwarm(
   return checkSwarm(context, { topic: swarm.topic, dht: [...(flags.dht ?? swarm.dht)] })
 }
 
+/** Like `flagsAgainst`, for the flags of the swarm. */
+export function swarmFlagsAgainst({ dht, swarm }: SwarmFlags, config: FileConfig | undefined): string[] {
+  return [
+    ...(swarm && !config?.swarm ? ['--swarm'] : []),
+    ...(dht && String(dht) !== String(config?.swarm?.dht) ? ['--dht'] : []),
+  ]
+}
+
 function isAsked({ dht, swarm }: SwarmFlags): boolean {
   if (dht && !swarm) throw new UsageError('--dht goes with --swarm')
   return swarm === true

@@ -1,12 +1,19 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { mkdir, rm } from 'node:fs/promises'
 import t, { type Test } from 'tap'
 import { reportHandlers } from '../../src/admin/handlers/reports.js'
 import { serveAdmin } from '../../src/admin/serve-admin.js'
-import { DiskFullError, MeshNode } from '../../src/index.js'
+import { DiskFullError, MeshNode, type MeshNodeOptions, NoQuorumError } from '../../src/index.js'
+import { adminAccess } from '../../src/node/access/admin.js'
 import { LEDGER_OPTIONS } from '../../src/node/config/node-options.js'
 import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
+import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
+import { TestMesh } from '../../src/testing.js'
 import { twoServers } from '../items/saves/player.js'
-import { silo } from './harness.js'
+import { udpPorts } from '../udp-ports.js'
+import { silo, temporaryDirectory } from './harness.js'
 
 t.test('no option is dropped in silence', async (t) => {
   const repeated = await silo(['ledger', '--by', 'a', '--by', 'b', '-d', '/nonexistent'])
@@ -37,7 +44,7 @@ t.test('help begins with the daily commands, and a mistyped option gets a sugges
   t.throws(() => readOptions(LEDGER_OPTIONS, { maxByte: 1 }), /maxByte: .*did you mean maxBytes\?/)
 })
 
-async function loneServer(t: Test) {
+async function loneServer(t: Test, options: Pick<MeshNodeOptions, 'listen'> = {}) {
   const dataDir = t.testdir()
   const node = await MeshNode.start({
     clusterId: 'test',
@@ -45,10 +52,12 @@ async function loneServer(t: Test) {
     secret: new Uint8Array(32),
     dataDir,
     found: true,
+    ledger: {},
+    ...options,
   })
   t.teardown(() => node.stop().catch(() => undefined))
   await node.ready
-  return { node, run: (command: string) => silo([command, '-d', dataDir]) }
+  return { dataDir, node, run: (...words: string[]) => silo([...words, '-d', dataDir]) }
 }
 
 t.test('stop reports a game that fails to stop', async (t) => {
@@ -83,4 +92,87 @@ t.test('doctor answers during a long count, and says so', async (t) => {
   table.awakeStorage = () => vault
   await serveAdmin(node)
   t.match(await run('doctor'), { stdout: /still being counted/ })
+})
+
+t.test('a stop knows whether its hand-over was finished', async (t) => {
+  for (const keeper of ['answers', 'is too slow', 'dies']) {
+    await using mesh = new TestMesh()
+    await mesh.start('hub', { keeper: true })
+    const game = await mesh.start('game', { acceptablePauseMs: 20_000 })
+    await mesh.pass(10_000)
+    game.storage('vault').deposit('dirt', 3)
+    if (keeper !== 'answers') void mesh.freeze('hub', 30_000)
+    const stopped = game.stop()
+    await mesh.pass(2_500)
+    if (keeper === 'dies') mesh.crash('hub')
+    await mesh.passUntil(stopped)
+    t.equal(adminAccess(game).isHandOverUnfinished(), keeper !== 'answers', `the keeper ${keeper}`)
+  }
+})
+
+t.test('stop warns of an unfinished hand-over', async (t) => {
+  const { node, run } = await loneServer(t)
+  coreOf(node).keepers.wasCutShort = true
+  await serveAdmin(node, { onStop: () => node.stop() })
+  t.match(await run('stop', '--json'), { stdout: /"hand_over_unfinished": ?true/, stderr: /may stay locked/ })
+})
+
+t.test('key rotate warns of a secret that is not on disk', async (t) => {
+  const { dataDir, node, run } = await loneServer(t)
+  await serveAdmin(node)
+  const obstacle = `${dataDir}/mesh-rotated.key`
+  await mkdir(obstacle)
+  t.match(await run('key', 'rotate', '--json'), { stdout: /"is_unsaved": ?true/, stderr: /only in memory/ })
+  await rm(obstacle, { recursive: true })
+  t.match(await run('key', 'rotate'), { stdout: /generation 2/, stderr: /^$/ })
+})
+
+t.test('a rollback that fails between two pieces does not say that nothing has changed', async (t) => {
+  const { node, run } = await loneServer(t)
+  for (const chest of ['a', 'b']) await node.storage(chest).deposit('dirt', 1, { by: 'steve' }).durable
+  const firstPiece = await new Rollbacks(node, 1).draft({ by: 'steve' }, { timeoutMs: 30_000 })
+  const pieces = [firstPiece]
+  t.capture(
+    Rollbacks.prototype,
+    'draft',
+    async () => pieces.pop() ?? Promise.reject(new NoQuorumError('split')),
+  )
+  await serveAdmin(node)
+  const { stderr } = await run('rollback', '--by', 'steve', '--since', '1h', '--yes')
+  t.equal(node.storage('a').quantity('dirt'), 0n)
+  t.match(stderr, /stopped halfway/)
+  t.notMatch(stderr, /Nothing has changed/)
+})
+
+t.test('join names the flags that an existing config overrules', async (t) => {
+  const { node } = await loneServer(t, { listen: { host: '127.0.0.1', port: 0 } })
+  const { token } = await node.invites.create()
+  const words = ['join', token, '--server', 'b', '-d', await temporaryDirectory(t)]
+  const signal = AbortSignal.abort()
+  await silo(words, { signal })
+  t.match(await silo([...words, '--listen', 'localhost:0'], { signal }), { stderr: /--listen is ignored/ })
+})
+
+t.test('init advises commands that can be pasted, and config show misses the secret', async (t) => {
+  const dataDir = `${await temporaryDirectory(t)}/my server`
+  const { stdout } = await silo(['init', '--cluster', 'test', '--server', 'a', '-d', dataDir])
+  t.match(stdout, `up --data-dir '${dataDir}'`)
+  await rm(`${dataDir}/mesh.key`)
+  t.match(await silo(['config', 'show', '-d', dataDir]), { stderr: /would not start.*mesh\.key/ })
+})
+
+t.test('dht says when the nodes that it was to join are silent', async (t) => {
+  const port = await udpPorts()
+  await using silent = createSocket('udp4').bind(0, '127.0.0.1')
+  await once(silent, 'listening')
+  const words = [
+    'dht',
+    '--host',
+    '127.0.0.1',
+    '--port',
+    `${port}`,
+    '--dht',
+    `127.0.0.1:${silent.address().port}`,
+  ]
+  t.match(await silo(words, { signal: AbortSignal.abort() }), { exitCode: 0, stderr: /no DHT node answers/ })
 })

@@ -13,10 +13,14 @@ export function trustHandlers(
   { invites, keys, members }: MeshNode,
   scheduler: Scheduler,
 ): Handlers<typeof trustRoutes> {
+  const view = () => {
+    const { isUnsaved, ...holders } = keys.view()
+    return { ...toWire(holders), ...(isUnsaved && { is_unsaved: true }) }
+  }
   const spread = async () => {
     for (let look = 0; look < LOOKS && keys.view().awaited.length > 0; look++)
       await pause(scheduler, LOOK_EVERY_MS)
-    return toWire(keys.view())
+    return view()
   }
   return {
     invites: async () => toWire({ invites: invites.list() }),
@@ -28,7 +32,7 @@ export function trustHandlers(
       await invites.revoke(id, { timeoutMs })
       return { id, revoked: true }
     },
-    key: async () => toWire(keys.view()),
+    key: async () => view(),
     key_rotate: async ({ timeout_ms: timeoutMs }) => {
       await keys.rotate({ timeoutMs })
       return spread()

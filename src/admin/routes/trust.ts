@@ -13,7 +13,12 @@ const invite = v.object({
   by: v.string(),
 })
 
-const key = v.object({ generation: v.number(), have: v.array(v.string()), awaited: v.array(v.string()) })
+const key = v.object({
+  generation: v.number(),
+  have: v.array(v.string()),
+  awaited: v.array(v.string()),
+  is_unsaved: v.optional(v.boolean()),
+})
 
 /** Tokens, the mesh secret, and servers that are not trusted any more. */
 export const trustRoutes = {

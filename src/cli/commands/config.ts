@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { JsonValue } from '../../base/model/json.js'
+import { readSecrets } from '../../mesh/trust/key-files.js'
 import { checkOptions } from '../../node/config/config.js'
 import type { Table } from '../../node/config/option-table.js'
 import { snakeCase } from '../../node/config/option-table.js'
@@ -36,8 +37,15 @@ and exits with 78 if the server would refuse it.`,
 async function show(context: CommandContext, options: CommonOptions): Promise<void> {
   const dataDir = await findDataDir(options.dataDir, context)
   const { config, overrides, warnings } = await loadSettings(context, dataDir)
-  for (const warning of warnings) context.stderr.write(`warning: ${plain(warning)}\n`)
-  const effective = checkOptions(nodeOptions(dataDir, config))
+  const warn = (warning: string) => context.stderr.write(`warning: ${plain(warning)}\n`)
+  for (const warning of warnings) warn(warning)
+  const given = nodeOptions(dataDir, config)
+  const effective = checkOptions(given)
+  for (const warning of effective.warnings) warn(warning)
+  // This is no error, because a file may be checked on a machine that must not have the secret.
+  await readSecrets(context.environment.disk, given.secretFile!).catch((error: Error) =>
+    warn(`the server would not start here: ${error.message}`),
+  )
   const settings = [...settingsOf(FILE_OPTIONS, config, effective, (key) => overrides[key] ?? CONFIG_NAME)]
   if (options.json) printJson(context.stdout, { data_dir: dataDir, settings })
   else

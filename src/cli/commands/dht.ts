@@ -33,7 +33,10 @@ export function addDht(program: Command, context: CommandContext): void {
 async function serve(context: CommandContext, { dht = [], host, json, port }: DhtOptions): Promise<void> {
   const { signal, release } = context.interruption()
   try {
-    await checkDhtAddresses(dht)
+    if (dht.length > 0 && (await checkDhtAddresses(dht)) === 0)
+      context.stderr.write(
+        `warning: no DHT node answers at ${dht.join(', ')}, so these nodes have not joined them yet\n`,
+      )
     const nodes = await startDhtNodes({ host, port, others: dht })
     const [first] = nodes.addresses
     if (json) printJson(context.stdout, { addresses: nodes.addresses, process_id: process.pid })

@@ -18,6 +18,7 @@ import { homeOf } from '../data-directory.js'
 import { RefusedError } from '../errors.js'
 import { markFounding } from '../founding.js'
 import { addOptionFlags, configOfFlags } from '../option-flags.js'
+import { shellWord } from '../shell-word.js'
 import { addSwarmFlags, foundSwarm, type SwarmFlags } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
 
@@ -119,8 +120,8 @@ function report(
   key     ${secretFile}  (the secret of the mesh: keep it, show it to nobody)
 
 Next:
-  silo-mesh up --data-dir ${dataDir}        run this server${strongKeys === 'mesh' ? '; its first start founds the Raft group' : ''}
-  silo-mesh invite --data-dir ${dataDir}    while it runs: a token for the next server
+  silo-mesh up --data-dir ${shellWord(dataDir)}        run this server${strongKeys === 'mesh' ? '; its first start founds the Raft group' : ''}
+  silo-mesh invite --data-dir ${shellWord(dataDir)}    while it runs: a token for the next server
 `,
   )
 }

@@ -16,7 +16,7 @@ import { DEFAULT_LISTEN, enter, type Home } from '../enter.js'
 import { UsageError } from '../errors.js'
 import { addOptionFlags, flagsAgainst } from '../option-flags.js'
 import { loadSettings, type Settings } from '../settings.js'
-import { addSwarmFlags, type SwarmFlags } from '../swarm-flags.js'
+import { addSwarmFlags, type SwarmFlags, swarmFlagsAgainst } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
 
 export const TOKEN_VARIABLE = 'SILO_MESH_TOKEN'
@@ -204,11 +204,7 @@ async function returnHome(context: CommandContext, options: JoinOptions): Promis
   const { server } = options
   const named = server === undefined ? options.dataDir : homeOf(server, options.dataDir, context)
   const known = named === undefined ? undefined : await loadConfig(disk, named)
-  const swarmFlags = [
-    options.swarm && !known?.swarm && '--swarm',
-    options.dht && String(options.dht) !== String(known?.swarm?.dht) && '--dht',
-  ]
-  const [flag] = [...flagsAgainst(options, known), ...swarmFlags].filter(Boolean)
+  const [flag] = [...flagsAgainst(options, known), ...swarmFlagsAgainst(options, known)]
   if (flag)
     throw new UsageError(
       `${flag} goes with a token; for this server edit ${CONFIG_NAME} in its data directory`,

@@ -27,10 +27,18 @@ export function addKey(program: Command, context: CommandContext): void {
     )
 }
 
-export function printKey({ stdout }: CommandContext, { json }: CommonOptions, key: Given<'key'>): void {
+export function printKey(
+  { stderr, stdout }: CommandContext,
+  { json }: CommonOptions,
+  key: Given<'key'>,
+): void {
   const { awaited, generation, have } = key
   const rest = awaited.length > 0 ? `; it goes to ${awaited.join(', ')} at the next link` : ''
   const count = `${have.length} of ${have.length + awaited.length}`
   if (json) printJson(stdout, key)
   else stdout.write(`${count} servers have generation ${generation} of the mesh secret${rest}\n`)
+  if (key.is_unsaved)
+    stderr.write(
+      `warning: this server could not write ${ROTATED_NAME}, and has the secret only in memory. Mend the cause that its log names, and run \`silo-mesh key rotate\` again\n`,
+    )
 }

@@ -76,7 +76,8 @@ export function addLedger(
 Each server keeps the ledger of what was done through it (config.json: "ledger"); it is not replicated. A line is
 written when its operation is durable. Where lines are missing (a crash, an overload, a full disk) a gap says so.
 Without a running server the files in the data directory are read. With --json one object a line.
-Whatever an answer leaves out is named on stderr, and the exit code is 75 if a server did not answer.`,
+With --all or --sum, whatever an answer leaves out is named on stderr,
+and the exit code is 75 if a server did not answer.`,
   )
   command.action(async (options: LedgerCommandOptions) => {
     const { all, before, limit, sum } = options

@@ -49,7 +49,7 @@ async function stop(context: CommandContext, options: StopOptions): Promise<void
   const isUnfinished = outcome?.hand_over_unfinished
   if (isUnfinished)
     context.stderr.write(
-      `warning: the time for handing over ran out, so items may stay locked until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
+      `warning: the hand-over ran out of time or lost a keeper, so items may stay locked until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
     )
   if (options.json) printJson(context.stdout, { server_id, stopped: true, ...(isUnfinished && outcome) })
   else context.stdout.write(`${server_id} has stopped\n`)

@@ -12,6 +12,7 @@ import type { TimedOptions } from '../commands/common.js'
 import { confirm } from '../confirm.js'
 import { ExitCode } from '../exit-codes.js'
 import { ItemDisplay } from '../item-display.js'
+import { shellWord } from '../shell-word.js'
 import { addFinding, type Findings, isPartial, isUnfinished, noFindings } from './findings.js'
 import { printDoubts, printDraft, printResult } from './print-findings.js'
 
@@ -33,6 +34,7 @@ interface Draft extends Disposable {
 }
 
 const REPLAN_MS = 1_000
+const HALFWAY = 'the rollback stopped halfway: repeat the command, and it does only the rest'
 
 /** Plans, shows, asks and acts. Returns the exit code. */
 export async function runRollback(
@@ -48,7 +50,11 @@ export async function runRollback(
   const rest =
     request.resume === undefined ? { ...request, until_ms: request.until_ms ?? startedMs } : request
   while (piece.hasMore && !options.dryRun) {
-    piece = await runPiece(context, client, rest, { ...options, yes: true, wait: 0 })
+    piece = await runPiece(context, client, rest, { ...options, yes: true, wait: 0 }).catch(
+      (error: unknown) => {
+        throw stoppedHalfway(error)
+      },
+    )
     exitCode = Math.max(exitCode, piece.exitCode)
   }
   return exitCode
@@ -116,13 +122,9 @@ function wordsOf(request: Request, nowMs: number): string {
   if (resume !== undefined) return `--resume ${resume}`
   const times = { since: isoTime(sinceMs ?? 0), until: isoTime(untilMs ?? nowMs) }
   const options = Object.entries({ by, storage, item, ...times }).flatMap(([name, value]) =>
-    value === undefined ? [] : `--${name} ${quoted(value)}`,
+    value === undefined ? [] : `--${name} ${shellWord(value)}`,
   )
   return [...options, ...(loose ? [] : ['--exact'])].join(' ')
-}
-
-function quoted(word: string): string {
-  return /^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
 /** Plans again until nothing is skipped or the time is up. The range ends when the wait begins, or it might never settle. */
@@ -160,7 +162,7 @@ async function makeDraft(client: Client, request: Request): Promise<Draft> {
       }
     addFinding(findings, line)
   }
-  throw new AbortedError('the server stopped while it planned the rollback; nothing has changed')
+  throw new AbortedError('the server stopped while it planned the rollback')
 }
 
 async function act(context: CommandContext, client: Client, draft: string, timeoutMs: number) {
@@ -178,13 +180,15 @@ async function act(context: CommandContext, client: Client, draft: string, timeo
     if (signal.aborted || result.plans.length === 0) throw new AbortedError('it was interrupted')
     return result.plans
   } catch (error) {
-    // The cause's own advice may say that nothing has changed, which is no longer true.
-    if (!progress) throw error
-    throw new AbortedError('the rollback stopped halfway: repeat the command, and it does only the rest', {
-      cause: error,
-    })
+    throw progress ? stoppedHalfway(error) : error
   } finally {
     progress?.end()
     release()
   }
+}
+
+/** The cause's own advice may say that nothing has changed, which is no longer true. */
+function stoppedHalfway(cause: unknown): AbortedError {
+  const saysSo = cause instanceof AbortedError && cause.message.includes(HALFWAY)
+  return saysSo ? cause : new AbortedError(HALFWAY, { cause })
 }

@@ -47,8 +47,8 @@ export interface KeepersOptions extends WithdrawalDriversOptions {
 
 /** Drives everything that moves rights between this server and the keepers. In a mesh without any, it does nothing. */
 export class Keepers {
-  /** Whether the hand-over at the stop was cut short by its deadline. */
-  ranOutOfTime = false
+  /** Whether the hand-over at the stop was cut short by its deadline, or by the loss of a keeper. */
+  wasCutShort = false
   /** One for each partition, which goes with the partition. */
   private readonly byPartition = new WeakMap<Partition, IdleRights>()
   private timer: Timer | undefined
@@ -78,7 +78,7 @@ export class Keepers {
   /** Hands over what five seconds allow. It must be called after the last withdrawal. */
   async handOverAtStop(): Promise<void> {
     const handOver = this.beginHandOver({ isCancelled: () => !this.canReceive })
-    this.ranOutOfTime = !(await handOver.giveBeforeStop())
+    this.wasCutShort = !(await handOver.giveBeforeStop())
   }
 
   /** @throws HandOverFailedError, AbortedError, NotRunningError */

@@ -134,7 +134,7 @@ export class HandOver {
     return isGiven
   }
 
-  /** Returns whether the time was enough. The awake storages go first, because players are most likely to want them. */
+  /** Returns whether it has finished. The awake storages go first, because players are most likely to want them. */
   async giveBeforeStop(): Promise<boolean> {
     const { environment, logger } = this.options
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
@@ -142,7 +142,8 @@ export class HandOver {
     const given = await this.give(({ table }) => table.awakeNamespaces())
     await this.giveAll()
     await this.delivered(given)
-    if (this.leftMs > DELIVERY_MS) return true
+    if (this.leftMs > DELIVERY_MS)
+      return !this.wasCancelled && given.every((one) => this.options.isHeld(...one))
     logger.warn(
       { handedOver: this.counts.handedOver },
       'the time for handing over is up, so items may stay locked until this server returns. Run `silo-mesh hand-over` before a long downtime',

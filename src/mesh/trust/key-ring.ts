@@ -38,6 +38,8 @@ export function isSecretOf(rotation: Rotation, secrets: readonly OfGeneration[])
 export class KeyRing {
   /** Resolves when all added secrets have been written to the file. Never rejects. */
   saved: Promise<void> = Promise.resolve()
+  /** Whether the disk has refused the latest secrets. */
+  isUnsaved = false
 
   private constructor(
     private readonly options: KeyRingOptions,
@@ -63,11 +65,15 @@ export class KeyRing {
     const { dataDir, disk, logger } = this.options
     this.secrets = { ...this.secrets, rotated: mergeRotated(this.secrets.rotated, later) }
     if (dataDir === undefined) return
-    this.saved = this.saved
-      .then(() => writeSecrets(disk, `${dataDir}/${ROTATED_NAME}`, this.secrets))
-      .catch((error: unknown) =>
-        logger.warn({ error }, 'the new mesh secret is not on disk: the next start gets it from a peer'),
-      )
+    this.saved = this.saved.then(async () => {
+      try {
+        await writeSecrets(disk, `${dataDir}/${ROTATED_NAME}`, this.secrets)
+        this.isUnsaved = false
+      } catch (error) {
+        this.isUnsaved = true
+        logger.warn({ error }, 'the new mesh secret is not on disk: the next start gets it from a peer')
+      }
+    })
   }
 
   /** Whether one of them is a secret that this server has too. */

@@ -100,7 +100,7 @@ function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void
 }
 
 /**
- * Resolves when the rotation is in the strong store and its secret is on this server's disk.
+ * Resolves when the rotation is in the strong store and this server's disk has taken or refused its secret.
  * @throws TrustChangeRefusedError, and the errors of any strong write
  */
 export async function rotate(parts: TrustParts, options: StrongOptions): Promise<void> {

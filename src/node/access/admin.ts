@@ -18,7 +18,7 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   packImport(): Promise<boolean>
   /** Undefined while the node runs. The promise gives the reason if a departure has remained incomplete. */
   stopping(): Promise<string | undefined> | undefined
-  /** Whether the stop ran out of time while it handed rights to the keepers. */
+  /** Whether the stop ran out of time, or of keepers, while it handed rights over. */
   isHandOverUnfinished(): boolean
   /** Decides for a stop that the program which owns the node will make. */
   keepRightsAtStop(keepsRights: boolean): void
@@ -42,7 +42,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     isWritable: () => core.isWritable,
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,
-    isHandOverUnfinished: () => core.keepers.ranOutOfTime,
+    isHandOverUnfinished: () => core.keepers.wasCutShort,
     keepRightsAtStop: (keepsRights) => {
       core.keepsRightsAtStop = keepsRights
     },

@@ -14,6 +14,8 @@ export interface KeyView {
   readonly have: readonly string[]
   /** Servers that are not known to have the secret. Each receives it when it next connects. */
   readonly awaited: readonly string[]
+  /** Set if this server's disk has refused the secret, so that its next start has to get it from a peer. */
+  readonly isUnsaved?: boolean
 }
 
 /** `node.keys`: rotation of the mesh secret. No method returns the secret itself. */
@@ -27,7 +29,7 @@ export class Keys {
 
   /** Reports which servers hold the current secret, as far as this server knows. */
   view(): KeyView {
-    const { directory, entries, exchange, serverId, view } = this.#core.trust.parts
+    const { directory, entries, exchange, ring, serverId, view } = this.#core.trust.parts
     const rotation = entries.rotation()
     const saysItHas = (server: string) => directory.get(server)?.secretGeneration === rotation?.generation
     const has = (server: string) =>
@@ -43,6 +45,7 @@ export class Keys {
       generation: rotation?.generation ?? 0,
       have: servers.filter(has),
       awaited: servers.filter((server) => !has(server)),
+      ...(ring.isUnsaved && { isUnsaved: true }),
     }
   }
 
