@@ -8,5 +8,5 @@ export const { Lane, LinkProxy }: typeof import('../../../dist/src/platform/link
   await load('link-proxy.js')
 export const { ForkedProgram }: typeof import('../../../dist/src/platform/forked-program.js') =
   await load('forked-program.js')
-export const { serveParent }: typeof import('../../../dist/src/platform/serve-parent.js') =
+export const { reportToParent, serveParent }: typeof import('../../../dist/src/platform/serve-parent.js') =
   await load('serve-parent.js')

@@ -18,11 +18,13 @@ export const flyingSquid: Game = {
 class ServerProcess implements GameServer {
   isUp = false
   private readonly program
+  private failStart: ((error: Error) => void) | undefined
 
   constructor(readonly setup: ServerSetup) {
-    this.program = new ForkedProgram<Record<ServerRequest | 'started', () => GameStack[]>>({
+    this.program = new ForkedProgram<Record<ServerRequest, () => GameStack[]>>({
       id: `server ${setup.name}`,
       module: new URL('./server.js', import.meta.url),
+      onUnexpectedEnd: (error) => this.failStart?.(error),
     })
   }
 
@@ -31,7 +33,11 @@ class ServerProcess implements GameServer {
     // flying-squid reads commands from its standard input, and exits when that ends.
     this.program.launch([JSON.stringify(this.setup)], { stdio: ['pipe', log, log, 'ipc'] })
     closeSync(log)
-    await this.program.ask('started')
+    // A question would be lost before the server answers any, because flying-squid listens for messages too.
+    await new Promise((resolve, reject) => {
+      this.program.onNews = resolve
+      this.failStart = reject
+    })
     this.isUp = true
   }
 

@@ -10,7 +10,7 @@ import type { SavedInventory } from '../plugin/inventory.js'
 import { installSharedChest } from '../plugin/plugin.js'
 import type { Server } from '../plugin/squid.js'
 import { Stacks } from '../plugin/stacks.js'
-import { serveParent } from './platform.js'
+import { reportToParent, serveParent } from './platform.js'
 import {
   CHEST,
   FIRST_CONTENT,
@@ -137,7 +137,8 @@ const ANSWERS: Record<ServerRequest, () => Promise<GameStack[]>> = {
   },
 }
 
-serveParent({ ...ANSWERS, started: () => [] })
+serveParent(ANSWERS)
+reportToParent('started')
 
 function inGame(text: string, count: number): GameStack {
   const { name, nbt } = stacks.stackOf(node.item(text), 1)!

@@ -22,6 +22,7 @@ export async function logIn(
         ...plugin.stores.of(`player-${player.uuid}`),
         takeOverAfterMs: TAKE_OVER_AFTER_MS,
         onReconciled: (reconciliation) => explain(player, reconciliation),
+        refuseOutdated: true,
         autosaveMs: plugin.autosaveMs,
         inventory,
         apply: (saved, { give }) => inventory.restore(saved ?? { slots: [], loose: plugin.starterKit }, give),
