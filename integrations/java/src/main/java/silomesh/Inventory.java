@@ -1,5 +1,6 @@
 package silomesh;
 
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -8,6 +9,25 @@ import java.util.concurrent.CompletableFuture;
  * is refused at its next login, with {@code SAVE_UNVERIFIABLE}.
  */
 public interface Inventory extends ItemContainer {
+    @Override
+    long count(Item item);
+
+    @Override
+    long extract(Item item, long most);
+
+    @Override
+    long insert(Item item, long most);
+
+    @Override
+    default long spaceFor(Item item) {
+        return ItemContainer.super.spaceFor(item);
+    }
+
+    @Override
+    default long spaceFor(Item item, Map<Item, Long> arriving) {
+        return ItemContainer.super.spaceFor(item, arriving);
+    }
+
     /**
      * Puts the stamp where the engine saves it atomically with the items, such as in the data of the player or the
      * block entity. It is called with every change, so it must only set a value in memory. Debts can make it
