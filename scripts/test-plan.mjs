@@ -4,8 +4,8 @@
  */
 
 /**
- * `npm run test:slow` runs these files, and `npm test` runs all others. `npm test` should take about three minutes on two
- * quiet cores, so a file belongs here if it starts servers or takes more than about ten seconds.
+ * `npm run test:slow` runs these files, and `npm test` runs all others. `npm test` covers every folder within 200 s
+ * of CPU, so a file belongs here if it starts servers or takes more than about two seconds.
  */
 export const SLOW = [
   // Conformance on real services and on a lossy network, which mostly waits.
@@ -41,8 +41,92 @@ export const SLOW = [
   'game-api/jar',
   'platform/odd-file-systems',
   'process/',
-  // Many virtual meshes, with a kill at each step.
+  // Long random histories, large states, and virtual meshes with a kill at each step.
+  'admin/supply',
+  'backends/memory/conformance',
+  'backends/memory/nodes',
+  'backends/memory/rows',
+  'backends/memory/strong-keys',
+  'base/codec/wire',
+  'base/model/items/round-trip',
+  'chaos/build',
+  'chaos/judge/judge',
+  'consensus/home/moves',
+  'consensus/raft/admission',
+  'consensus/raft/randomized',
+  'consensus/registry/anchor-search',
+  'consensus/registry/ownership',
+  'durable/checkpoints/checkpoint-log',
+  'durable/commit/joined-generations',
+  'durable/commit/snapshot-after-restart',
+  'durable/commit/unnumbered-buffer',
+  'durable/dormant/faults',
+  'durable/dormant/other-features',
+  'durable/dormant/sleeping',
+  'durable/journal/journal',
+  'game-api/event-feed',
+  'game-api/requests',
+  'game-api/sessions',
+  'game-files/sync-aware-persistence',
+  'items/keepers/keepers',
+  'items/saves/failing-store',
+  'items/saves/freed-ids',
+  'items/saves/handover',
+  'items/saves/odd-inventories',
+  'items/saves/other-features',
+  'items/saves/session',
+  'items/withdrawals/core/settlement',
+  'layout/bundle',
+  'layout/closure',
+  'mesh/gossip/core/catch-ups',
+  'mesh/gossip/core/history',
+  'mesh/gossip/core/replicator',
+  'mesh/gossip/failure-detection',
+  'mesh/link/frame',
+  'mesh/link/open-link',
+  'mesh/membership/departed-names',
+  'mesh/trust/rotation',
+  'node/audit',
+  'node/checkpoints',
+  'node/container-transfers',
+  'node/copies',
+  'node/events',
+  'node/forgetting',
+  'node/freeing',
+  'node/join-traffic',
+  'node/large-batches',
+  'node/ledger-search',
+  'node/locks-order-writes',
+  'node/mesh-node',
+  'node/operation-ids',
+  'node/other-identity',
+  'node/provider/sync-config',
+  'node/retire',
+  'node/retries',
+  'node/rights-follow-demand',
+  'node/rights-order',
   'node/rollback',
+  'node/strong',
+  'node/tiers',
+  'node/two-groups',
+  'node/watched-storages',
+  'node/withdrawals',
+  'node/world-transfers',
+  'node/worlds',
+  'platform/hyperdht-swarm',
+  'platform/real-network',
+  'simulation/coverage',
+  'simulation/restored-members',
+  'state/gc/cell-gc',
+  'state/gc/fold-writer',
+  'state/gc/freeing-model',
+  'state/gc/retired-fold',
+  'state/partition/large-batches',
+  'state/partition/partition',
+  'state/table/operation-log',
+  'state/table/shrinking',
+  'testing/backend-conformance',
+  'virtual/network',
   // A browser.
   'chaos/page',
   // Benchmarks.
@@ -51,6 +135,9 @@ export const SLOW = [
   'simulation/regressions',
   'simulation/simulate',
 ]
+
+/** These files are quick, although their folder is listed as slow. */
+export const QUICK = ['cli/moment']
 
 /**
  * These files are in neither suite. `npm run package-checks` runs the first folder, which packs the project and installs
@@ -85,8 +172,8 @@ export const OWN_PROCESS = [
   'backends/driver/message-network',
 ]
 
-/** The files of these folders take long, so they are divided among this many processes. */
-export const PROCESSES = { node: 2, cli: 2, backends: 4 }
+/** The files of these folders take long, so the slow suite divides them among this many processes. */
+export const PROCESSES = { node: 2, items: 2, cli: 2, backends: 4 }
 
 /** The files of these folders take less time than starting a process, so they share the process of another folder. */
 export const SHARED_WITH = {

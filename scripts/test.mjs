@@ -16,7 +16,17 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { CORE, FIRST, OWN_PROCESS, PACKAGE, PLATFORM, PROCESSES, SHARED_WITH, SLOW } from './test-plan.mjs'
+import {
+  CORE,
+  FIRST,
+  OWN_PROCESS,
+  PACKAGE,
+  PLATFORM,
+  PROCESSES,
+  QUICK,
+  SHARED_WITH,
+  SLOW,
+} from './test-plan.mjs'
 
 const FLAGS = ['--slow', '--core', '--platform', '--list', '--no-build', '--coverage']
 const TESTS = 'dist/test'
@@ -89,10 +99,15 @@ function selectedNames() {
     .map((name) => name.replaceAll('\\', '/').slice(0, -'.test.ts'.length))
     .sort()
   // A slow file that has been renamed would otherwise join the quick suite unnoticed.
-  const stale = [...SLOW, ...OWN_PROCESS].filter((entry) => !names.some((name) => isIn([entry], name)))
+  const stale = [...SLOW, ...QUICK, ...OWN_PROCESS].filter(
+    (entry) => !names.some((name) => isIn([entry], name)),
+  )
   if (stale.length > 0) refuse(`scripts/test-plan.mjs lists tests that do not exist: ${stale.join(', ')}`)
-  const listed = { core: CORE, platform: PLATFORM, slow: SLOW }[suite]
-  return names.filter((name) => !isIn(PACKAGE, name) && (listed ? isIn(listed, name) : !isIn(SLOW, name)))
+  const isSlow = (name) => isIn(SLOW, name) && !isIn(QUICK, name)
+  const listed = { core: CORE, platform: PLATFORM }[suite]
+  return names.filter(
+    (name) => !isIn(PACKAGE, name) && (listed ? isIn(listed, name) : isSlow(name) === (suite === 'slow')),
+  )
 }
 
 /** Writes a program for each group of files that share a process. Returns all programs to run, the longest first. */
@@ -107,7 +122,7 @@ function programsOf(names) {
     const folder = SHARED_WITH[own] ?? own
     const count = (counts.get(folder) ?? 0) + 1
     counts.set(folder, count)
-    const processes = PROCESSES[folder] ?? 1
+    const processes = suite === 'quick' ? 1 : (PROCESSES[folder] ?? 1)
     const group = processes > 1 ? `${folder}-${(count % processes) + 1}` : folder
     groups.set(group, [...(groups.get(group) ?? []), name])
   }
