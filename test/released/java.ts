@@ -1,8 +1,9 @@
 import { readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Test } from 'tap'
-import { serveGameApi } from '../../src/game-api.js'
-import { MeshNode } from '../../src/index.js'
+import { startLossyNode } from '../../scripts/play/lossy-node.js'
+import type { serveGameApi } from '../../src/game-api.js'
+import type { MeshNode } from '../../src/index.js'
 import { type Build, importFrom, run } from './releases.js'
 import { Servers } from './servers.js'
 
@@ -50,9 +51,8 @@ export async function checkJava(t: Test, release: Build, today: Build): Promise<
   )
 
   for (const client of [released, current]) {
-    const options = { serverId: 'a', clusterId: 'test', secret: new Uint8Array(32) }
-    await using node = await MeshNode.start({ ...options, found: true, ephemeral: true })
-    const api = await serveGameApi(node, { port: 0, tokenFile: join(client, 'game-api.token') })
+    const api = await startLossyNode(client)
+    t.teardown(api.stop)
     const words = ['-cp', [program, client].join(delimiter), 'ClientTest', api.url, api.tokenFile]
     const lines = (await run('java', words, '.')).trim().split('\n')
     for (const line of lines) t.match(line, /^ok /)
