@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import silomesh.EmbeddedNode;
 import silomesh.Inventory;
@@ -65,7 +66,7 @@ public final class Host {
     public static void main(String[] arguments) throws Exception {
         EmbeddedNode node;
         try {
-            node = EmbeddedNode.start(Path.of(arguments[0]), System.getenv("INVITE"));
+            node = EmbeddedNode.start(Path.of(arguments[0]), System.getenv("INVITE"), Map.of("confirm_moves", "true"));
         } catch (SiloMeshException refused) {
             System.out.println(refused.getMessage().replace('\n', ' '));
             return;

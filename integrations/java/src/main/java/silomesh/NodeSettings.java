@@ -43,7 +43,7 @@ record NodeSettings(Map<String, String> values) {
             #listen=0.0.0.0:7001
             #advertise=ws://example.org:7001
             #
-            # After this folder was moved, copied or restored, the node asks which it was before it changes its data.
+            # If true, the node asks whether this folder was moved or copied before it changes its data in a new place.
             confirm_moves=%s
             #
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
@@ -70,7 +70,7 @@ record NodeSettings(Map<String, String> values) {
                 ? known
                 : defaults.getOrDefault("server", "server-" + UUID.randomUUID().toString().substring(0, 8));
         if (!Files.exists(file)) {
-            Files.writeString(file, TEMPLATE.formatted(defaults.getOrDefault("confirm_moves", "true"),
+            Files.writeString(file, TEMPLATE.formatted(defaults.getOrDefault("confirm_moves", "false"),
                     defaults.getOrDefault("server", server)));
         }
         byte[] bytes = Files.readAllBytes(file);
