@@ -13,7 +13,7 @@ minetest.register_alias("former:ticket", "silo_mesh_test:ticket")
 local run_debt_cases = dofile(minetest.get_modpath("silo_mesh_test") .. "/debts.lua")
 
 local chat = ""
-function minetest.chat_send_player(_, message)
+function minetest.chat_send_player(_, message) -- luacheck: ignore 122
 	chat = message
 end
 
