@@ -60,7 +60,9 @@ export async function emptyDirectory(path: string, keep: readonly string[]): Pro
  */
 export async function giveDirectoryTo(path: string, { uid, gid }: SystemUser): Promise<void> {
   await fs.promises.chown(path, uid, gid)
-  await fs.promises.chmod(dirname(path), 0o711)
+  // The parent may be the system's temporary directory, which must keep all of its permissions.
+  const { mode } = await fs.promises.stat(dirname(path))
+  if ((mode & 0o011) !== 0o011) await fs.promises.chmod(dirname(path), (mode & 0o7777) | 0o011)
 }
 
 /** Inverts one byte in the middle of what a file holds. Zeros at its end are reserved space. Returns the offset. */
