@@ -46,6 +46,11 @@ final class GameThread implements Executor {
         return this;
     }
 
+    /** Drops the waiting tasks, which would be offered for ever to an executor that has shut down. */
+    void discardTasks() {
+        tasks.clear();
+    }
+
     /** This thread if it has that executor, and otherwise a new one. */
     GameThread on(Executor other) {
         return other == executor ? this : new GameThread(other);

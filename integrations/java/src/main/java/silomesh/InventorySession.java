@@ -65,6 +65,8 @@ public final class InventorySession implements AutoCloseable {
     private final CompletableFuture<Void> idle = new CompletableFuture<>();
 
     private volatile Phase phase = Phase.OPENING;
+    /** Set once a later session has loaded the engine's save, which may be before this one's thread can end it. */
+    private volatile boolean isReplaced;
     /** Null until the node has opened the session. The stored stamp is left alone until then. */
     private String mark;
     private long position;
@@ -120,7 +122,7 @@ public final class InventorySession implements AutoCloseable {
 
     /** Whether moves are possible now. */
     public boolean isReady() {
-        return phase == Phase.OPEN;
+        return phase == Phase.OPEN && !isReplaced;
     }
 
     /** Whether this login took the save from a server that was away. It is known once the session is ready. */
@@ -135,7 +137,8 @@ public final class InventorySession implements AutoCloseable {
 
     /**
      * Continues on another executor, as when the player changes worlds, with the moves in flight. It may be called on any
-     * thread, and waits for a callback of this session that is running on another.
+     * thread, and waits for a callback of this session that is running on another. Two sessions must therefore not move
+     * each other from their callbacks.
      */
     public void moveTo(Executor executor) {
         thread.moveTo(Objects.requireNonNull(executor));
@@ -182,7 +185,11 @@ public final class InventorySession implements AutoCloseable {
      */
     @Override
     public void close() {
-        close(null);
+        if (isReplaced) {
+            fail(reopenedError());
+        } else {
+            close(null);
+        }
     }
 
     /**
@@ -258,8 +265,10 @@ public final class InventorySession implements AutoCloseable {
         phase = Phase.ENDED;
         account.freeze();
         // The last snapshot precedes all callbacks, because a game reacts to them by discarding the player.
-        boolean matchesStamp = mark != null && !account.isMoving();
-        CompletableFuture<?> saved = matchesStamp ? saveLast.get() : CompletableFuture.completedFuture(null);
+        CompletableFuture<?> saved = CompletableFuture.completedFuture(null);
+        if (mark != null) {
+            saved = account.isMoving() ? saver.finishWithinMove() : saveLast.get();
+        }
         client.sessions().remove(scope, this);
         ready.completeExceptionally(reason == null ? closedError() : reason);
         if (reason != null) {
@@ -428,13 +437,15 @@ public final class InventorySession implements AutoCloseable {
 
     /** An engine has loaded its save already, whereas a login from a store waits for this session's last one. */
     private void yieldTo(InventorySession later) {
-        SiloMeshException reason = SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again");
+        SiloMeshException reason = reopenedError();
         if (later.saver instanceof StoreSaver) {
             thread.execute(() -> close(reason));
         } else if (thread().hasExecutorOf(later.thread())) {
             fail(reason);
         } else {
-            thread.execute(() -> fail(reason));
+            // A result that is already waiting must not reach the inventory, because the later session undoes its move.
+            isReplaced = true;
+            thread.executeFirst(() -> fail(reason));
         }
     }
 
@@ -470,11 +481,10 @@ public final class InventorySession implements AutoCloseable {
         carried = Json.strings(result.getOrDefault("carried", List.of()));
         wasTakenOver = result.containsKey("takenOver");
         keep();
-        settle();
+        CompletableFuture<?> saved = settleAndSave();
         if (result.containsKey("outdated")) {
             saver.report(new Reconciliation(null, Reconciliation.Outcome.OUTDATED, Map.of(), Map.of()));
         }
-        CompletableFuture<?> saved = saver.save();
         carried.forEach(this::reconcile);
         if (Boolean.TRUE.equals(result.get("ready"))) {
             becomeReady();
@@ -498,9 +508,14 @@ public final class InventorySession implements AutoCloseable {
             carried = carried.stream().filter(other -> !other.equals(carriedMark)).toList();
             keep();
             saver.reconciled(reconciliation);
-            settle();
-            saver.save();
+            settleAndSave();
         });
+    }
+
+    /** A listener of the inventory may end the session and discard the player, whose remains must not be saved. */
+    private CompletableFuture<?> settleAndSave() {
+        settle();
+        return hasEnded() ? CompletableFuture.failedFuture(closedError()) : saver.save();
     }
 
     private void keep() {
@@ -533,11 +548,15 @@ public final class InventorySession implements AutoCloseable {
     }
 
     private SiloMeshException refusal() {
-        return switch (phase) {
+        return switch (isReplaced ? Phase.ENDED : phase) {
             case OPENING -> new SiloMeshException("CONFLICT", "the session is not ready", true, false);
             case OPEN -> SiloMeshException.refused("CONFLICT", "an inventory must not move items itself");
             default -> closedError();
         };
+    }
+
+    private SiloMeshException reopenedError() {
+        return SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again");
     }
 
     private SiloMeshException closedError() {

@@ -2,11 +2,13 @@ package silomesh;
 
 import java.lang.System.Logger.Level;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Deque;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -41,6 +43,18 @@ final class JdbcStore implements SaveStore {
         this.connector = connector;
         this.reusesConnections = reusesConnections;
         this.table = table;
+    }
+
+    /** Some failures quote the URL, which may hold a password, and they end up in the log. */
+    static Connection connect(String url, Properties properties) throws SQLException {
+        try {
+            return DriverManager.getConnection(url, properties);
+        } catch (SQLException failure) {
+            String message = String.valueOf(failure.getMessage());
+            throw message.contains(url)
+                    ? new SQLException(message.replace(url, "the store's URL"), failure.getSQLState())
+                    : failure;
+        }
     }
 
     @Override

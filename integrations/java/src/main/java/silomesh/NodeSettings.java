@@ -44,7 +44,7 @@ record NodeSettings(Map<String, String> values) {
             #advertise=ws://example.org:7001
             #
             # If true, the node asks whether this folder was moved or copied before it changes its data in a new place.
-            confirm_moves=%s
+            #confirm_moves=true
             #
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
             #only_copy=true
@@ -70,8 +70,7 @@ record NodeSettings(Map<String, String> values) {
                 ? known
                 : defaults.getOrDefault("server", "server-" + UUID.randomUUID().toString().substring(0, 8));
         if (!Files.exists(file)) {
-            Files.writeString(file, TEMPLATE.formatted(defaults.getOrDefault("confirm_moves", "false"),
-                    defaults.getOrDefault("server", server)));
+            Files.writeString(file, TEMPLATE.formatted(defaults.getOrDefault("server", server)));
         }
         byte[] bytes = Files.readAllBytes(file);
         Charset charset = charsetOf(bytes);

@@ -1,7 +1,6 @@
 package silomesh;
 
 import java.nio.file.Path;
-import java.sql.DriverManager;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -59,6 +58,6 @@ public interface SaveStore {
 
     /** The same for a plugin without a connection pool. The properties are the driver's, such as user and password. */
     static SaveStore jdbc(String url, Properties properties, String table) {
-        return new JdbcStore(() -> DriverManager.getConnection(url, properties), true, table);
+        return new JdbcStore(() -> JdbcStore.connect(url, properties), true, table);
     }
 }

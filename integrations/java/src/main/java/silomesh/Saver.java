@@ -47,6 +47,11 @@ abstract class Saver {
     /** Writes a last save if one is due. The session counts as ended once the future completes. */
     abstract CompletableFuture<?> finish(boolean isClosedByGame);
 
+    /** Takes the place of {@link #finish} while a method of the inventory runs, when no snapshot would match the stamp. */
+    CompletableFuture<?> finishWithinMove() {
+        return CompletableFuture.completedFuture(null);
+    }
+
     /** Completes, on any thread, once the inventory and the stamp as they are now are durable. */
     abstract CompletableFuture<?> write();
 

@@ -1,8 +1,8 @@
 package silomesh;
 
 import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Map;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  */
 final class SessionThread implements Executor {
     private final SiloMeshClient client;
-    private final Queue<Runnable> tasks = new ArrayDeque<>();
+    private final Deque<Runnable> tasks = new ArrayDeque<>();
     /** Held while a task runs, so that the next executor waits for the previous one. */
     private final Object running = new Object();
     /** Whose turn holds {@code running}. */
@@ -31,6 +31,16 @@ final class SessionThread implements Executor {
     @Override
     public void execute(Runnable task) {
         wake(add(task));
+    }
+
+    /** Runs a task ahead of those that are waiting. */
+    void executeFirst(Runnable task) {
+        GameThread thread;
+        synchronized (this) {
+            tasks.addFirst(task);
+            thread = addTurn(target);
+        }
+        wake(thread);
     }
 
     void executeAfter(long delayMs, Runnable task) {
@@ -78,6 +88,9 @@ final class SessionThread implements Executor {
                 hasEnded |= isLast;
                 if (stays) {
                     return;
+                }
+                if (target != client.game()) {
+                    target.discardTasks();
                 }
                 target = next;
                 tasks.forEach(task -> addTurn(next));

@@ -2,6 +2,7 @@ package silomesh;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -21,9 +22,10 @@ final class StoreSaver extends Saver {
     private final StoreWriter writer;
     private final Duration takeOverAfter;
     private byte[] loadedState;
-    /** When the oldest move was made that no snapshot has, and the oldest that the store lacks, or null. */
+    /** When the oldest move was made that no snapshot has, or null. */
     private Long uncapturedNanos;
-    private Long unsavedNanos;
+    /** The same for the new moves of each unfinished write, in order. The writer runs one write and queues one. */
+    private final Map<CompletableFuture<?>, Long> capturedNanos = new LinkedHashMap<>();
     /** The latest write. */
     private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
 
@@ -53,6 +55,7 @@ final class StoreSaver extends Saver {
 
     @Override
     void admitMove() {
+        Long unsavedNanos = unsavedNanos();
         if (takeOverAfter != null && unsavedNanos != null && System.nanoTime() - unsavedNanos > takeOverAfter.toNanos()) {
             String message = "an earlier move of " + session.scope() + " is not saved yet; the store is slow or away";
             throw new SiloMeshException("SAVE_OVERDUE", message, true, false);
@@ -63,7 +66,6 @@ final class StoreSaver extends Saver {
     void moved() {
         if (uncapturedNanos == null) {
             uncapturedNanos = System.nanoTime();
-            unsavedNanos = Objects.requireNonNullElse(unsavedNanos, uncapturedNanos);
             session.thread().execute(this::saveMoves);
         }
     }
@@ -79,8 +81,14 @@ final class StoreSaver extends Saver {
         if (!writer.hasFailed()) {
             save();
         }
-        session.client().storeThreads().awaitAtClose(written);
         return written;
+    }
+
+    @Override
+    CompletableFuture<?> finishWithinMove() {
+        String message = session.scope() + " keeps its previous save, because it was closed from within a method of its"
+                + " inventory; close it in a later task";
+        return CompletableFuture.failedFuture(SiloMeshException.refused("SAVE_CALLBACK_FAILED", message));
     }
 
     @Override
@@ -94,21 +102,28 @@ final class StoreSaver extends Saver {
             return written;
         }
         CompletableFuture<?> write = writer.write(state, kept.text().getBytes(StandardCharsets.UTF_8), replicated());
+        session.client().storeThreads().awaitAtClose(write);
+        if (uncapturedNanos != null) {
+            capturedNanos.putIfAbsent(write, uncapturedNanos);
+        }
         uncapturedNanos = null;
         written = write;
         write.whenCompleteAsync((done, failure) -> {
             session.endIfFailed(write);
-            if (write == written) {
-                unsavedNanos = uncapturedNanos;
-            }
+            capturedNanos.remove(write);
             saveMoves();
         }, session.thread());
         return write;
     }
 
+    /** When the oldest move was made that the store lacks, or null. */
+    private Long unsavedNanos() {
+        return capturedNanos.values().stream().findFirst().orElse(uncapturedNanos);
+    }
+
     /** If this server never returns, the storages' side of the saved moves survives only on its peers. */
     private CompletableFuture<?> replicated() {
-        if (takeOverAfter == null || unsavedNanos == null) {
+        if (takeOverAfter == null || unsavedNanos() == null) {
             return CompletableFuture.completedFuture(null);
         }
         long timeoutMs = Math.min(REPLICATION_WAIT_MS, takeOverAfter.toMillis() / 4);

@@ -81,15 +81,26 @@ final class StoreWriter {
             throw SiloMeshException.refused("SCOPE_CLOSED", "the login of " + scope + " was given up");
         }
         if (stored == null) {
+            revision = null;
             return Optional.of(new Save(null, new byte[0], null));
+        }
+        if (revision != null && revision.equals(stored.revision())) {
+            // The answer to the previous attempt was lost.
+            return Optional.of(stored);
         }
         if (Stamp.parse(stored.stamp()).isInUse() && overdueNanos < 0) {
             return Optional.empty();
         }
         Save claimed = revised(stored.state(), stored.stamp());
-        if (store.write(scope, claimed, stored.revision())) {
-            revision = claimed.revision();
-            return Optional.of(claimed);
+        revision = claimed.revision();
+        try {
+            if (store.write(scope, claimed, stored.revision())) {
+                return Optional.of(claimed);
+            }
+        } catch (Exception failure) {
+            if (overdueNanos > GIVE_UP_NANOS) {
+                throw failure;
+            }
         }
         if (overdueNanos > GIVE_UP_NANOS) {
             throw new SiloMeshException("SAVE_IN_USE", "another server keeps writing the save of " + scope, true, false);

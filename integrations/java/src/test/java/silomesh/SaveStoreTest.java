@@ -34,6 +34,17 @@ final class SaveStoreTest {
     private static final int RIVALS = 4;
 
     @Test
+    void noFailureRepeatsThePasswordInAUrl() {
+        for (String start : List.of("jdbc:missing://127.0.0.1/game", "jdbc:mariadb:game")) {
+            SaveStore store = SaveStore.jdbc(start + "?password=sesame", new Properties(), "players");
+            Throwable failure = assertThrows(Exception.class, () -> store.read(Scope.player("ann")));
+            for (; failure != null; failure = failure.getCause()) {
+                assertFalse(failure.toString().contains("sesame"), failure.toString());
+            }
+        }
+    }
+
+    @Test
     void folder(@TempDir Path folder) throws Exception {
         SaveStore store = SaveStore.folder(folder.resolve("players"));
         check(store);

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,6 +21,7 @@ final class StoredSessionTest extends NodeFixture {
 
     private static final class Purse implements StoredInventory {
         long gems;
+        Runnable afterInsert = () -> {};
 
         @Override
         public void apply(byte[] state) {
@@ -45,6 +47,7 @@ final class StoredSessionTest extends NodeFixture {
         @Override
         public long insert(Item item, long most) {
             gems += most;
+            afterInsert.run();
             return most;
         }
     }
@@ -53,6 +56,7 @@ final class StoredSessionTest extends NodeFixture {
     private final class Link implements SaveStore {
         volatile boolean isDown;
         volatile boolean losesAnswers;
+        volatile Runnable beforeWrite = () -> {};
 
         @Override
         public Optional<Save> read(Scope scope) throws Exception {
@@ -61,6 +65,7 @@ final class StoredSessionTest extends NodeFixture {
 
         @Override
         public boolean write(Scope scope, Save save, String replaces) throws Exception {
+            beforeWrite.run();
             if (isDown) {
                 throw new IOException("the store is away on purpose");
             }
@@ -147,6 +152,62 @@ final class StoredSessionTest extends NodeFixture {
         session.close();
         await(session.ended());
         assertEquals(57, link.read(scope).orElseThrow().state()[0]);
+    }
+
+    @Test
+    void aLoginOutlastsTheLostAnswerToItsClaim() throws Exception {
+        link.write(scope, new SaveStore.Save(new byte[] {9}, null, "imported"), null);
+        link.losesAnswers = true;
+        await(impatient(mesh).load(link, purse).ready());
+        assertEquals(9, purse.gems);
+    }
+
+    @Test
+    void aStoredMoveIsNotOverdueBecauseOfALaterSave() throws Exception {
+        InventorySession session = impatient(mesh).load(link, purse);
+        await(session.ready());
+        Semaphore writes = new Semaphore(0);
+        holdWriteAfter(writes, () -> session.storage(id).insert(GEM, 1));
+        CompletableFuture<Void> stored = session.save();
+        holdWriteAfter(writes, writes::release);
+        session.save();
+        writes.release();
+        await(stored);
+        String outcome = codeOf(session.storage(id).insert(GEM, 1));
+        writes.release(100);
+        assertEquals("succeeded with 1", outcome);
+    }
+
+    @Test
+    void aPlayerWhoIsKickedByADebtAtTheLoginKeepsTheSave() throws Exception {
+        InventorySession first = impatient(mesh).load(link, purse);
+        await(first.ready());
+        first.storage(id).insert(GEM, 10);
+        first.close();
+        await(first.ended());
+
+        InventorySession second = impatient(mesh).load(link, purse);
+        purse.afterInsert = () -> {
+            second.close();
+            purse.gems = 0;
+        };
+        String end = codeOf(second.ended());
+        await(mesh.storage(id).quantity(GEM));
+        Purse next = new Purse();
+        await(impatient(mesh).load(link, next).ready());
+        assertEquals(64, next.gems);
+        assertEquals("SAVE_CALLBACK_FAILED", end, "the game learns that there was no last save");
+    }
+
+    /** Runs a step, and returns once the next write waits in the store for one of these permits. */
+    private void holdWriteAfter(Semaphore writes, Runnable step) throws Exception {
+        CompletableFuture<Void> held = new CompletableFuture<>();
+        link.beforeWrite = () -> {
+            held.complete(null);
+            writes.acquireUninterruptibly();
+        };
+        step.run();
+        await(held);
     }
 
     private SessionBuilder impatient(SiloMeshClient client) {
