@@ -66,10 +66,11 @@ public final class Vault implements AutoCloseable {
     }
 
     private void logIn(PlayerSpawnEvent event) {
-        if (!event.isFirstSpawn()) {
+        Player player = event.getPlayer();
+        // Even a first spawn recurs after a reconfiguration, and it may follow the disconnection.
+        if (sessions.containsKey(player) || !player.isOnline()) {
             return;
         }
-        Player player = event.getPlayer();
         // The player's scheduler follows the player to the thread of any instance.
         InventorySession session = InventorySession.builder(mesh, Scope.player(player.getUuid().toString()))
                 .executor(player.scheduler())
