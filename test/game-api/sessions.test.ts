@@ -338,6 +338,22 @@ t.test('a copy from just before the close opens once, if it is complete', async 
   t.match(await atB.load(complete), { error: { code: 'SAVE_UNVERIFIABLE' } })
 })
 
+t.test('the owner of a closed save learns that another server has replaced it', async (t) => {
+  await using mesh = new TestMesh()
+  const atC = playerAt(mesh, await mesh.start('c'))
+  const { atA, atB } = await twoServers(mesh)
+  const complete = await atA.logIn()
+  const closed = { ...complete, closed: true }
+  await atA.confirm(complete, { closed: true })
+  await atB.insert(await atB.logIn(closed), 64)
+  await mesh.pass(1_000)
+  const refusal = { error: { code: 'SAVE_UNVERIFIABLE' } }
+  t.match(await atC.load(complete), refusal, 'a copy from just before the close opens nowhere')
+  t.match(await atA.load(complete), refusal)
+  t.match(await atA.load({ ...closed, refuseOutdated: true }), refusal)
+  t.match(await atA.load(closed), { outdated: true })
+})
+
 t.test('an outdated closed save is refused, or reported with its unconfirmed moves undone', async (t) => {
   await using mesh = new TestMesh()
   const { a, atA } = await twoServers(mesh)

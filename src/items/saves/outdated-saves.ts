@@ -16,7 +16,8 @@ interface Succession {
 
 /**
  * Notices an older copy of a closed save. Such a save is loaded without asking anybody, so a server can only go by the
- * later sessions that it has had itself: by its journal for its own saves, and by its memory for those of other servers.
+ * later sessions that it has had itself, and by the releases of its own marks. Only its own saves and sessions are in its
+ * journal, so a restart forgets the rest.
  */
 export class OutdatedSaves {
   private readonly successions = new Map<string, Succession>()

@@ -140,7 +140,7 @@ export class SaveOwner {
   }
 
   private reconcile({ mark: save, offset }: HandoverRequest, asker: string): HandoverAnswer {
-    const { isCertain, journal, log, runningTime, serverId, unfinishedWithdrawals } = this.parts
+    const { isCertain, journal, log, outdated, runningTime, serverId, unfinishedWithdrawals } = this.parts
     const { checkpoint } = save
     const { scope } = checkpoint
     const notYet = judgeScope({
@@ -150,8 +150,9 @@ export class SaveOwner {
       isCertain: isCertain(),
     })
     if (notYet) return notYet
-    // A copy from just before the close lacks nothing but the flag.
-    if (save.kind === 'remote' && log.isClosedAt(checkpoint, save.position)) return DONE
+    // A copy from just before the close lacks nothing but the flag, until a later save replaces it.
+    if (save.kind === 'remote' && log.isClosedAt(checkpoint, save.position) && !outdated.has(save))
+      return DONE
 
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
@@ -246,8 +247,10 @@ export class SaveOwner {
 
   private release(save: SaveMark): HandoverAnswer {
     const { checkpoint, isClean } = save
-    const { freedIds, journal, log } = this.parts
+    const { freedIds, journal, log, outdated } = this.parts
     const { isKept, kind } = log.require(checkpoint)
+    // A sealed mark is refused by the journal from now on, whereas a closed save would load again.
+    if (save.kind === 'remote' && kind !== 'sealed' && !outdated.has(save)) outdated.replaced(save)
     // A session here has either reopened the save or is taking it back, and still needs the positions.
     if (!this.sessionOf(checkpoint.scope)) freedIds.handedOver(checkpoint.scope)
     // A game in another process closes its saves without this server, which may only now learn of that.
