@@ -325,6 +325,8 @@ t.test('with confirmMoves, a directory in another place is untouched until its o
   t.same((await moved.checkpoints.reconcile(save, 'undo', PATIENT)).remaining, [])
   t.equal(moved.status().replica, replica)
   await moved.stop()
+  writeFileSync(join(dataDir, 'copy'), '')
+  await t.rejects(start(), { message: /cannot tell it from the original/ })
 
   const copy = await start({ dataDir: `${dataDir}-second` })
   await until(() => copy.status().replica !== replica)

@@ -56,6 +56,11 @@ export async function requireAnswer(disk: Disk, directory: string, move: Move): 
       `the file \`${COPY_FILE}\` in ${directory} contradicts ${other}: remove one of them`,
     )
   }
+  if (move === 'none' && saysCopy)
+    throw new ConfigError(
+      `${directory} holds the file \`${COPY_FILE}\`, but the server cannot tell it from the original. ` +
+        'Remove the file if the server last ran here. If this is a snapshot of another volume, copy its files into a new directory and start there',
+    )
   if (move === 'copied' && !saysCopy)
     throw new ConfigError(
       `${directory} was moved, copied or restored since the server last ran, and its data is unchanged. ` +
