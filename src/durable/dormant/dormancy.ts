@@ -6,6 +6,7 @@ import { inSlices } from '../../base/util/slices.js'
 import { despiteDamage } from '../../state/packed/damage.js'
 import { MAX_TAIL_CELLS } from '../../state/packed/limits.js'
 import type { Pack } from '../../state/packed/pack.js'
+import type { PackScope } from '../../state/partition/dormant/sleepers.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { PackShelf } from './pack-shelf.js'
 
@@ -41,6 +42,8 @@ export type PackOccasion = 'routine' | 'import' | 'stop'
 
 /** Copying a packed cell into a new pack costs about a tenth as much as replaying a cell. */
 const COPIES_A_REPLAY = 10
+/** Capturing the rows of storages takes at least this share of the time for packing them. */
+const CAPTURING_SHARE = 0.4
 
 /** Decides when storages fall asleep and when they are packed. Its owner follows each packing with a snapshot. */
 export class Dormancy {
@@ -150,7 +153,7 @@ export class Dormancy {
     }
     this.isPacking = true
     try {
-      const file = await this.shelf.repack(partition, occasion === 'routine' ? 'idle' : 'all', mayGoOn)
+      const file = await this.shelf.repack(partition, this.scopeOf(partition, occasion), mayGoOn)
       if (!file) return false
       const { cells, index } = partition.sleepers.cells.pack!
       const facts = { partition: partition.name, file: file.path }
@@ -174,6 +177,16 @@ export class Dormancy {
     } finally {
       this.isPacking = false
     }
+  }
+
+  /**
+   * The routine leaves out storages in use, which would usually change again at once. A stop leaves out those that it could
+   * not write by its deadline, because an abandoned pack would spare the next start nothing.
+   */
+  private scopeOf({ sleepers }: Partition, occasion: PackOccasion): PackScope {
+    const beganMs = this.nowMs
+    const hasTime = () => this.nowMs - beganMs < CAPTURING_SHARE * (this.packsUntilMs - beganMs)
+    return (storage) => (occasion !== 'routine' || sleepers.isIdle(storage)) && hasTime()
   }
 
   /** Called when packing or its snapshot has failed, perhaps by filling the disk, which must not be repeated at once. */

@@ -2,6 +2,7 @@ import { Pack } from '../../state/packed/pack.js'
 import { NO_BYTES } from '../../state/packed/packed-cells.js'
 import { DormantCells } from '../../state/partition/dormant/dormant-cells.js'
 import { type PackScope, Sleepers } from '../../state/partition/dormant/sleepers.js'
+import type { Namespace } from '../../state/table/namespace.js'
 import type { RunOptions } from '../run/options.js'
 import { RESTLESS } from '../run/sleep-sooner.js'
 import type { Mutant } from './mutant.js'
@@ -62,8 +63,12 @@ export const dormancyMutants: readonly Mutant[] = [
         'capture',
         (original) =>
           function* (this: Sleepers, scope: PackScope) {
-            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
-            return scope === 'all' ? new Map() : blocks
+            const inUse = new Set<number>()
+            const blocks: Map<number, Buffer> = yield* original.call(this, (storage: Namespace) => {
+              if (!this.isIdle(storage)) inUse.add(storage.ordinal)
+              return scope(storage)
+            })
+            return new Map([...blocks].filter(([ordinal]) => !inUse.has(ordinal)))
           },
       )
     },

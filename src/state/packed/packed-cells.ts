@@ -138,9 +138,10 @@ export class PackedCells {
   number = 0
   /** The key's number in the vocabulary, or 0 if the cell spells the key out. */
   keyNumber = 0
+  /** Where the cell's bytes lie in its block or page. */
+  start = 0
+  end = 0
   protected readonly reader: ByteReader
-  protected end = 0
-  private start = 0
   private flags = 0
   private keyAt = 0
 

@@ -27,9 +27,13 @@ export class ByteWriter {
   uint(value: number): void {
     this.reserve(MAX_VARINT_BYTES)
     const { bytes } = this
+    let at = this.length
     let rest = value
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[this.length++] = (rest & 0x7f) | 0x80
-    bytes[this.length++] = rest
+    // A shift is much cheaper than a division, but works only on 32 bits.
+    for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80
+    for (; rest >= 0x80; rest >>= 7) bytes[at++] = (rest & 0x7f) | 0x80
+    bytes[at] = rest
+    this.length = at + 1
   }
 
   text(value: string): void {
@@ -51,9 +55,10 @@ export class ByteWriter {
 
   copy(source: Buffer, start = 0, end = source.length): void {
     this.reserve(end - start)
-    const { bytes } = this
-    if (end - start > SHORT_COPY_BYTES) this.length += source.copy(bytes, this.length, start, end)
-    else for (let at = start; at < end; at++) bytes[this.length++] = source[at]!
+    const { bytes, length } = this
+    if (end - start > SHORT_COPY_BYTES) source.copy(bytes, length, start, end)
+    else for (let from = start, to = length; from < end; ) bytes[to++] = source[from++]!
+    this.length = length + end - start
   }
 
   private reserve(size: number): void {

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import type { DormancyLimits } from '../../../src/base/model/tuning.js'
 import { adminAccess } from '../../../src/node/access/admin.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { scanHoldings } from '../../../src/node/status/storage-scan.js'
 import {
   awakeStorages,
@@ -9,6 +10,7 @@ import {
   GOLD,
   ORE,
   packsOf,
+  sharedOf,
   sleepyMesh,
   stock,
   stocked,
@@ -38,6 +40,19 @@ for (const [title, limits, packs] of [
     t.equal(awakeStorages(restarted).length, packs > 0 ? 0 : VAULTS)
     t.same(contents(restarted), stocked())
   })
+
+t.test('a stop on a slow machine packs the storages for which it has time', async (t) => {
+  const { mesh, node } = await loaded(t)
+  const { clock } = coreOf(node).environment
+  const { cells } = sharedOf(node).sleepers
+  const captures = t.capture(cells, 'replacing', cells.replacing)
+  const virtualMs = clock.monotonicMs.bind(clock)
+  t.capture(clock, 'monotonicMs', () => virtualMs() + 2_500 * captures.calls.length)
+  await mesh.passUntil(node.stop())
+  t.equal(cells.pack?.cells, 9, 'three vaults of three kinds are packed')
+  t.equal(packsOf(node).length, 1)
+  t.same(contents(await mesh.start('a')), stocked())
+})
 
 t.test('an import is packed at its end, and the replay of later changes wakes nothing', async (t) => {
   const { mesh, node } = await loaded(t)

@@ -40,6 +40,11 @@ export interface FrameSink {
 
 export type Packed = PackIndex & UsedNames
 
+interface CapturedCell extends Pick<PackedCells, 'start' | 'end' | 'writer' | 'number'> {
+  readonly ordinal: number
+  readonly block: Buffer
+}
+
 /** At each pause, packing names the place in the old pack from which it will read next. */
 type Slices<Result> = Generator<number | undefined, Result>
 
@@ -87,20 +92,22 @@ export class Packing {
 
   private *sortCaptured(layers: Layers, captured: Map<number, Buffer>): Slices<void> {
     const { vocabulary } = this.cells
-    let unsorted: { ordinal: number; cell: PackedCells }[] = []
+    let unsorted: CapturedCell[] = []
     let left = captured.size
     for (const [ordinal, rows] of captured) {
       const block = layers.currentOf(ordinal, rows)
       captured.set(ordinal, block)
-      for (const cell = new PackedCells(vocabulary, block); cell.next(); )
-        unsorted.push({ ordinal, cell: cell.clone() })
+      for (const cell = new PackedCells(vocabulary, block); cell.next(); ) {
+        const { end, number, start, writer } = cell
+        unsorted.push({ ordinal, block, start, end, writer, number })
+      }
       if (--left > 0 && unsorted.length < SORTED_A_SLICE) continue
       const pages = new Map<number, ByteWriter>()
-      for (const { cell, ordinal } of unsorted.sort((one, other) => one.cell.number - other.cell.number)) {
-        const page = pages.get(cell.writer) ?? new ByteWriter()
-        pages.set(cell.writer, page)
-        page.uint(ordinal)
-        cell.copyTo(page)
+      for (const cell of unsorted.sort((one, other) => one.number - other.number)) {
+        if (!pages.has(cell.writer)) pages.set(cell.writer, new ByteWriter())
+        const page = pages.get(cell.writer)!
+        page.uint(cell.ordinal)
+        page.copy(cell.block, cell.start, cell.end)
       }
       for (const [writer, { written }] of pages) {
         const run = new PageCursor(vocabulary, {

@@ -45,8 +45,8 @@ const KINDS_BY_STORAGE: ReadonlySet<number> = new Set([
   CellKind.duplicate,
 ])
 
-/** Which of the changed storages a new pack takes in. Those in use would usually change again at once. */
-export type PackScope = 'idle' | 'all'
+/** Whether a new pack takes in this changed storage. */
+export type PackScope = (storage: Namespace) => boolean
 
 type CellTest = (cell: CounterCell, ordinal: number) => boolean
 
@@ -352,7 +352,7 @@ export class Sleepers {
    * Packs the rows of the changed storages, and returns their blocks by ordinal. They count as packed
    * once the next pack is adopted, unless they change again.
    */
-  *capture(scope: PackScope): Generator<undefined, Map<number, Buffer>> {
+  *capture(isInScope: PackScope): Generator<undefined, Map<number, Buffer>> {
     const blocks = new Map<number, Buffer>()
     const block = new ByteWriter()
     let written = this.beingWritten()
@@ -361,8 +361,7 @@ export class Sleepers {
       if (namespace.ordinal !== NO_ORDINAL && !this.isPacked(namespace)) {
         // An attempt that failed may have captured the storage too.
         namespace.packedIn = CHANGED
-        const isInScope = scope === 'all' || this.isIdle(namespace)
-        if (isInScope && !written.has(namespace) && this.mayPack(namespace)) {
+        if (isInScope(namespace) && !written.has(namespace) && this.mayPack(namespace)) {
           this.captureInto(block, namespace)
           blocks.set(namespace.ordinal, Buffer.from(block.written))
           entries += namespace.entries.size
