@@ -9,6 +9,7 @@ const TIME =
 /** A time as somebody has typed it. */
 export interface Moment {
   readonly text: string
+  readonly form: 'span' | 'date' | 'time-of-day'
   /** The wall time that it means. A text that names no zone is read at `offset`, and by default in UTC. */
   at(nowMs: number, offset?: string): number
 }
@@ -16,7 +17,7 @@ export interface Moment {
 /** Reads a span before now, a date, a date with a time, or a time of day, which means its latest occurrence. */
 export function parseMoment(text: string): Moment | undefined {
   const agoMs = spanMs(text)
-  if (agoMs !== undefined) return { text, at: (nowMs) => nowMs - agoMs }
+  if (agoMs !== undefined) return { text, form: 'span', at: (nowMs) => nowMs - agoMs }
   const [, day, hour, rest, zone] = TIME.exec(DATE.test(text) ? `${text}T00:00` : text) ?? []
   if (hour === undefined) return undefined
   const readAt = (offset: string) =>
@@ -24,11 +25,18 @@ export function parseMoment(text: string): Moment | undefined {
   if (readAt('Z') === undefined) return undefined
   return {
     text,
+    form: day ? 'date' : 'time-of-day',
     at(nowMs, offset = 'Z') {
       const timeMs = readAt(offset)!
       return day ? timeMs : timeMs + Math.floor((nowMs - timeMs) / DAY_MS) * DAY_MS
     },
   }
+}
+
+/** In "from 2026-12-25 14:00 until 15:00", the end is the next 15:00, and not the latest one. */
+export function endOfRange(since: Moment | undefined, until: Moment): Moment {
+  if (!since || since.form === 'span' || until.form !== 'time-of-day') return until
+  return { ...until, at: (nowMs, offset) => until.at(since.at(nowMs, offset) + DAY_MS, offset) }
 }
 
 /** Gives both readings of a time that would be another one by this machine's clock. */

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { describeReadings, parseMoment } from '../../src/cli/moment.js'
+import { describeReadings, endOfRange, parseMoment } from '../../src/cli/moment.js'
 
 const NOW_MS = Date.parse('2026-12-27T15:00Z')
 
@@ -19,6 +19,17 @@ t.test('times are read as people type them', async (t) => {
     t.equal(parseMoment(text)?.at(NOW_MS), Date.parse(meant), text)
   for (const text of ['', '14', '25:00', '1h30', '2026-02-31 14:00', '14:00 EST'])
     t.equal(parseMoment(text), undefined, text)
+})
+
+t.test('a time of day that ends a range follows its beginning', async (t) => {
+  for (const [since, until, meant] of [
+    ['2026-12-25 14:00', '15:00', '2026-12-25T15:00Z'],
+    ['2026-12-25 23:00', '1:00', '2026-12-26T01:00Z'],
+    ['14:30', '15:30', '2026-12-27T15:30Z'],
+    ['1w', '14:00', '2026-12-27T14:00Z'],
+    ['2026-12-25', '1h', '2026-12-27T14:00Z'],
+  ] as const)
+    t.equal(endOfRange(parseMoment(since), parseMoment(until)!).at(NOW_MS), Date.parse(meant), since)
 })
 
 t.test('in another zone, a time without a zone has two readings', async (t) => {

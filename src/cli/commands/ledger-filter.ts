@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError } from 'commander'
 import { SPAN_EXAMPLES } from '../../base/util/span.js'
 import type { CommandContext } from '../../terminal/context.js'
-import { describeReadings, type Moment, parseMoment } from '../moment.js'
+import { describeReadings, endOfRange, type Moment, parseMoment } from '../moment.js'
 
 export interface LedgerFilterOptions {
   readonly item?: string
@@ -30,9 +30,10 @@ export function addLedgerFilter(command: Command): Command {
 /** Warns of each time that the person may have meant in this machine's zone. */
 export function ledgerFilterOf(
   { environment, stderr }: CommandContext,
-  { by, exact, item, since, storage, until }: LedgerFilterOptions,
+  { by, exact, item, since, storage, until: end }: LedgerFilterOptions,
 ) {
   const nowMs = environment.clock.wallMs()
+  const until = end && endOfRange(since, end)
   for (const [flag, typed] of Object.entries({ since, until })) {
     const readings = typed && describeReadings(typed, nowMs)
     if (readings) stderr.write(`warning: --${flag} ${readings}\n`)
