@@ -4,7 +4,8 @@ export const OLD_VAULTS = 20_000
 /** With so many kinds, the vaults have the 250,000 cells below which a server keeps everything awake. */
 export const OLD_KINDS = Array.from({ length: 15 }, (_, index) => `game:old_${index}`)
 const VAULTS_PER_TICK = 500
-const MIN_DORMANT_SHARE = 0.9
+/** The first pack may begin as soon as five sixths of the vaults are idle, and the rest is then too small for a second one. */
+const MIN_DORMANT_SHARE = 0.8
 const MAX_WAIT_S = 1_800
 
 export const oldVault = (index: number) => `vault:old${index}`
