@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -15,18 +16,23 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.zip.CRC32;
 
 /**
  * Saves as files that are replaced atomically. A file has a format number, the three parts with their lengths, and a
- * CRC-32. Writers exclude each other with a lock of the operating system, which a crash releases.
+ * CRC-32.
+ *
+ * <p>Writers take no lock, which a frozen server could hold for ever. An attempt creates a file, deletes those of all other
+ * attempts, checks the stored revision, and renames its file over the save. Of two attempts, the later one either deletes the
+ * other's file, so that its rename fails, or reads its revision.
  */
 final class FolderStore implements SaveStore {
     /** "SMS1" in ASCII. */
     private static final int FORMAT = 0x534d5331;
     private static final int LONGEST_NAME = 200;
-    private static final long LOCK_TIMEOUT_MS = 5_000;
-    private static final long LOCK_AGAIN_MS = 5;
+    private static final long FIRST_PAUSE_MS = 4;
+    private static final long LONGEST_PAUSE_MS = 250;
 
     private final Path folder;
 
@@ -36,7 +42,7 @@ final class FolderStore implements SaveStore {
 
     @Override
     public Optional<Save> read(Scope scope) throws IOException {
-        Path file = folder.resolve(nameOf(scope) + ".save");
+        Path file = fileOf(scope);
         try {
             return Optional.of(decode(ByteBuffer.wrap(Files.readAllBytes(file)), file));
         } catch (NoSuchFileException firstLogin) {
@@ -46,35 +52,43 @@ final class FolderStore implements SaveStore {
 
     @Override
     public boolean write(Scope scope, Save save, String replaces) throws IOException, InterruptedException {
-        if (!Files.isDirectory(folder)) {
-            Files.createDirectories(folder);
-        }
-        String name = nameOf(scope);
-        Path lockFile = folder.toRealPath().resolve(name + ".lock");
-        // A file lock belongs to the whole process. An interned string excludes its threads, even across class loaders.
-        synchronized (lockFile.toString().intern()) {
-            try (FileChannel lock = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-                for (long waitedMs = 0; lock.tryLock() == null; waitedMs += LOCK_AGAIN_MS) {
-                    if (waitedMs >= LOCK_TIMEOUT_MS) {
-                        throw new IOException("another process keeps " + lockFile + " locked");
-                    }
-                    Thread.sleep(LOCK_AGAIN_MS);
-                }
-                if (!Objects.equals(read(scope).map(Save::revision).orElse(null), replaces)) {
-                    return false;
-                }
-                replace(name, encode(save));
-                return true;
+        Path attempts = folder.resolve(nameOf(scope) + ".attempts");
+        for (long pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+            Path attempt = Files.createDirectories(attempts).resolve(UUID.randomUUID().toString());
+            try {
+                Files.write(attempt, encode(save), StandardOpenOption.CREATE_NEW);
+                return swap(scope, attempt, replaces);
+            } catch (NoSuchFileException displaced) {
+                Thread.sleep(ThreadLocalRandom.current().nextLong(pauseMs));
+            } finally {
+                Files.deleteIfExists(attempt);
             }
         }
     }
 
-    private void replace(String name, byte[] bytes) throws IOException {
-        Path temporary = Files.write(folder.resolve(name + ".tmp"), bytes);
-        try (FileChannel file = FileChannel.open(temporary, StandardOpenOption.WRITE)) {
+    private boolean swap(Scope scope, Path attempt, String replaces) throws IOException {
+        try (FileChannel file = FileChannel.open(attempt, StandardOpenOption.WRITE)) {
             file.force(true);
         }
-        Files.move(temporary, folder.resolve(name + ".save"), StandardCopyOption.ATOMIC_MOVE);
+        try (DirectoryStream<Path> rivals = Files.newDirectoryStream(attempt.getParent(), each -> !each.equals(attempt))) {
+            for (Path rival : rivals) {
+                Files.deleteIfExists(rival);
+            }
+        }
+        boolean isExpected = Objects.equals(read(scope).map(Save::revision).orElse(null), replaces);
+        if (isExpected) {
+            Files.move(attempt, fileOf(scope), StandardCopyOption.ATOMIC_MOVE);
+        }
+        // A refused write may be the repeat of one whose rename has yet to be synced.
+        syncFolder();
+        return isExpected;
+    }
+
+    private Path fileOf(Scope scope) {
+        return folder.resolve(nameOf(scope) + ".save");
+    }
+
+    private void syncFolder() throws IOException {
         try (FileChannel directory = FileChannel.open(folder)) {
             directory.force(true);
         } catch (AccessDeniedException windows) {

@@ -1,6 +1,7 @@
 package silomesh;
 
 import java.lang.System.Logger.Level;
+import java.text.Normalizer;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
@@ -33,7 +34,8 @@ final class StoreWriter {
 
     StoreWriter(SaveStore store, Scope scope, StoreThreads threads, BooleanSupplier isLive) {
         this.store = store;
-        this.scope = scope;
+        // The node takes both spellings of an accented letter for one player, who must therefore have one save.
+        this.scope = new Scope(scope.kind(), Normalizer.normalize(scope.id(), Normalizer.Form.NFC));
         this.threads = threads;
         this.isLive = isLive;
     }

@@ -57,6 +57,13 @@ final class SaveStoreTest {
     }
 
     @Test
+    void aFrozenWriterHoldsUpNobodyAndCannotFinish(@TempDir Path folder) throws Exception {
+        Path frozen = Files.createFile(Files.createDirectory(folder.resolve("player-ann.attempts")).resolve("frozen"));
+        assertTrue(SaveStore.folder(folder).write(Scope.player("ann"), new Save(STATE, null, "new"), null));
+        assertFalse(Files.exists(frozen));
+    }
+
+    @Test
     void postgres() throws Exception {
         checkDatabase("postgresql", "SILO_TEST_POSTGRES", "postgres://postgres@127.0.0.1:5432/postgres");
     }
