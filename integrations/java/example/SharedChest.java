@@ -1,6 +1,5 @@
 import java.util.HashMap;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import silomesh.Inventory;
 import silomesh.InventorySession;
@@ -16,9 +15,9 @@ public final class SharedChest implements Inventory {
         public final Map<String, Long> items = new HashMap<>();
         public String stamp;
 
-        /** Stands for making the engine's stack from the item's id and components. */
+        /** Stands for making the engine's stack from the item's id, components and bytes. */
         public String kindOf(Item item) {
-            return item.shortId() + (item.components().isEmpty() ? "" : new TreeMap<>(item.components()));
+            return item.kind();
         }
 
         /** Writes the player to disk. */

@@ -8,6 +8,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -117,14 +118,16 @@ public final class EmbeddedNode implements AutoCloseable {
      * @throws SiloMeshException if the command fails without an output
      */
     public String command(String... words) throws IOException, InterruptedException {
+        // The node's advice names its commands as a shell takes them, and an owner pastes that.
+        List<String> command = Arrays.stream(words).dropWhile("silo-mesh"::equals).toList();
         try {
-            return run(List.of(words), "INVALID_ARGUMENT");
+            return run(command, "INVALID_ARGUMENT");
         } catch (SiloMeshException failure) {
             // A second node would never end.
-            if (!failure.code().equals("DIRECTORY_IN_USE") || List.of("up", "join").contains(words[0])) {
+            if (!failure.code().equals("DIRECTORY_IN_USE") || List.of("up", "join").contains(command.get(0))) {
                 throw failure;
             }
-            return runWhileStopped(List.of(words));
+            return runWhileStopped(command);
         }
     }
 
@@ -209,7 +212,9 @@ public final class EmbeddedNode implements AutoCloseable {
             String cluster = settings.values().getOrDefault("cluster", "games");
             run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0"), "CONFIG_INVALID");
             data.recordInvite(invite);
-            Workers.LOG.log(Level.INFO, "this server founds the new mesh " + cluster + "; all others need an invite");
+            Workers.LOG.log(Level.WARNING, "this server founds the new mesh " + cluster + "; all others need an invite."
+                    + " If it has only lost its data, stop it before players join, delete " + data.directory()
+                    + ", run `release " + server + "` on another server, and give an invite from there");
             launchOnceFree();
         } else if (invite.isEmpty()) {
             throw SiloMeshException.refused(

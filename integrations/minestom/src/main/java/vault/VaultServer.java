@@ -19,6 +19,7 @@ import net.minestom.server.item.Material;
 import net.minestom.server.timer.TaskSchedule;
 import silomesh.EmbeddedNode;
 import silomesh.SaveStore;
+import silomesh.Scope;
 import silomesh.SiloMeshClient;
 import silomesh.SiloMeshException;
 import silomesh.TickExecutor;
@@ -31,6 +32,10 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
     public static void main(String[] arguments) throws Exception {
         EmbeddedNode node = start(playerStore(), () -> List.of(ItemStack.of(Material.DIAMOND, 64))).node();
         for (String line = IO.readln(); line != null; line = IO.readln()) {
+            if (line.strip().equals("stop")) {
+                // As a command of silo-mesh, it would leave the game running without its node.
+                System.exit(0);
+            }
             try {
                 IO.println(node.command(line.strip().split("\\s+")));
             } catch (SiloMeshException refused) {
@@ -40,11 +45,17 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
     }
 
     /** PLAYERS is a folder, or the JDBC URL of MariaDB or PostgreSQL. */
-    static SaveStore playerStore() {
+    static SaveStore playerStore() throws Exception {
         String place = System.getenv().getOrDefault("PLAYERS", "../players");
-        return place.startsWith("jdbc:")
+        if (place.contains("://") && !place.startsWith("jdbc:")) {
+            throw new IllegalArgumentException("PLAYERS: a URL must begin with jdbc:mariadb: or jdbc:postgresql:");
+        }
+        SaveStore store = place.startsWith("jdbc:")
                 ? SaveStore.jdbc(place, new Properties(), "vault_players")
                 : SaveStore.folder(Path.of(place));
+        // A wrong URL should stop the start, and not the first player's login.
+        store.read(Scope.player("nobody"));
+        return store;
     }
 
     static VaultServer start(SaveStore store, Supplier<List<ItemStack>> starterKit) throws Exception {
