@@ -49,3 +49,13 @@ t.test('a journal with a record of a newer version is refused, and left as it is
   })
   t.ok(before.equals(await journal()))
 })
+
+t.test('a start names a journal or a key that somebody has deleted', async (t) => {
+  const dataDir = t.testdir()
+  const options = { clusterId: 'c', serverId: 's', secret: new Uint8Array(32), dataDir, ledger: {} }
+  t.same([...(await run(options)), ...(await run(options))], [])
+  await rm(`${dataDir}/server.key`)
+  t.match(await run(options), [/server\.key was missing/])
+  for (const name of await readdir(dataDir)) if (name.endsWith('.log')) await rm(`${dataDir}/${name}`)
+  t.match(await run(options), [/a ledger but no journal/])
+})

@@ -396,7 +396,7 @@ export class DurableState {
     }
     try {
       await this.dormancy?.shelf.removeLeftovers(replay.incarnation !== undefined)
-      await this.openLedger(replay.incarnation !== undefined && !wasStoppedCleanly)
+      await this.openLedger(replay.incarnation === undefined, wasStoppedCleanly)
       if (replay.incarnation) await this.countOwnRights(replay.incarnation.replica)
       this.begin(replay, move)
       if (answer !== undefined) await this.endMove(answer)
@@ -452,11 +452,12 @@ export class DurableState {
     await this.environment.disk.remove(`${this.config.dataDir}/${answer}`)
   }
 
-  private async openLedger(followsCrash: boolean): Promise<void> {
+  private async openLedger(isJournalNew: boolean, wasStoppedCleanly: boolean): Promise<void> {
+    const followsCrash = !isJournalNew && !wasStoppedCleanly
     const { environment } = this
     const { dataDir: directory, ledger: settings, logger } = this.config
     if (settings)
-      this.ledger = await Ledger.open({ ...settings, environment, directory, logger, followsCrash })
+      this.ledger = await Ledger.open({ ...settings, environment, directory, logger, followsCrash, isJournalNew })
   }
 
   /** Does the scan of `writeAs` ahead of it and in slices. At once, it would stall a game for 70 ms a million cells. */

@@ -29,6 +29,7 @@ export interface FileStoreOptions extends SeriesOptions {
 export class FileStore implements LedgerStore {
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
+  readonly hadFiles: boolean
   private readonly main: SeriesWriter
   private readonly machines: SeriesWriter
   private readonly reader: SeriesReader
@@ -49,7 +50,8 @@ export class FileStore implements LedgerStore {
     this.main = new SeriesWriter(options, MAIN_SERIES, main, () => this.runningMs)
     this.machines = new SeriesWriter(options, MACHINE_SERIES, machines, () => this.runningMs)
     this.reader = new SeriesReader(this.main, this.machines)
-    this.endedInCrash = main.segments.length > 0 && main.end === undefined
+    this.hadFiles = main.segments.length > 0
+    this.endedInCrash = this.hadFiles && main.end === undefined
     const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
     this.ranMs = Math.max(0, main.end?.runningMs ?? 0, ...began.filter(Number.isFinite))
     this.startedMs = options.clock.monotonicMs()

@@ -28,6 +28,7 @@ export interface LedgerHome extends LedgerSettings {
   readonly logger: Logger
   /** Whether the journal ends in a crash. The ledger cannot tell if that run had not written its first line yet. */
   readonly followsCrash?: boolean
+  readonly isJournalNew?: boolean
 }
 
 /** Bytes of entries that may wait to be written, about; what comes beyond is counted and not kept. */
@@ -81,6 +82,11 @@ export class Ledger {
     const store = await FileStore.open({ ...options, ...environment, directory, machines })
     const ledger = new Ledger(options, store, machines)
     if (store.endedInCrash || options.followsCrash) ledger.add(ledger.gap('crash', undefined))
+    if (store.hadFiles && options.isJournalNew)
+      options.logger.warn(
+        { directory },
+        'this directory has a ledger but no journal, so the server has only the items that its peers give it. The files journal-*.log are its data: if they were deleted by mistake, stop it and restore its directory',
+      )
     return ledger
   }
 

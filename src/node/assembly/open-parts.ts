@@ -29,6 +29,11 @@ export async function openParts(config: NodeConfig, environment: Environment): P
   const durableState = await openState(config, environment)
   try {
     const { keyPair, isNew } = await loadServerKey(environment, keyFile)
+    if (isNew && durableState.incarnation.starts > 1)
+      logger.warn(
+        {},
+        `${keyFile} was missing, so this server has a new key, which its peers refuse. Stop it and restore that file, or run \`silo-mesh release ${config.serverId}\` on another server`,
+      )
     const ring = await KeyRing.open({ dataDir, disk, logger }, secrets)
     checkGroupEntry(config, durableState, isNew)
     const isLeaving =
