@@ -10,6 +10,10 @@ export function saveHandlers(saves: Saves): Handlers<typeof saveRoutes> {
       await saves.acceptances.accept(scopeOf(kind, id), { timeoutMs })
       return { accepted: true }
     },
+    saves_accept_server: async ({ server_id: serverId, timeout_ms: timeoutMs }) => {
+      await saves.acceptances.acceptAllOf(serverId, { timeoutMs })
+      return { accepted: true }
+    },
     saves_accept_restored: async ({ timeout_ms: timeoutMs }) => {
       await saves.acceptances.acceptBeforeRestore({ timeoutMs })
       return { accepted: true }

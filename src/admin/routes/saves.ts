@@ -13,6 +13,12 @@ export const saveRoutes = {
     { ...save, timeout_ms: timeoutMs },
     accepted,
   ),
+  saves_accept_server: call(
+    'POST /v1/saves/accept-server',
+    'For a week, let the saves of a server load as they are, if nobody can reconcile them',
+    { server_id: v.string(), timeout_ms: timeoutMs },
+    accepted,
+  ),
   saves_accept_restored: call(
     'POST /v1/saves/accept-restored',
     'Accept all saves from before the latest restore of the whole mesh',

@@ -10,5 +10,5 @@ export const LOST_CHECKPOINTS_REMEDY =
 export const STARTED_AS_COPY_REMEDY =
   'If the original is gone for good: (1) `silo-mesh take-over` unlocks its items. ' +
   '(2) If `silo-mesh raft peers` shows no leader although all other servers run, `silo-mesh raft recover --accept-data-loss` on one stopped server restores the Raft group; choose the one with the highest applied index. ' +
-  '(3) For each save that is refused, `silo-mesh saves accept --yes` with `--player <id>` or `--world <id>` lets it load as it is. ' +
+  '(3) `silo-mesh saves accept --yes --server <name>`, with the name of this server, lets the saves that it now refuses load as they are. ' +
   'To be asked before this happens again, set `confirmMoves` (`confirm_moves` in config.json); in a container, set `onlyCopy` (`only_copy` in config.json)'

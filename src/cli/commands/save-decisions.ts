@@ -9,6 +9,7 @@ import { addClientOptions, addTimeout, ask, type TimedOptions } from './common.j
 interface SaveOptions extends TimedOptions {
   readonly player?: string
   readonly world?: string
+  readonly server?: string
   readonly beforeRestore?: boolean
   readonly yes?: boolean
 }
@@ -17,7 +18,7 @@ const ACCEPTING = `An accepted save that nobody can reconcile loads as it is, on
 the save and that of the storages may be doubled or lost. A save that can be reconciled still is.`
 
 const SETTLING = `Run it on the server where the player last played. It undoes nothing, and lets a rollback reach those moves. If the save
-is loaded after all, it gets them as corrections.`
+is loaded after all, it gets them as corrections, unless this server has been restored or retired since.`
 
 export function addSaveDecisions(saves: Command, context: CommandContext): void {
   const subcommand = (name: string, description: string, help: string) =>
@@ -32,6 +33,7 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
         'world',
       ]),
     )
+    .addOption(new Option('--server <name>', 'all saves that this server wrote, after it was copied, restored or retired').conflicts(['player', 'world', 'beforeRestore']))
     .option('-y, --yes', 'do not ask')
     .action((options: SaveOptions) => accept(context, options))
   subcommand('settle', 'Make the unsaved moves of a player final', SETTLING).action((options: SaveOptions) =>
@@ -40,19 +42,33 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
 }
 
 async function accept(context: CommandContext, options: SaveOptions): Promise<void> {
-  const { timeoutMs } = options
-  const save = options.beforeRestore ? undefined : saveOf(options, '--player, --world or --before-restore')
+  const { send, outcome } = acceptanceOf(context, options)
   context.stderr.write(`${ACCEPTING}\n`)
   await confirm(context, 'Go ahead?', options.yes)
-  const done = save
-    ? await ask(context, options, 'save_accept', { ...save, timeout_ms: timeoutMs }, timeoutMs)
-    : await ask(context, options, 'saves_accept_restored', { timeout_ms: timeoutMs }, timeoutMs)
+  const done = await send()
   if (options.json) printJson(context.stdout, done)
-  else if (save)
-    context.stdout.write(
-      `one save of the ${save.kind} with the exact id ${plain(save.id)} will be accepted within a week\n`,
-    )
-  else context.stdout.write('all saves from before the restore are accepted\n')
+  else context.stdout.write(`${plain(outcome)}\n`)
+}
+
+/** @throws UsageError */
+function acceptanceOf(context: CommandContext, options: SaveOptions) {
+  const { beforeRestore, server, timeoutMs } = options
+  const limit = { timeout_ms: timeoutMs }
+  if (beforeRestore)
+    return {
+      send: () => ask(context, options, 'saves_accept_restored', limit, timeoutMs),
+      outcome: 'all saves from before the restore are accepted',
+    }
+  if (server !== undefined)
+    return {
+      send: () => ask(context, options, 'saves_accept_server', { ...limit, server_id: server }, timeoutMs),
+      outcome: `all saves of the server with the exact name ${server} will be accepted for a week`,
+    }
+  const save = saveOf(options, '--player, --world, --server or --before-restore')
+  return {
+    send: () => ask(context, options, 'save_accept', { ...limit, ...save }, timeoutMs),
+    outcome: `one save of the ${save.kind} with the exact id ${save.id} will be accepted within a week`,
+  }
 }
 
 async function settle(context: CommandContext, options: SaveOptions): Promise<void> {

@@ -1,7 +1,7 @@
 import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
 import type { Clock } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
-import { type MarkFacts, predatesRestore } from '../../durable/checkpoints/mark.js'
+import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 
 /** The most single saves that are accepted at once. Each new one removes some that have expired. */
@@ -10,6 +10,8 @@ const REMOVED_AT_ONCE = 100
 const VALID_MS = 7 * 24 * 60 * 60 * 1000
 const RESTORE_KEY = 'accepted-restore'
 const PREFIX = 'accepted-save/'
+/** Takes the place of a scope, whose key begins with `player:` or `world:`. */
+const ALL_OF_SERVER = 'server:'
 
 interface Acceptance {
   readonly untilMs: number
@@ -37,14 +39,22 @@ export class Acceptances {
     const restore = this.latestRestore()
     if (restore === undefined)
       throw new NotFoundError(
-        'this mesh was never restored with --whole-mesh: accept each save by its player or world',
+        'this mesh was never restored with --whole-mesh: accept saves by their player, world or server',
       )
     await this.write(RESTORE_KEY, restore, options)
   }
 
   /** @throws OverloadedError, and what a write of the strong store throws */
   async accept(save: CheckpointScope, options: StrongOptions): Promise<void> {
-    const scope = scopeKey(save)
+    await this.record(scopeKey(save), options)
+  }
+
+  /** Accepts every save of a server that was copied, restored or retired. @throws as `accept` */
+  async acceptAllOf(serverId: string, options: StrongOptions): Promise<void> {
+    await this.record(ALL_OF_SERVER + serverId, options)
+  }
+
+  private async record(scope: string, options: StrongOptions): Promise<void> {
     await this.store.barrier(options)
     const keys = this.store
       .list(PREFIX)
@@ -58,7 +68,9 @@ export class Acceptances {
     await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + VALID_MS }, options, expired)
   }
 
-  covers(mark: MarkFacts): boolean {
+  /** A server that has forgotten its saves is no reason to load one that is known to be outdated. */
+  covers(mark: MarkFacts, { isOutdated = false } = {}): boolean {
+    if (!isOutdated && this.valid(PREFIX + ALL_OF_SERVER + parseMark(mark.text)?.serverId)) return true
     const restore = this.latestRestore()
     if (restore !== undefined && !this.awaitsDecision && predatesRestore(mark, restore)) return true
     const single = this.valid(PREFIX + mark.scope)
@@ -66,13 +78,13 @@ export class Acceptances {
   }
 
   /** Returns whether the save may load, and binds an acceptance of its scope to it. */
-  use(mark: MarkFacts): boolean {
+  use(mark: MarkFacts, { isOutdated = false } = {}): boolean {
     const key = PREFIX + mark.scope
     const single = this.valid(key)
     // A login does not wait for a majority. Without one, the acceptance stays unbound until it expires.
     if (single && single.mark === undefined)
       this.write(key, { ...single, mark: mark.text }, {}).catch(() => undefined)
-    return this.covers(mark)
+    return this.covers(mark, { isOutdated })
   }
 
   private valid(key: string): Acceptance | undefined {

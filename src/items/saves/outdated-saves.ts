@@ -58,7 +58,7 @@ export class OutdatedSaves {
 
   /** @throws SaveUnverifiableError unless an operator has accepted the save */
   refuse(mark: SaveMark): void {
-    if (this.parts.acceptances.use(mark.checkpoint)) return
+    if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return
     this.report(mark, 'was refused')
     const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
     throw new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')

@@ -32,6 +32,21 @@ t.test('a rollback reaches settled moves, and a save that returns gets them as c
   t.equal(hub.storage('vault').quantity(DIAMOND), 100n, 'the deposit is not undone as well')
 })
 
+t.test("accepting all saves of a server does not cover another server's", async (t) => {
+  await using servers = await twoServers()
+  const { file, game, hub, login, mesh } = servers
+  const steve = await login(game)
+  const old = file.stored
+  steve.deposit(1)
+  await mesh.passUntil(steve.session.close())
+  await mesh.pass(1_000)
+  file.stored = old
+  await mesh.passUntil(hub.saves.acceptances.acceptAllOf('hub', LIMIT))
+  await t.rejects(login(hub), SaveUnverifiableError)
+  await mesh.passUntil(hub.saves.acceptances.acceptAllOf('game', LIMIT))
+  t.equal((await login(hub)).diamonds, steve.diamonds + 1)
+})
+
 for (const which of ['one save', 'the saves before a restore'])
   t.test(`accepting ${which} holds on every server, and not for a later save`, async (t) => {
     await using servers = await twoServers()
