@@ -2,14 +2,18 @@ import type { Command } from 'commander'
 import type { TextSink } from '../terminal/context.js'
 import { appended, appendedHostPort } from './commands/common.js'
 
+const FLAG = /^--[a-z-]+$/
 const COLLECTING: readonly unknown[] = [appended, appendedHostPort]
 
 /**
- * Commander silently drops all but the last value of an option, and the options before a subcommand's name. A repeat gets
- * only a warning, because scripts override their own defaults that way.
+ * Commander silently drops all but the last value of an option, and the options before a subcommand's name. It also takes
+ * the next option for a missing value. Such cases get only a warning, because scripts may rely on them.
  */
 export function guardOptions(command: Command, stderr: TextSink): void {
   for (const option of command.options) {
+    command.on(`option:${option.name()}`, (value?: string) => {
+      if (value && FLAG.test(value)) stderr.write(`warning: ${value} is taken as the value of ${option.long}, and not as an option\n`)
+    })
     if (!(option.required || option.optional) || option.variadic || COLLECTING.includes(option.parseArg))
       continue
     let count = 0

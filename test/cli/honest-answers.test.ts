@@ -18,7 +18,14 @@ import { silo, temporaryDirectory } from './harness.js'
 t.test('no option is dropped in silence', async (t) => {
   const repeated = await silo(['ledger', '--by', 'a', '--by', 'b', '-d', '/nonexistent'])
   t.match(repeated.stderr, '--by is given more than once')
+  const swallowed = await silo(['ledger', '--by', '--all', '-d', '/nonexistent'])
+  t.match(swallowed.stderr, '--all is taken as the value of --by')
   t.match((await silo(['members', '-d', '/nonexistent', 'retire', 'c'])).stderr, '/nonexistent')
+})
+
+t.test('an empty range of time is named', async (t) => {
+  const { stderr } = await silo(['ledger', '--since', '2020-01-01', '--until', '2020-01-01', '-d', '/nonexistent'])
+  t.match(stderr, 'no time has passed from 2020-01-01T00:00:00.000Z')
 })
 
 t.test('a leave whose peer falls silent is an error, and can be repeated', async (t) => {

@@ -105,6 +105,10 @@ async function identify(
   } catch (error) {
     const isOlder = error instanceof ControlProtocolError
     const config = (isOlder || error instanceof NoNodeError) && (await loadConfig(disk, dataDir))
+    if (!config && error instanceof NoNodeError)
+      throw new NoNodeError(
+        `no node runs on ${dataDir}, and it has no config.json. A server that a game embeds is backed up while it runs with serveAdmin; a stopped one by copying its directory`,
+      )
     if (!config) throw error
     if (isOlder)
       stderr.write(

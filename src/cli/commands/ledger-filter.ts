@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError } from 'commander'
 import { SPAN_EXAMPLES } from '../../base/util/span.js'
+import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { describeReadings, endOfRange, type Moment, parseMoment } from '../moment.js'
 
@@ -38,7 +39,12 @@ export function ledgerFilterOf(
     const readings = typed && describeReadings(typed, nowMs)
     if (readings) stderr.write(`warning: --${flag} ${readings}\n`)
   }
-  return { item, storage, by, since_ms: since?.at(nowMs), until_ms: until?.at(nowMs), loose: !exact }
+  const [sinceMs, untilMs] = [since?.at(nowMs), until?.at(nowMs)]
+  if (sinceMs !== undefined && sinceMs >= Math.min(nowMs, untilMs ?? nowMs))
+    stderr.write(
+      `warning: no time has passed from ${isoTime(sinceMs)} until ${untilMs === undefined ? 'now' : isoTime(untilMs)}. A date alone means the beginning of that day\n`,
+    )
+  return { item, storage, by, since_ms: sinceMs, until_ms: untilMs, loose: !exact }
 }
 
 function moment(text: string): Moment {

@@ -38,7 +38,7 @@ export function addRollback(
       new Option('--list', 'list the recorded rollbacks').conflicts([...SELECTION, 'resume', 'undo']),
     )
     .option('--dry-run', 'only show the plan')
-    .option('--yes', 'do not ask')
+    .option('-y, --yes', 'do not ask')
   refuseRepeats(command)
   addClientOptions(addTimeout(command)).addHelpText(
     'after',

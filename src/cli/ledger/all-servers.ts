@@ -18,7 +18,7 @@ const OWN_LEDGER_MS = 120_000
 
 const SHORTFALLS = {
   unreachable: 'did not answer: this server cannot reach it, so its lines are missing',
-  silent: 'did not answer in time or runs an earlier version, so its lines are missing',
+  silent: 'did not answer in time (see --timeout-ms) or runs an earlier version, so its lines are missing',
   'no-ledger': 'keeps no ledger',
   truncated: 'has more than fits into its answer: narrow the search',
 } as const

@@ -10,7 +10,7 @@ const ROWS_SHOWN = 200
 const LEFT_OUT = 'so its operations are left for later'
 const DOUBTS: Readonly<Record<string, string>> = {
   unreachable: `cannot be reached, ${LEFT_OUT}`,
-  silent: `did not answer in time or runs an earlier version, ${LEFT_OUT}`,
+  silent: `did not answer in time (see --timeout-ms) or runs an earlier version, ${LEFT_OUT}`,
   unsettled: `has too many operations that are not saved yet, ${LEFT_OUT}`,
   'no-ledger': 'keeps no ledger, so its operations are missing',
 }

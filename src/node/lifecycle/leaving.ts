@@ -65,7 +65,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     if (hosts.length === 0)
       throw new DepartureRefusedError(
         'last-host',
-        `no other server hosts ${world}. Have another one host it, or drop it here with force`,
+        `no other server hosts ${world}. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
       )
   }
   requireOtherVoters(core)
