@@ -3,9 +3,9 @@ import { folderSaves, MeshNode, type SessionOptions } from 'silo-mesh'
 
 // Start two servers. In a real network, each has a process of its own.
 const mesh = { clusterId: 'skyblock', secret: Buffer.from('in production, use secretFile'), keeper: true }
-const server = (id: string) => ({ ...mesh, serverId: id, dataDir: `data/${id}` })
 const listen = { host: '127.0.0.1', port: 0 }
-await using lobby = await MeshNode.start({ ...server('lobby'), listen, found: true })
+const server = (id: string) => ({ ...mesh, listen, serverId: id, dataDir: `data/${id}` })
+await using lobby = await MeshNode.start({ ...server('lobby'), found: true })
 await using mine = await MeshNode.start({ ...server('mine'), peers: [lobby.address] })
 await mine.ready
 

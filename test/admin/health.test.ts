@@ -147,6 +147,14 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.match(advise(facts({ b: stopped, c: dead })), [{ message: /with b stopped.* no majority/ }])
 })
 
+t.test('a mesh that depends on its only listener gets advice', async (t) => {
+  const dialler = { address: '', linkedWith: ['a'] }
+  t.match(advise(facts({ b: dialler, c: dialler })), [{ topic: 'links', message: /^only a listens/ }])
+  t.same(advise(facts({ b: dialler })), [])
+  const inSwarm = (other: string) => ({ address: '', linkedWith: ['a', other] })
+  t.same(advise(facts({ b: inSwarm('c'), c: inSwarm('b') })), [])
+})
+
 t.test('a destructive step is advised only when nothing else explains an absence', async (t) => {
   const advised = (given: Record<string, unknown>) =>
     judge(facts(given)).findings.flatMap(

@@ -3,7 +3,7 @@ import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 /** A decision or a change of configuration that would spare trouble later. It has no part in the verdict. */
 export interface Advice {
-  readonly topic: 'keepers' | 'members' | 'saves'
+  readonly topic: 'keepers' | 'links' | 'members' | 'saves'
   readonly message: string
   readonly remedy: string
 }
@@ -17,7 +17,7 @@ export const RESTORED_SAVES: Advice = {
 }
 
 export function advise(facts: HealthFacts): Advice[] {
-  return [adviseKeepers(facts), adviseMembers(facts)].filter((advice) => advice !== undefined)
+  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts)].filter((advice) => advice !== undefined)
 }
 
 /** A server that has not been heard since this one started was most likely stopped too. */
@@ -55,5 +55,18 @@ function adviseMembers({ raft, servers }: HealthFacts): Advice | undefined {
     message: `with ${names(stopped)} stopped, the Raft group ${danger}`,
     remedy:
       "Set `role: 'member'` on servers that are often off or are thrown away, so that they have no vote.",
+  }
+}
+
+/** Servers without an address cannot link with each other, unless a swarm or a backend connects them. */
+function adviseLinks({ servers }: HealthFacts): Advice | undefined {
+  const listeners = servers.filter(({ address }) => address !== '')
+  const diallers = servers.filter((server) => server.address === '' && !isAway(server))
+  const hasOneLink = diallers.some(({ linkedWith }) => linkedWith?.length === 1)
+  if (listeners.length !== 1 || diallers.length < 2 || !hasOneLink) return undefined
+  return {
+    topic: 'links',
+    message: `only ${names(listeners)} listens, so the others are cut off from each other whenever it stops`,
+    remedy: 'Set `listen` on every server that others can reach, and at least on two.',
   }
 }
