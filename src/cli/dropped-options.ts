@@ -12,7 +12,8 @@ const COLLECTING: readonly unknown[] = [appended, appendedHostPort]
 export function guardOptions(command: Command, stderr: TextSink): void {
   for (const option of command.options) {
     command.on(`option:${option.name()}`, (value?: string) => {
-      if (value && FLAG.test(value)) stderr.write(`warning: ${value} is taken as the value of ${option.long}, and not as an option\n`)
+      if (value && FLAG.test(value))
+        stderr.write(`warning: ${value} is taken as the value of ${option.long}, and not as an option\n`)
     })
     if (!(option.required || option.optional) || option.variadic || COLLECTING.includes(option.parseArg))
       continue

@@ -24,7 +24,15 @@ t.test('no option is dropped in silence', async (t) => {
 })
 
 t.test('an empty range of time is named', async (t) => {
-  const { stderr } = await silo(['ledger', '--since', '2020-01-01', '--until', '2020-01-01', '-d', '/nonexistent'])
+  const { stderr } = await silo([
+    'ledger',
+    '--since',
+    '2020-01-01',
+    '--until',
+    '2020-01-01',
+    '-d',
+    '/nonexistent',
+  ])
   t.match(stderr, 'no time has passed from 2020-01-01T00:00:00.000Z')
 })
 

@@ -33,7 +33,12 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
         'world',
       ]),
     )
-    .addOption(new Option('--server <name>', 'all saves that this server wrote, after it was copied, restored or retired').conflicts(['player', 'world', 'beforeRestore']))
+    .addOption(
+      new Option(
+        '--server <name>',
+        'all saves that this server wrote, after it was copied, restored or retired',
+      ).conflicts(['player', 'world', 'beforeRestore']),
+    )
     .option('-y, --yes', 'do not ask')
     .action((options: SaveOptions) => accept(context, options))
   subcommand('settle', 'Make the unsaved moves of a player final', SETTLING).action((options: SaveOptions) =>

@@ -457,7 +457,14 @@ export class DurableState {
     const { environment } = this
     const { dataDir: directory, ledger: settings, logger } = this.config
     if (settings)
-      this.ledger = await Ledger.open({ ...settings, environment, directory, logger, followsCrash, isJournalNew })
+      this.ledger = await Ledger.open({
+        ...settings,
+        environment,
+        directory,
+        logger,
+        followsCrash,
+        isJournalNew,
+      })
   }
 
   /** Does the scan of `writeAs` ahead of it and in slices. At once, it would stall a game for 70 ms a million cells. */

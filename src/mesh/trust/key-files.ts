@@ -63,7 +63,8 @@ export async function findSecrets(disk: Disk, path: string): Promise<MeshSecrets
 /** @throws ConfigError, DiskError */
 export async function readSecrets(disk: Disk, path: string): Promise<MeshSecrets> {
   const secrets = await findSecrets(disk, path)
-  if (!secrets) throw new ConfigError(`secret file ${path} does not exist: copy it from any server of the mesh`)
+  if (!secrets)
+    throw new ConfigError(`secret file ${path} does not exist: copy it from any server of the mesh`)
   return secrets
 }
 

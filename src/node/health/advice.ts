@@ -17,7 +17,9 @@ export const RESTORED_SAVES: Advice = {
 }
 
 export function advise(facts: HealthFacts): Advice[] {
-  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts)].filter((advice) => advice !== undefined)
+  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts)].filter(
+    (advice) => advice !== undefined,
+  )
 }
 
 /** A server that has not been heard since this one started was most likely stopped too. */
