@@ -132,6 +132,7 @@ async function loadChunk(world: string, name: string, hoppers: readonly Position
     { world: `${world}/${name}` },
     {
       ...folderSaves(join(directory, world)).of(name),
+      refuseOutdated: true,
       autosaveMs: 30_000,
       inventory: bags,
       snapshot: () => Object.fromEntries([...bags].map(([by, bag]) => [by, bag.items])),

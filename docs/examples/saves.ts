@@ -22,6 +22,7 @@ async function logIn(node: MeshNode, name: string) {
     { player: name },
     {
       ...saveFile(join(directory, `${name}.json`)),
+      refuseOutdated: true,
       apply: (state) => Object.assign(player, state ?? { diamonds: 64 }),
       correct: (corrections) => {
         for (const { amount } of corrections) player.diamonds += Number(amount)

@@ -24,6 +24,7 @@ export async function loadMachines(plugin: Plugin): Promise<void> {
     { world },
     {
       ...plugin.stores.of(`world-${world}`),
+      refuseOutdated: true,
       autosaveMs: plugin.autosaveMs,
       inventory: new Map(machines.map(({ by, inventory }) => [by, inventory])),
       apply: (saved, { give }) => {

@@ -103,6 +103,18 @@ final class StoredSessionTest extends NodeFixture {
     }
 
     @Test
+    void bothSpellingsOfAnAccentShareOneSave() throws Exception {
+        InventorySession first = InventorySession.builder(mesh, Scope.player(id + "\u00e9")).load(link, purse);
+        await(first.ready());
+        await(first.storage(id).insert(GEM, 10));
+        first.close();
+        await(first.ended());
+        Purse next = new Purse();
+        await(InventorySession.builder(mesh, Scope.player(id + "e\u0301")).refuseOutdated().load(link, next).ready());
+        assertEquals(54, next.gems);
+    }
+
+    @Test
     void aPlayerPlaysOnWhileTheLastServerIsAway(@TempDir Path directory) throws Exception {
         try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
             await(other.connect());
