@@ -7,8 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { holdsWithin } from '../src/base/util/deadline.js'
 import { freePort } from '../src/platform/free-port.js'
 import { Lane, LinkProxy } from '../src/platform/link-proxy.js'
+import { createRealEnvironment } from '../src/platform/real-environment.js'
 import type { Extra, Game, GameMessage, MeshAddresses } from './play/game.js'
 import { java } from './play/java.js'
 import { luanti } from './play/luanti.js'
@@ -25,6 +27,7 @@ export interface SidecarPlayOptions {
 
 const CUT_MS = 3_000
 const PATIENCE_MS = 120_000
+const environment = createRealEnvironment()
 
 /** Returns whether every item was found exactly once. */
 export async function play(options: SidecarPlayOptions): Promise<boolean> {
@@ -255,13 +258,16 @@ class Stage {
     holds: () => boolean | Promise<boolean>,
     patienceMs = PATIENCE_MS,
   ): Promise<void> {
-    for (const endMs = performance.now() + patienceMs; !(await holds()); await sleep(25)) {
+    const look = async () => {
+      if (await holds()) return true
       for (const { game, node } of this.servers) {
         const failure = game.failure ?? node.program.failure
         if (failure) throw failure
       }
-      if (performance.now() > endMs) throw new Error(`waited ${patienceMs / 1_000} s for ${what}`)
+      return false
     }
+    if (!(await holdsWithin(environment, look, patienceMs)))
+      throw new Error(`waited ${patienceMs / 1_000} s for ${what}`)
   }
 
   private seconds(): number {

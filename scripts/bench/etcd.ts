@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { freePort } from '../../src/platform/free-port.js'
+import { ServerProgram } from '../../src/platform/server-program.js'
 import { EtcdClient } from './etcd-client.js'
 import type { Workplace } from './workplace.js'
 
@@ -16,52 +16,26 @@ export interface EtcdMember {
 
 /** Three etcd processes with real disks on loopback, default settings; undefined when there is no etcd here. */
 export async function startEtcd(workplace: Workplace): Promise<EtcdMember[] | undefined> {
+  if (spawnSync('etcd', ['--version']).error) return undefined
   const ports = await Promise.all(Array.from({ length: MEMBERS * 2 }, freePort))
   const address = (number: number) => `http://127.0.0.1:${ports[number]}`
   const cluster = Array.from({ length: MEMBERS }, (_, n) => `m${n}=${address(MEMBERS + n)}`).join(',')
-  const members: EtcdMember[] = []
-  for (let number = 0; number < MEMBERS; number++) {
+  const start = async (number: number): Promise<EtcdMember> => {
     const directory = await workplace.directory('etcd')
-    const server = spawn(
-      'etcd',
-      [
-        ...['--name', `m${number}`, '--data-dir', directory, '--logger', 'zap', '--log-level', 'error'],
-        ...['--listen-client-urls', address(number), '--advertise-client-urls', address(number)],
-        ...['--listen-peer-urls', address(MEMBERS + number)],
-        ...['--initial-advertise-peer-urls', address(MEMBERS + number)],
-        ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
-      ],
-      { stdio: 'ignore' },
-    )
-    if (!(await hasStarted(server))) return undefined
-    endWith(workplace, server)
-    members.push({ kill: () => server.kill('SIGKILL'), client: undefined as unknown as EtcdClient })
+    const words = [
+      ...['--name', `m${number}`, '--data-dir', directory, '--logger', 'zap', '--log-level', 'error'],
+      ...['--listen-client-urls', address(number), '--advertise-client-urls', address(number)],
+      ...['--listen-peer-urls', address(MEMBERS + number)],
+      ...['--initial-advertise-peer-urls', address(MEMBERS + number)],
+      ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
+    ]
+    const port = ports[number]!
+    const server = new ServerProgram({ program: 'etcd', words, port })
+    workplace.onClose(() => server.kill())
+    await server.start()
+    return { kill: () => void server.kill(), client: await answering(port, workplace) }
   }
-  return Promise.all(
-    members.map(async ({ kill }, number) => ({ kill, client: await answering(ports[number]!, workplace) })),
-  )
-}
-
-function endWith(workplace: Workplace, server: ChildProcess): void {
-  const killAtExit = () => server.kill('SIGKILL')
-  process.once('exit', killAtExit)
-  workplace.onClose(async () => {
-    process.off('exit', killAtExit)
-    if (server.exitCode !== null || server.signalCode !== null) return
-    const ended = once(server, 'exit')
-    server.kill('SIGKILL')
-    await ended
-  })
-}
-
-async function hasStarted(server: ChildProcess): Promise<boolean> {
-  try {
-    await once(server, 'spawn')
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    throw error
-  }
+  return Promise.all(Array.from({ length: MEMBERS }, (_, number) => start(number)))
 }
 
 async function answering(port: number, workplace: Workplace): Promise<EtcdClient> {

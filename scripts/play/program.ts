@@ -2,6 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { killAtExit } from '../../src/platform/kill-at-exit.js'
 
 /** Returns the first of the commands that is installed. @throws an error that says how to install it */
 export function findProgram(commands: readonly string[], remedy: string): string {
@@ -29,10 +30,8 @@ export class Program<Message> {
     const child = spawn(command!, args, { stdio: ['pipe', 'pipe', log], env })
     closeSync(log)
     this.child = child
-    const killAtExit = () => child.kill('SIGKILL')
-    process.once('exit', killAtExit)
+    killAtExit(child)
     child.once('exit', (code) => {
-      process.off('exit', killAtExit)
       if (this.child !== child) return
       this.child = undefined
       this.failure = new Error(`${this.name} has ended with code ${code}`)

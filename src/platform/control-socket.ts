@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
-import { connect, type Server } from 'node:net'
+import type { Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { DirectoryInUseError } from '../base/model/errors.js'
 import { toDiskError } from './disk-errors.js'
+import { takesConnections } from './takes-connections.js'
 
 /**
  * Longest path of a Unix socket that every system takes (macOS: 104 bytes with the final zero; Linux: 108). When the
@@ -35,7 +36,7 @@ export interface ControlPlace {
 export async function listenOnControlSocket(directory: string, server: Server): Promise<ControlPlace> {
   try {
     const left = controlPath(directory)
-    if (left !== undefined && (await isAnswered(left)))
+    if (left !== undefined && (await takesConnections({ path: left })))
       throw new DirectoryInUseError(`another process listens on ${left}`)
     removeLeftovers(directory)
     const path = makePlace(directory)
@@ -133,19 +134,6 @@ function readPointer(directory: string): string | undefined {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     throw toDiskError('read', join(directory, POINTER_NAME), error)
   }
-}
-
-/** Whether a process takes connections there. */
-function isAnswered(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path)
-    const end = (isThere: boolean) => {
-      socket.destroy()
-      resolve(isThere)
-    }
-    socket.once('connect', () => end(true))
-    socket.once('error', () => end(false))
-  })
 }
 
 function removeLeftovers(directory: string): void {

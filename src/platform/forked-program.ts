@@ -1,4 +1,5 @@
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
+import { killAtExit } from './kill-at-exit.js'
 import type { Answer, ProgramHandlers, Question } from './serve-parent.js'
 
 const MAX_COMPLAINT_LENGTH = 4_000
@@ -40,6 +41,8 @@ export class ForkedProgram<Handlers extends ProgramHandlers, News = unknown> {
     const { id, module, onUnexpectedEnd } = this.options
     const child = fork(module, words, how)
     this.child = child
+    // A suspended program would not notice that its parent has gone.
+    killAtExit(child)
     let complaints = ''
     child.stderr?.on('data', (text: Uint8Array) => {
       complaints = (complaints + String(text)).slice(-MAX_COMPLAINT_LENGTH)

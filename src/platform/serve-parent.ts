@@ -21,10 +21,13 @@ export function serveParent(handlers: ProgramHandlers, close?: () => Promise<voi
       send({ id, error: error instanceof Error ? (error.stack ?? error.message) : String(error) })
     }
   })
-  process.on('disconnect', async () => {
+  const end = async () => {
     await close?.()
     process.exit()
-  })
+  }
+  process.on('disconnect', end)
+  // The parent may have died while this program started.
+  if (process.connected === false) void end()
 }
 
 /** Sends a notification, which answers no question. */

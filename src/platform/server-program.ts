@@ -1,6 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { killAtExit } from './kill-at-exit.js'
+import { takesConnections } from './takes-connections.js'
 
 /** The interval between checks of whether a server accepts connections. */
 const LOOK_MS = 20
@@ -50,6 +51,7 @@ export class ServerProgram {
     const { port, program, user, words } = this.options
     const child = spawn(program, words, { ...user, stdio: ['ignore', 'pipe', 'pipe'] })
     this.child = child
+    killAtExit(child)
     let said = ''
     const hear = (text: Uint8Array) => {
       said = (said + String(text)).slice(-MAX_COMPLAINT_LENGTH)
@@ -64,7 +66,7 @@ export class ServerProgram {
     child.once('close', () => {
       failure ??= new Error(`${program} has ended: ${said}`)
     })
-    while (!(await takesConnections(port))) {
+    while (!(await takesConnections({ host: HOST, port }))) {
       if (failure) throw failure
       if (performance.now() > endMs) throw new Error(`${program} takes no connections: ${said}`)
       await delay(LOOK_MS)
@@ -124,16 +126,4 @@ export async function userInsteadOfRoot(name: string): Promise<SystemUser | unde
   if (!isRoot()) return undefined
   const [uid, gid] = await Promise.all(['-u', '-g'].map((flag) => runProgram('id', [flag, name])))
   return { uid: Number(uid), gid: Number(gid) }
-}
-
-function takesConnections(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, HOST)
-    const end = (isThere: boolean) => () => {
-      socket.destroy()
-      resolve(isThere)
-    }
-    socket.once('connect', end(true))
-    socket.once('error', end(false))
-  })
 }

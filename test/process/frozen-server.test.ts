@@ -1,12 +1,11 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { ForkedProgram } from '../../src/platform/forked-program.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
 import { until } from '../until.js'
-import type { Deposit } from './named-process.js'
+import type { Handlers } from './named-process.js'
 
 const PROGRAM = programIn(import.meta.url, 'named-process')
 
@@ -15,39 +14,29 @@ t.test('a frozen server wakes up next to its replacement: deposits of both survi
   const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const quantity = () => a.storage('vault').quantity('minecraft:diamond')
-  const children: ChildProcess[] = []
-  t.teardown(() => {
-    for (const child of children) child.kill('SIGKILL')
-  })
-  const start = async (dataDir: string) => {
-    const child = fork(PROGRAM, ['b', dataDir, a.address])
-    children.push(child)
-    await once(child, 'message')
-    return child
-  }
-  const deposit = async (child: ChildProcess, amount: number) => {
-    const answer = once(child, 'message')
-    child.send({ amount } satisfies Deposit)
-    return (await answer)[0] as string
+  const start = (dataDir: string) => {
+    const server = new ForkedProgram<Handlers>({ id: dataDir, module: PROGRAM })
+    t.teardown(() => server.kill())
+    return server.launch(['b', dataDir, a.address])
   }
 
   const directory = join(mesh.directory, 'b')
-  const frozen = await start(directory)
-  await deposit(frozen, 1)
+  const frozen = start(directory)
+  await frozen.ask('deposit', 1)
   await until(() => quantity(), { is: 1n })
-  frozen.kill('SIGSTOP')
+  frozen.signal('SIGSTOP')
   cpSync(directory, `${directory}-copy`, { recursive: true })
-  const replacement = await start(`${directory}-copy`)
-  await deposit(replacement, 10)
+  const replacement = start(`${directory}-copy`)
+  await replacement.ask('deposit', 10)
   await until(() => quantity(), { is: 11n })
 
-  frozen.kill('SIGCONT')
-  const before = await deposit(frozen, 100)
-  const other = await deposit(replacement, 1_000)
+  frozen.signal('SIGCONT')
+  const before = await frozen.ask('deposit', 100)
+  const other = await replacement.ask('deposit', 1_000)
   t.not(before, other, 'the two never write as one replica')
   await until(() => quantity(), { is: 1_011n })
-  replacement.kill('SIGKILL')
+  await replacement.kill()
   await until(() => quantity(), { is: 1_111n })
-  await deposit(frozen, 10_000)
+  await frozen.ask('deposit', 10_000)
   await until(() => quantity(), { is: 11_111n })
 })

@@ -1,29 +1,21 @@
-import type { AppendFile, Environment } from '../../src/base/ports/environment.js'
-import { MeshNode } from '../../src/index.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { SECRET } from '../node/loopback-mesh.js'
-
 /**
  * A game server in a process of its own, which receives orders over IPC. It kills itself with SIGKILL at the ordered
  * moment: before or after a write to its journal, or while its application handles a compensation.
  */
-export type Order =
-  | { readonly type: 'withdraw'; readonly item: string; readonly amount: number }
-  | { readonly type: 'quantity'; readonly item: string }
-  | { readonly type: 'acknowledge'; readonly id: string }
-  | { readonly type: 'compensations' }
-  /** The process dies before, or right after, this write to the journal, counted from now. */
-  | { readonly type: 'die-at-write'; readonly count: number; readonly where: 'before' | 'after' }
-  | { readonly type: 'die-when-told' }
-  /** The process dies in the same turn as the acknowledgement, before it is on disk. */
-  | { readonly type: 'die-when-acknowledging' }
+import type { AppendFile, Environment } from '../../src/base/ports/environment.js'
+import { MeshNode } from '../../src/index.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { reportToParent, serveParent } from '../../src/platform/serve-parent.js'
+import { SECRET } from '../node/loopback-mesh.js'
 
-export type Report =
-  | { readonly type: 'started' }
-  | { readonly type: 'done'; readonly value: string }
-  | { readonly type: 'told'; readonly id: string }
+export interface Order {
+  /** With `acknowledging`, the process dies in the same turn as the acknowledgement, before that is on disk. */
+  readonly moment: 'before' | 'after' | 'told' | 'acknowledging'
+  /** The write to the journal, counted from now, to which `before` and `after` refer. */
+  readonly write?: number
+}
 
-interface Arguments {
+export interface Arguments {
   readonly dataDir: string
   readonly peers: readonly string[]
   /** False: the node runs without its application. */
@@ -32,9 +24,7 @@ interface Arguments {
 
 const { dataDir, peers, listens } = JSON.parse(process.argv[2]!) as Arguments
 let writesLeft = Number.POSITIVE_INFINITY
-let dieBefore = false
-let dieWhenTold = false
-let dieWhenAcknowledging = false
+let moment: Order['moment'] | undefined
 
 const node = await MeshNode.start({
   clusterId: 'test',
@@ -47,56 +37,35 @@ const node = await MeshNode.start({
   rejoinGraceMs: 300,
   environment: deadly(createRealEnvironment()),
 })
-report({ type: 'started' })
 if (listens) {
   node.on('compensated', ({ id }) => {
-    if (dieWhenTold) die()
-    report({ type: 'told', id })
+    if (moment === 'told') die()
+    reportToParent(id)
   })
 }
-process.on('message', (order: Order) => {
-  carryOut(order).then(
-    (value) => report({ type: 'done', value }),
-    (error) => {
-      throw error
-    },
-  )
-})
-process.on('disconnect', () => process.exit(1))
 
-async function carryOut(order: Order): Promise<string> {
-  const vault = node.storage('vault')
-  switch (order.type) {
-    case 'withdraw': {
-      const withdrawal = await vault.withdraw(order.item, order.amount)
-      await withdrawal.durable
-      return withdrawal.id ?? withdrawal.kind
-    }
-    case 'quantity':
-      return vault.quantity(order.item).toString()
-    case 'acknowledge': {
-      const wasOpen = node.withdrawals.acknowledge(order.id)
-      if (dieWhenAcknowledging) die()
-      await node.flush()
-      return String(wasOpen)
-    }
-    case 'compensations':
-      return node.withdrawals
-        .compensations()
-        .map(({ id }) => id)
-        .join()
-    case 'die-at-write':
-      writesLeft = order.count
-      dieBefore = order.where === 'before'
-      return ''
-    case 'die-when-told':
-      dieWhenTold = true
-      return ''
-    case 'die-when-acknowledging':
-      dieWhenAcknowledging = true
-      return ''
-  }
+const vault = node.storage('vault')
+const handlers = {
+  async withdraw({ amount, item }: { item: string; amount: number }) {
+    const withdrawal = await vault.withdraw(item, amount)
+    await withdrawal.durable
+    return withdrawal.id ?? withdrawal.kind
+  },
+  quantity: (item: string) => Number(vault.quantity(item)),
+  async acknowledge(id: string) {
+    const wasOpen = node.withdrawals.acknowledge(id)
+    if (moment === 'acknowledging') die()
+    await node.flush()
+    return wasOpen
+  },
+  compensations: () => node.withdrawals.compensations().map(({ id }) => id),
+  die(order: Order) {
+    moment = order.moment
+    writesLeft = order.write ?? Number.POSITIVE_INFINITY
+  },
 }
+export type Handlers = typeof handlers
+serveParent(handlers)
 
 function deadly(real: Environment): Environment {
   const openAppend = async (path: string): Promise<AppendFile> => {
@@ -104,7 +73,7 @@ function deadly(real: Environment): Environment {
     const { append } = file
     file.append = async (chunks, options) => {
       writesLeft -= 1
-      if (writesLeft <= 0 && dieBefore) die()
+      if (writesLeft <= 0 && moment === 'before') die()
       await append.call(file, chunks, options)
       if (writesLeft <= 0) die()
     }
@@ -124,8 +93,4 @@ function die(): never {
   process.kill(process.pid, 'SIGKILL')
   // The signal comes within this call or not at all.
   throw new Error('still alive')
-}
-
-function report(what: Report): void {
-  process.send?.(what)
 }

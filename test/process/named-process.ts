@@ -1,10 +1,6 @@
 import { MeshNode } from '../../src/index.js'
+import { serveParent } from '../../src/platform/serve-parent.js'
 import { SECRET } from '../node/loopback-mesh.js'
-
-/** What the test asks of the process: to deposit so many diamonds. The answer, as whom it writes, comes once they are durable. */
-export interface Deposit {
-  readonly amount: number
-}
 
 /** A server in a process of its own, which can be stopped and killed. Arguments: name, data directory, address of a peer. */
 const [serverId, dataDir, peer] = process.argv.slice(2) as [string, string, string]
@@ -19,8 +15,13 @@ const node = await MeshNode.start({
   heartbeatIntervalMs: 100,
   rejoinGraceMs: 300,
 })
-process.on('message', ({ amount }: Deposit) => {
-  const receipt = node.storage('vault').deposit('minecraft:diamond', amount)
-  receipt.durable.then(() => process.send?.(node.status().replica))
-})
-process.send?.(node.status().replica)
+
+const handlers = {
+  /** Deposits diamonds durably, and answers with the replica as which the server writes. */
+  async deposit(amount: number) {
+    await node.storage('vault').deposit('minecraft:diamond', amount).durable
+    return node.status().replica
+  },
+}
+export type Handlers = typeof handlers
+serveParent(handlers)

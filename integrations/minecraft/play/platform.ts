@@ -10,3 +10,7 @@ export const { ForkedProgram }: typeof import('../../../dist/src/platform/forked
   await load('forked-program.js')
 export const { reportToParent, serveParent }: typeof import('../../../dist/src/platform/serve-parent.js') =
   await load('serve-parent.js')
+export const { createRealEnvironment }: typeof import('../../../dist/src/platform/real-environment.js') =
+  await load('real-environment.js')
+export const { holdsWithin }: typeof import('../../../dist/src/base/util/deadline.js') =
+  await load('../base/util/deadline.js')

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Player, Tally } from './bot.js'
 import type { GameServer } from './game.js'
 import { minestom } from './minestom.js'
-import { freePort, Lane, LinkProxy } from './platform.js'
+import { createRealEnvironment, freePort, holdsWithin, Lane, LinkProxy } from './platform.js'
 import { flyingSquid } from './server-process.js'
 import type { GameStack, ServerName, ServerSetup } from './stage.js'
 import { compare, countItems } from './verdict.js'
@@ -59,20 +59,16 @@ export async function play(options: PlayOptions): Promise<boolean> {
   const faults = { kills: 0, cuts: 0 }
   let isOver = false
 
-  const clicks = async (share: number) => {
-    const goal = tally.clicks + share * options.clicks
-    for (let idleMs = 0, seen = 0; tally.clicks < goal; idleMs = seen === tally.clicks ? idleMs + 50 : 0) {
-      if (idleMs > STALLED_MS) throw new Error(`no player could click for ${STALLED_MS / 1_000} s`)
-      seen = tally.clicks
-      await sleep(50)
-    }
+  const environment = createRealEnvironment()
+  const until = async (what: string, isSo: () => boolean) => {
+    if (!(await holdsWithin(environment, isSo, STALLED_MS)))
+      throw new Error(`waited ${STALLED_MS / 1_000} s in vain until ${what}`)
   }
 
-  const until = async (what: string, isSo: () => boolean) => {
-    for (let waitedMs = 0; !isSo(); waitedMs += 50) {
-      if (waitedMs > STALLED_MS) throw new Error(`waited ${STALLED_MS / 1_000} s in vain until ${what}`)
-      await sleep(50)
-    }
+  const clicks = async (share: number) => {
+    const goal = tally.clicks + share * options.clicks
+    for (let seen = tally.clicks; seen < goal; seen = tally.clicks)
+      await until('a player clicks', () => tally.clicks > seen)
   }
 
   const killAndPlayOn = async (server: GameServer, other: GameServer) => {

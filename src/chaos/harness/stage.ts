@@ -1,7 +1,7 @@
 import { AbortedError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
-import { pause } from '../../base/util/deadline.js'
+import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { machineMs } from '../../platform/machine-time.js'
 import type { Fault } from '../core/history/records.js'
@@ -178,13 +178,8 @@ export class Stage {
       throw new ProcessFailure(`${what}: not within ${PATIENCE_MS / 1000} s`)
   }
 
-  async becomes(timeoutMs: number, isTrue: () => Promise<boolean>): Promise<boolean> {
-    const untilMs = machineMs() + timeoutMs
-    while (!(await this.orEnd(isTrue()))) {
-      if (machineMs() >= untilMs) return false
-      await this.pause(LOOK_MS)
-    }
-    return true
+  becomes(timeoutMs: number, isTrue: () => Promise<boolean>): Promise<boolean> {
+    return holdsWithin(this.environment, () => this.orEnd(isTrue()), timeoutMs, LOOK_MS)
   }
 
   /**
