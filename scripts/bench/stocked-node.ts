@@ -1,4 +1,4 @@
-/** The one node of a child process in `bench network` and `bench paced`. */
+/** The one node of a child process of a benchmark. */
 
 import { MeshNode, type MeshNodeOptions } from '../../src/index.js'
 import { IN_STOCK, type NetworkLoad } from './network-load.js'

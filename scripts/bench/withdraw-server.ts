@@ -1,15 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { MeshNode } from '../../src/index.js'
 import { serveParent } from './child.js'
 import { itemKey } from './items.js'
-
-export interface WithdrawServerOptions {
-  readonly serverId: string
-  readonly secret: Uint8Array
-  readonly dataDir: string
-  readonly peers: readonly string[]
-}
+import { node, start } from './stocked-node.js'
 
 export interface WithdrawLoad {
   readonly storage: string
@@ -27,35 +20,22 @@ export interface WithdrawShare {
 const TICK_MS = 50
 const POLL_MS = 10
 
-let node: MeshNode | undefined
-
-function running(): MeshNode {
-  if (!node) throw new Error('not started')
-  return node
-}
-
-async function start(options: WithdrawServerOptions): Promise<string> {
-  node = await MeshNode.start({ clusterId: 'bench', ...options, listen: { host: '127.0.0.1', port: 0 } })
-  await node.ready
-  return node.address
-}
-
 async function deposit({ storage, items, amount }: { storage: string; items: number; amount: number }) {
   for (let position = 0; position < items; position++)
-    running().storage(storage).deposit(itemKey(position), amount)
-  await running().flush()
+    node.storage(storage).deposit(itemKey(position), amount)
+  await node.flush()
 }
 
 /** Until this server sees so much of each item. */
 async function sees({ storage, items, amount }: { storage: string; items: number; amount: number }) {
   for (let position = 0; position < items; position++) {
-    while (running().storage(storage).quantity(itemKey(position)) < BigInt(amount)) await delay(POLL_MS)
+    while (node.storage(storage).quantity(itemKey(position)) < BigInt(amount)) await delay(POLL_MS)
   }
 }
 
 /** Takes single items, spread over the ticks, whatever they turn out to be. */
 async function withdraw({ storage, items, perSecond, seconds }: WithdrawLoad): Promise<WithdrawShare> {
-  const vault = running().storage(storage)
+  const vault = node.storage(storage)
   const share = { backed: 0, provisional: 0 }
   const startedMs = performance.now()
   let taken = 0

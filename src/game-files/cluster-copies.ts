@@ -1,7 +1,8 @@
 import { encodeMessage } from '../base/codec/encode.js'
 import { expectArray, expectString, expectTuple, expectUint } from '../base/codec/expect.js'
+import { ifReadable } from '../base/codec/readable.js'
 import { decodeTuple } from '../base/codec/safe-cbor.js'
-import { FrameError, InvalidArgumentError } from '../base/model/errors.js'
+import { InvalidArgumentError } from '../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../base/model/identity.js'
 import type { LevelOptions, SyncProvider } from '../base/model/sync-provider.js'
 import { contentHash } from '../base/util/content-hash.js'
@@ -194,10 +195,5 @@ function readDescription(value: Uint8Array) {
 
 /** A value that cannot be decoded, because another program or a later version wrote it, counts as absent. */
 function readable<Value>(read: () => Value | undefined, otherwise: Value): Value {
-  try {
-    return read() ?? otherwise
-  } catch (error) {
-    if (error instanceof FrameError) return otherwise
-    throw error
-  }
+  return ifReadable(read) ?? otherwise
 }

@@ -1,4 +1,4 @@
-import t, { type Test } from 'tap'
+import t from 'tap'
 import { Metrics } from '../../src/admin/http/metrics.js'
 import { ServedNode } from '../../src/admin/served-node.js'
 import { notesOnLedgers } from '../../src/admin/supply/notes.js'
@@ -7,16 +7,11 @@ import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { countSupply, MAX_SUPPLY_ITEMS } from '../../src/node/status/supply-count.js'
 import { DAY_MS, HOUR_MS, SupplyHistory } from '../../src/node/status/supply-history.js'
-import { TestMesh } from '../../src/testing.js'
+import type { TestMesh } from '../../src/testing.js'
+import { virtualMesh } from '../node/virtual-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const DEFAULTS = { sort: 'hour', limit: 20, fresh: true, depositors: 'hour', timeout_ms: 2_000 } as const
-
-function meshOf(t: Test): TestMesh {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  return mesh
-}
 
 /** Serves a node, and waits for its first sample. */
 async function watch(mesh: TestMesh, node: MeshNode, metricItems: string[] = []) {
@@ -33,7 +28,7 @@ async function watch(mesh: TestMesh, node: MeshNode, metricItems: string[] = [])
 t.test(
   'an item that one player mints on two servers comes first, with its holders and that player',
   async (t) => {
-    const mesh = meshOf(t)
+    const mesh = virtualMesh(t)
     const options = { ledger: {}, itemScales: { 'shop:coins': 2 } }
     const [a, b, c] = [
       await mesh.start('a', options),
@@ -81,7 +76,7 @@ t.test(
 )
 
 t.test('the hour and the day are each compared with their own sample', async (t) => {
-  const mesh = meshOf(t)
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a')
   const { clock } = coreOf(a).environment
   const { ask, served } = await watch(mesh, a)
@@ -114,7 +109,7 @@ t.test('the samples stay few, and always reach back an hour and a day', async (t
 })
 
 t.test('a rename is no change, and deposits and metrics follow it', async (t) => {
-  const mesh = meshOf(t)
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a', { ledger: {}, itemScales: { 'shop:coins': 2 } })
   a.storage('barn').deposit('grass', 70, { by: 'alex' })
   a.storage('bank').deposit('shop:coins', '12.34')
@@ -139,7 +134,7 @@ t.test('a rename is no change, and deposits and metrics follow it', async (t) =>
 })
 
 t.test('items in transit count, and whatever is missing is named', async (t) => {
-  const mesh = meshOf(t)
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a', { worlds: ['overworld'], ledger: {} })
   await mesh.start('b', { worlds: ['nether'], ledger: {} })
   await mesh.start('c', { worlds: ['end'] })
@@ -178,7 +173,7 @@ t.test('items in transit count, and whatever is missing is named', async (t) => 
 })
 
 t.test('what a new server loads is no growth', async (t) => {
-  const mesh = meshOf(t)
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a')
   a.storage('vault').deposit('diamond', 500)
   await mesh.pass(1_000)
@@ -194,7 +189,7 @@ t.test('what a new server loads is no growth', async (t) => {
 })
 
 t.test('the count yields to the event loop, and reports the ids beyond its bound', async (t) => {
-  const mesh = meshOf(t)
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a')
   for (let index = 0; index < MAX_SUPPLY_ITEMS + 3; index++) a.storage('hoard').deposit(`item_${index}`, 2)
   const core = coreOf(a)

@@ -2,16 +2,10 @@ import { readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { PrivateRedis, withoutRedisServer } from '../backends/redis/private-redis.js'
 import { until } from '../until.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 
 const VARIABLE = 'SILO_MESH_BACKEND_PASSWORD'
-
-async function json(words: readonly string[]): Promise<Record<string, never>> {
-  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
-}
 
 t.test('an operator moves the strong keys to a second Redis', { skip: withoutRedisServer }, async (t) => {
   const [old, next] = [await PrivateRedis.start(t), await PrivateRedis.start(t)]

@@ -61,3 +61,10 @@ export async function temporaryDirectory(t: Test): Promise<string> {
   t.teardown(() => rm(path, { recursive: true, force: true }))
   return path
 }
+
+/** The answer of a command that must succeed. */
+export async function json(words: readonly string[]): Promise<Record<string, never>> {
+  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
+  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
+  return JSON.parse(stdout)
+}

@@ -1,21 +1,13 @@
 import t, { type Test } from 'tap'
-import { nodeHandlers } from '../../src/admin/handlers.js'
-import { routes } from '../../src/admin/routes.js'
-import { serveControl } from '../../src/admin/server.js'
-import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode } from '../../src/index.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { Login, SaveFile } from '../items/saves/player.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { until } from '../until.js'
 import { silo } from './harness.js'
-
-const environment = createRealEnvironment()
+import { controlOf } from './served.js'
 
 async function served(t: Test, node: MeshNode, dataDir: string): Promise<void> {
-  const handlers = nodeHandlers(node, environment)
-  const { scheduler } = environment
-  const control = await serveControl(dataDir, { routes, handlers, logger: silentLogger, scheduler })
+  const control = await controlOf(node, dataDir)
   t.teardown(() => control.close())
 }
 

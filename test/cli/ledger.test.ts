@@ -1,21 +1,13 @@
 import t from 'tap'
-import { nodeHandlers } from '../../src/admin/handlers.js'
-import { routes } from '../../src/admin/routes.js'
-import { serveControl } from '../../src/admin/server.js'
-import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { silo, temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
-
-const environment = createRealEnvironment()
+import { controlOf } from './served.js'
 
 async function serve(dataDir: string, options: Partial<Parameters<typeof MeshNode.start>[0]> = {}) {
   const secret = new Uint8Array(32).fill(7)
   const node = await MeshNode.start({ clusterId: 'sky', serverId: 'one', secret, dataDir, ...options })
-  const { scheduler } = environment
-  const handlers = nodeHandlers(node, environment)
-  const control = await serveControl(dataDir, { routes, handlers, logger: silentLogger, scheduler })
+  const control = await controlOf(node, dataDir)
   const stop = async () => {
     await control.close()
     await node.stop()

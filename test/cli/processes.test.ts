@@ -2,15 +2,9 @@ import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { freePort } from '../../src/platform/free-port.js'
 import { until } from '../until.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { RunningHere } from './running-here.js'
-
-async function json(words: readonly string[]): Promise<Record<string, never>> {
-  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
-}
 
 t.test('two servers on one machine, as an operator runs them', async (t) => {
   const root = await temporaryDirectory(t)

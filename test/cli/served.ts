@@ -1,7 +1,12 @@
 import type { Test } from 'tap'
+import { nodeHandlers } from '../../src/admin/handlers.js'
+import { routes } from '../../src/admin/routes.js'
+import { serveControl } from '../../src/admin/server.js'
 import { type AdminServer, serveAdmin } from '../../src/admin.js'
+import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { until } from '../until.js'
 import { type Ran, type RunOptions, silo } from './harness.js'
@@ -58,4 +63,11 @@ export function contentsOf(node: MeshNode): string[] {
       ),
     )
     .sort()
+}
+
+/** Lets a node answer the control socket of a directory. */
+export function controlOf(node: MeshNode, dataDir: string) {
+  const environment = createRealEnvironment()
+  const handlers = nodeHandlers(node, environment)
+  return serveControl(dataDir, { routes, handlers, logger: silentLogger, scheduler: environment.scheduler })
 }

@@ -1,25 +1,20 @@
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import t, { type Test } from 'tap'
-import { nodeHandlers } from '../../src/admin/handlers.js'
-import { routes } from '../../src/admin/routes.js'
-import { serveControl } from '../../src/admin/server.js'
-import { silentLogger } from '../../src/base/model/logger.js'
 import { nodeOptions, parseConfig } from '../../src/cli/config-file.js'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
 import { FOUNDING_NAME } from '../../src/cli/founding.js'
 import { MeshNode, manualResolver, NoQuorumError, OutcomeUnknownError } from '../../src/index.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { until } from '../until.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
 import { RunningHere } from './running-here.js'
+import { controlOf } from './served.js'
 
 const RAFT = { heartbeatMs: 20, electionMs: 200, voterGraceMs: 60_000 }
 const SECRET = new Uint8Array(32).fill(7)
-const environment = createRealEnvironment()
 
 /** A node in this process that answers the control socket of its directory. */
 async function serveNode(t: Test, dataDir: string, options: Partial<MeshNodeOptions>) {
@@ -34,20 +29,12 @@ async function serveNode(t: Test, dataDir: string, options: Partial<MeshNodeOpti
     raft: RAFT,
     ...options,
   })
-  const { scheduler } = environment
-  const handlers = nodeHandlers(node, environment)
-  const control = await serveControl(dataDir, { routes, handlers, logger: silentLogger, scheduler })
+  const control = await controlOf(node, dataDir)
   t.teardown(async () => {
     await control.close()
     await node.stop()
   })
   return node
-}
-
-async function json(words: readonly string[]): Promise<Record<string, never>> {
-  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
 }
 
 t.test('what is certain and what is not have exit codes of their own', async (t) => {

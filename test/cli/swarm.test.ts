@@ -4,14 +4,8 @@ import { readdir, readFile } from 'node:fs/promises'
 import t, { type Test } from 'tap'
 import { udpPorts } from '../udp-ports.js'
 import { until } from '../until.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
-
-async function json(words: readonly string[]): Promise<Record<string, never>> {
-  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
-}
 
 const PORT = await udpPorts()
 

@@ -1,14 +1,8 @@
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { until } from '../until.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
-
-async function json(words: readonly string[]): Promise<Record<string, never>> {
-  const { exitCode, stdout, stderr } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
-}
 
 t.test(
   'init ran on two machines with one key file: one group goes on, the other is kept in a file',

@@ -1,15 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import t, { type Test } from 'tap'
-import { nodeHandlers } from '../../src/admin/handlers.js'
-import { routes } from '../../src/admin/routes.js'
-import { serveControl } from '../../src/admin/server.js'
-import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { silo, temporaryDirectory } from './harness.js'
+import { json, silo, temporaryDirectory } from './harness.js'
+import { controlOf } from './served.js'
 
-const environment = createRealEnvironment()
 const common = {
   clusterId: 'sky',
   secret: randomBytes(32),
@@ -22,20 +17,12 @@ const common = {
 async function serveNode(t: Test, options: Pick<MeshNodeOptions, 'serverId'> & Partial<MeshNodeOptions>) {
   const dataDir = await temporaryDirectory(t)
   const node = await MeshNode.start({ ...common, dataDir, ...options })
-  const handlers = nodeHandlers(node, environment)
-  const { scheduler } = environment
-  const control = await serveControl(dataDir, { routes, handlers, logger: silentLogger, scheduler })
+  const control = await controlOf(node, dataDir)
   t.teardown(async () => {
     await control.close()
     await node.stop()
   })
   return { node, words: ['--data-dir', dataDir] }
-}
-
-async function json(words: readonly string[]): Promise<unknown> {
-  const { exitCode, stderr, stdout } = await silo([...words, '--json'])
-  if (exitCode !== 0) throw new Error(`${words.join(' ')}: exit code ${exitCode}: ${stderr}`)
-  return JSON.parse(stdout)
 }
 
 t.test('worlds come to a server and go, from the command line', async (t) => {

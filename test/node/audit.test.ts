@@ -1,4 +1,5 @@
 import t from 'tap'
+import { collect } from '../../src/cli/commands/common.js'
 import { type AuditEntry, type MeshNode, OverloadedError } from '../../src/index.js'
 import type { GossipDriver } from '../../src/mesh/gossip/gossip-driver.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
@@ -7,14 +8,8 @@ import { converged, LoopbackMesh } from './loopback-mesh.js'
 
 const ITEM = 'minecraft:diamond'
 
-async function entriesOf(node: MeshNode): Promise<AuditEntry[]> {
-  const entries: AuditEntry[] = []
-  for await (const entry of node.audit.items()) entries.push(entry)
-  return entries
-}
-
 async function entryOf(node: MeshNode): Promise<AuditEntry> {
-  const [entry, ...others] = await entriesOf(node)
+  const [entry, ...others] = await collect(node.audit.items())
   if (!entry || others.length > 0) throw new Error(`one item expected, ${others.length + 1} found`)
   return entry
 }
@@ -22,7 +17,7 @@ async function entryOf(node: MeshNode): Promise<AuditEntry> {
 t.test('an audit shows where items went, and rights always sum up to the quantity', async (t) => {
   const mesh = new LoopbackMesh(t)
   const { a, b } = await mesh.linked({ a: {}, b: {} })
-  t.same(await entriesOf(a), [])
+  t.same(await collect(a.audit.items()), [])
   await a.storage('vault').deposit(ITEM, 100).reached('STRONG')
   await a.storage('vault').withdraw(ITEM, 30)
   await until(() => b.storage('vault').quantity(ITEM), { is: 70n })

@@ -1,13 +1,12 @@
-import t, { type Test } from 'tap'
+import t from 'tap'
 import { FormerSpellings } from '../../src/base/model/items/former-notation.js'
 import { RenamedIds } from '../../src/base/model/items/item-names.js'
 import { hashOfDefinition } from '../../src/base/model/items/large-item.js'
 import { matchesItem } from '../../src/consensus/registry/item-patterns.js'
 import { itemFromJson, type MeshNode, PreparedItem, type Storage } from '../../src/index.js'
-import { TestMesh } from '../../src/testing.js'
 import { until } from '../until.js'
+import { threeVoters } from './virtual-mesh.js'
 
-const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
 const contentOf = (node: MeshNode, items?: string[]) =>
   Object.fromEntries(
@@ -17,18 +16,8 @@ const contentOf = (node: MeshNode, items?: string[]) =>
 /** Bypasses the parser, to store an item under the key that an earlier version computed for it. */
 const asStored = (key: string, text = key) => new PreparedItem(key, text)
 
-async function three(t: Test): Promise<{ mesh: TestMesh; a: MeshNode; b: MeshNode; c: MeshNode }> {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const a = await mesh.start('a', { raft: RAFT })
-  const b = await mesh.start('b', { raft: RAFT })
-  const c = await mesh.start('c', { raft: RAFT })
-  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3, mesh })
-  return { mesh, a, b, c }
-}
-
 t.test('a mesh merges upper-case ids with what is already stored, and can stop', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   vaultOf(a).deposit('DIAMOND_SWORD', 3)
   vaultOf(a).deposit('Anomaly_Core', 1)
   vaultOf(b).deposit('diamond_sword', 4)
@@ -73,7 +62,7 @@ const RESPELLED = [
 ] as const
 
 t.test('items under a former key merge with those under the current one', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   for (const [former, present] of RESPELLED) {
     vaultOf(a).deposit(asStored(former), 2)
     vaultOf(b).deposit(present, 5)
@@ -88,7 +77,7 @@ t.test('items under a former key merge with those under the current one', async 
 })
 
 t.test('the input that produced a former key finds it at once, also for a large item', async (t) => {
-  const { a } = await three(t)
+  const { a } = await threeVoters(t)
   vaultOf(a).deposit(asStored(RESPELLED[1][0]), 2)
   t.equal(vaultOf(a).quantity(itemFromJson({ id: 'stick', components: { custom_data: '{ level: 3 }' } })), 2n)
   const page = 'x'.repeat(2_000)

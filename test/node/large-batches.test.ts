@@ -5,6 +5,7 @@ import { override } from '../../src/simulation/override.js'
 import { MAX_BATCH_CHANGES } from '../../src/state/model/limits.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { ProcessDisk } from '../../src/virtual/disk/process-disk.js'
+import { until } from '../until.js'
 
 /** Nearly the longest keys, of three bytes a letter: a batch of them travels and is journalled in parts. */
 const ITEMS = Array.from(
@@ -107,7 +108,7 @@ t.test('other servers see a large batch whole, also when it had no number at fir
   t.equal(countOn(again), MAX_BATCH_CHANGES)
   t.equal(countOn(b), 0)
   mesh.heal()
-  while (countOn(b) === 0) await mesh.pass(10)
+  await until(() => countOn(b), { mesh, stepMs: 10 })
   t.equal(countOn(b), MAX_BATCH_CHANGES)
   t.equal(placesOf(again), AFTER)
 })

@@ -1,19 +1,13 @@
 import t, { type Test } from 'tap'
 import { type Lock, MemoryBackend, type MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import type { TestNodeOptions } from '../../src/testing.js'
+import { meshAfter } from './virtual-mesh.js'
 
 const MEMORY_ONLY = { dataDir: undefined } as unknown as TestNodeOptions
 const SOLD = new Uint8Array([1])
 
-async function meshOf(t: Test, names: string, options: TestNodeOptions = {}) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const nodes: MeshNode[] = []
-  for (const name of names) nodes.push(await mesh.start(name, options))
-  await mesh.pass(8_000)
-  return { mesh, nodes: nodes as [MeshNode, MeshNode, MeshNode, ...MeshNode[]] }
-}
+const meshOf = (t: Test, names: string, options: TestNodeOptions = {}) => meshAfter(t, 8_000, names, options)
 
 /** Keeps the node's deltas from its peers, as a congested link does, while Raft's messages pass. */
 function withholdDeltas(node: MeshNode) {

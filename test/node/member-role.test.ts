@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { TestMesh } from '../../src/testing.js'
+import { virtualMesh } from './virtual-mesh.js'
 
 const MEMBER = { role: 'member' } as const
 const voters = (node: MeshNode) =>
@@ -10,8 +10,7 @@ const voters = (node: MeshNode) =>
     .sort()
 
 t.test('members never keep a vote, so the group outlives their stops', async (t) => {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
+  const mesh = virtualMesh(t)
   const founder = await mesh.start('founder', MEMBER)
   const lobby = await mesh.start('lobby')
   await mesh.pass(15_000)

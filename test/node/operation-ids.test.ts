@@ -1,7 +1,8 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import type { TestNodeOptions } from '../../src/testing.js'
+import { virtualMesh } from './virtual-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const ORDER = { operationId: 'order-1' }
@@ -12,8 +13,7 @@ const reported = (node: MeshNode) => node.duplicates.list().map(({ state }) => s
 
 /** Three servers. The first is the successor of any that is retired or leaves. */
 async function threeServers(t: Test, options: TestNodeOptions = {}) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
+  const mesh = virtualMesh(t)
   const a = await mesh.start('a', options)
   const b = await mesh.start('b', options)
   const r = await mesh.start('r', options)

@@ -1,22 +1,11 @@
-import t, { type Test } from 'tap'
+import t from 'tap'
 import type { MeshNode, Storage } from '../../src/index.js'
 import { inspect } from '../../src/node/inspect.js'
 import { CellKind } from '../../src/state/model/cell.js'
-import { TestMesh } from '../../src/testing.js'
 import { until } from '../until.js'
+import { LASTING_VOTERS, threeVoters, virtualMesh } from './virtual-mesh.js'
 
-const RAFT = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }
 const vaultOf = (node: MeshNode): Storage => node.storage('vault')
-
-async function three(t: Test): Promise<{ mesh: TestMesh; a: MeshNode; b: MeshNode; c: MeshNode }> {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const a = await mesh.start('a', { raft: RAFT })
-  const b = await mesh.start('b', { raft: RAFT })
-  const c = await mesh.start('c', { raft: RAFT })
-  await until(() => a.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3, mesh })
-  return { mesh, a, b, c }
-}
 
 /** Nothing is stored under the former id any more, as this server sees it. */
 function isMoved(node: MeshNode): boolean {
@@ -26,7 +15,7 @@ function isMoved(node: MeshNode): boolean {
 }
 
 t.test('sums and rights under both ids add up at once', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   vaultOf(a).deposit('grass', 10)
   vaultOf(a).deposit('grass{age:1}', 3)
   vaultOf(b).deposit('grass', 5)
@@ -59,7 +48,7 @@ t.test('sums and rights under both ids add up at once', async (t) => {
 })
 
 t.test('a server that was away brings what it holds, and settles its withdrawals', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   vaultOf(a).deposit('grass', 10)
   vaultOf(c).deposit('grass', 20)
   await until(() => vaultOf(b).quantity('grass') === 30n && vaultOf(c).quantity('grass') === 30n, { mesh })
@@ -83,7 +72,7 @@ t.test('a server that was away brings what it holds, and settles its withdrawals
 })
 
 t.test('an item with much data gets the new id as well', async (t) => {
-  const { mesh, a, b } = await three(t)
+  const { mesh, a, b } = await threeVoters(t)
   const data = (text: string) =>
     `{Items:[${Array.from({ length: 200 }, (_, slot) => `{Slot:${slot},tag:"${text}"}`)}]}`
   vaultOf(a).deposit(`grass${data('x')}`, 3)
@@ -101,7 +90,7 @@ t.test('an item with much data gets the new id as well', async (t) => {
 })
 
 t.test('a withdrawal that is taken back has the new id', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   vaultOf(a).deposit('grass', 10)
   vaultOf(c).deposit('grass', 20)
   await until(() => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 30n), { mesh })
@@ -117,7 +106,7 @@ t.test('a withdrawal that is taken back has the new id', async (t) => {
 })
 
 t.test('items of a server that is away can be taken out under the new id', async (t) => {
-  const { mesh, a, b, c } = await three(t)
+  const { mesh, a, b, c } = await threeVoters(t)
   vaultOf(c).deposit('grass', 20)
   await until(() => vaultOf(a).quantity('grass') === 20n && vaultOf(b).quantity('grass') === 20n, { mesh })
   mesh.crash('c')
@@ -131,13 +120,13 @@ t.test('items of a server that is away can be taken out under the new id', async
   await mesh.pass(5_000)
   t.equal(outcome, undefined, 'it waits for the rights')
   t.equal(vaultOf(a).quantity('grass'), 5n)
-  const again = await mesh.start('c', { raft: RAFT })
+  const again = await mesh.start('c', { raft: LASTING_VOTERS })
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
   await until(() => vaultOf(again).quantity('short_grass'), { is: 5n, mesh })
 })
 
 t.test('a crash in the middle of the moves changes no quantity', async (t) => {
-  const { mesh, a, b } = await three(t)
+  const { mesh, a, b } = await threeVoters(t)
   const kinds = Array.from({ length: 300 }, (_, number) => `grass{age:${number}}`)
   for (const kind of kinds) vaultOf(a).deposit(kind, 2)
   await until(() => vaultOf(b).quantity(kinds[299]!), { is: 2n, mesh })
@@ -145,7 +134,7 @@ t.test('a crash in the middle of the moves changes no quantity', async (t) => {
   await until(() => a.renames.list().length, { is: 1, mesh })
   await mesh.pass(3)
   mesh.crash('a', { losePower: true })
-  const again = await mesh.start('a', { raft: RAFT })
+  const again = await mesh.start('a', { raft: LASTING_VOTERS })
   await until(() => again.renames.list().length, { is: 1, mesh })
   for (const node of [again, b])
     await until(
@@ -159,7 +148,7 @@ t.test('a crash in the middle of the moves changes no quantity', async (t) => {
 })
 
 t.test('without a majority nothing is renamed', async (t) => {
-  const { mesh, a } = await three(t)
+  const { mesh, a } = await threeVoters(t)
   vaultOf(a).deposit('grass', 10)
   mesh.crash('b')
   mesh.crash('c')
@@ -172,9 +161,8 @@ t.test('without a majority nothing is renamed', async (t) => {
 })
 
 t.test('a new id that is in use needs a word', async (t) => {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const a = await mesh.start('a', { raft: RAFT })
+  const mesh = virtualMesh(t)
+  const a = await mesh.start('a', { raft: LASTING_VOTERS })
   await until(() => a.raft.view()?.role, { is: 'leader', mesh })
   vaultOf(a).deposit('grass', 1)
   vaultOf(a).deposit('short_grass{age:1}', 1)
@@ -193,9 +181,8 @@ t.test('a new id that is in use needs a word', async (t) => {
 })
 
 t.test('operation ids and transfers go on under the former id', async (t) => {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const a = await mesh.start('a', { raft: RAFT })
+  const mesh = virtualMesh(t)
+  const a = await mesh.start('a', { raft: LASTING_VOTERS })
   await until(() => a.raft.view()?.role, { is: 'leader', mesh })
   const anchors = await mesh.passUntil(
     Promise.all(

@@ -2,20 +2,14 @@ import t, { type Test } from 'tap'
 import type { DuplicateOperation, MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { CellKind } from '../../src/state/model/cell.js'
-import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import type { TestNodeOptions } from '../../src/testing.js'
+import { meshAfter } from './virtual-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const ORDER = { operationId: 'order-1' }
 const vaultOf = (node: MeshNode) => node.storage('vault')
 
-async function meshOf(t: Test, names: string, options: TestNodeOptions = {}) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const nodes: MeshNode[] = []
-  for (const name of names) nodes.push(await mesh.start(name, options))
-  await mesh.pass(3_000)
-  return { mesh, nodes: nodes as [MeshNode, MeshNode, MeshNode, ...MeshNode[]] }
-}
+const meshOf = (t: Test, names: string, options: TestNodeOptions = {}) => meshAfter(t, 3_000, names, options)
 
 t.test('the receipt of a recognised retry reports the levels of the first attempt', async (t) => {
   const { mesh, nodes } = await meshOf(t, 'abcde')

@@ -5,12 +5,12 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode } from '../../src/index.js'
 import { asksToTuple } from '../../src/items/withdrawals/borrow-messages.js'
 import { coreOf } from '../../src/node/internals.js'
-import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import type { TestNodeOptions } from '../../src/testing.js'
+import { virtualMesh } from './virtual-mesh.js'
 
 /** Servers that can each reach only their neighbours. */
 async function lineOf(t: Test, names: string, options: (name: string) => TestNodeOptions = () => ({})) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
+  const mesh = virtualMesh(t)
   const nodes: MeshNode[] = []
   for (const [index, name] of [...names].entries()) {
     const peers = nodes.slice(-1).map(({ address }) => address)

@@ -6,6 +6,7 @@ import { hubsWithEdges } from '../../src/node/status/hubs.js'
 import { Monitor } from '../../src/node/status/monitor.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import { virtualMesh } from './virtual-mesh.js'
 
 const SIZE = 10
 const inTier = (nodes: readonly MeshNode[], tier: string) =>
@@ -13,8 +14,7 @@ const inTier = (nodes: readonly MeshNode[], tier: string) =>
 const namesOf = (nodes: readonly MeshNode[]) => nodes.map((node) => node.status().serverId)
 
 async function meshOf(t: Test, options: (number: number) => TestNodeOptions = () => ({}), size = SIZE) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
+  const mesh = virtualMesh(t)
   const nodes: MeshNode[] = []
   const start = (number: number) =>
     mesh.start(`s${number}`, { tiersAbove: 5, raft: { maxVoters: 3 }, ...options(number) })

@@ -12,6 +12,12 @@ const groupOf = (node: MeshNode) => node.raft.view()?.groupId
 /** As its group has counted; a member without a disk counts 1. */
 const hasTwoDisks = (node: MeshNode) => (coreOf(node).groups.advertisement().members ?? 0) >= 2 * 65_536
 const LONG = { timeoutMs: 20_000 }
+const founderWithoutDisk = async () => ({
+  found: true,
+  ephemeral: true,
+  raft,
+  listen: { host: '127.0.0.1', port: await freePort() },
+})
 
 t.test('two founded groups meet: one ends, its entries are kept, its members join the other', async (t) => {
   const mesh = new LoopbackMesh(t)
@@ -56,12 +62,7 @@ t.test('two founded groups meet: one ends, its entries are kept, its members joi
 
 t.test('a founder without a disk returns where others dial it: its new group gives way', async (t) => {
   const mesh = new LoopbackMesh(t)
-  const founder = {
-    found: true,
-    ephemeral: true,
-    raft,
-    listen: { host: '127.0.0.1', port: await freePort() },
-  }
+  const founder = await founderWithoutDisk()
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.start('b', { raft, peers: [a.address] })
   const c = await mesh.start('c', { raft, peers: [a.address] })
@@ -83,12 +84,7 @@ t.test('a founder without a disk returns where others dial it: its new group giv
 
 t.test('of two groups without disks the one with more members goes on', async (t) => {
   const mesh = new LoopbackMesh(t)
-  const founder = {
-    found: true,
-    ephemeral: true,
-    raft,
-    listen: { host: '127.0.0.1', port: await freePort() },
-  }
+  const founder = await founderWithoutDisk()
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.startInMemory('b', { raft, peers: [a.address] })
   const c = await mesh.startInMemory('c', { raft, peers: [a.address] })
@@ -104,12 +100,7 @@ t.test('of two groups without disks the one with more members goes on', async (t
 
 t.test('a group whose voters kept nothing is left by members that keep nothing', async (t) => {
   const mesh = new LoopbackMesh(t)
-  const founder = {
-    found: true,
-    ephemeral: true,
-    raft,
-    listen: { host: '127.0.0.1', port: await freePort() },
-  }
+  const founder = await founderWithoutDisk()
   const a = await mesh.startInMemory('a', founder)
   const b = await mesh.startInMemory('b', { raft, peers: [a.address] })
   await until(() => b.raft.view()?.leader, { is: 'a' })

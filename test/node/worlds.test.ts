@@ -5,16 +5,22 @@ import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
+import { until } from '../until.js'
 
 const DIRT = 'minecraft:dirt'
 const chest = (node: MeshNode) => node.storage('chest', { world: 'nether' })
 const partition = (node: MeshNode) => inspect(node).partitions.get(partitionOfWorld('nether'))
 
-t.test('a world comes to a running server with its data, and stays after a restart', async (t) => {
-  await using mesh = new TestMesh()
+async function netherOnA(mesh: TestMesh) {
   const a = await mesh.start('a', { worlds: ['nether'] })
   const b = await mesh.start('b')
   await mesh.passUntil(b.ready)
+  return { a, b }
+}
+
+t.test('a world comes to a running server with its data, and stays after a restart', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, b } = await netherOnA(mesh)
   chest(a).deposit(DIRT, 100)
   t.throws(() => chest(b), WorldNotHostedError)
   t.same([a.worlds.list(), b.worlds.list()], [['nether'], []])
@@ -33,9 +39,7 @@ t.test('a world comes to a running server with its data, and stays after a resta
 
 t.test('a dropped world leaves nothing behind, and can come back', async (t) => {
   await using mesh = new TestMesh()
-  const a = await mesh.start('a', { worlds: ['nether'] })
-  const b = await mesh.start('b')
-  await mesh.passUntil(b.ready)
+  const { a, b } = await netherOnA(mesh)
   await mesh.passUntil(b.worlds.add('nether'))
   const before = chest(b)
   chest(a).deposit(DIRT, 10)
@@ -63,9 +67,7 @@ t.test('a dropped world leaves nothing behind, and can come back', async (t) => 
 
 t.test('the last copy of a world goes only when forced', async (t) => {
   await using mesh = new TestMesh()
-  const a = await mesh.start('a', { worlds: ['nether'] })
-  const b = await mesh.start('b')
-  await mesh.passUntil(b.ready)
+  const { a, b } = await netherOnA(mesh)
   chest(a).deposit(DIRT, 10)
   await t.rejects(mesh.passUntil(a.worlds.drop('nether')), ConflictError)
   await t.rejects(mesh.passUntil(b.worlds.drop('nether')), WorldNotHostedError)
@@ -79,9 +81,7 @@ t.test('the last copy of a world goes only when forced', async (t) => {
 
 t.test('a world with writes that wait for a number is not dropped, not even when forced', async (t) => {
   await using mesh = new TestMesh()
-  const a = await mesh.start('a', { worlds: ['nether'] })
-  const b = await mesh.start('b')
-  await mesh.passUntil(b.ready)
+  const { a, b } = await netherOnA(mesh)
   await mesh.passUntil(b.worlds.add('nether'))
   const { address } = a
   mesh.crash('a')
@@ -98,9 +98,7 @@ t.test('a world with writes that wait for a number is not dropped, not even when
 
 t.test('rights that reach a server after it has dropped their world come back', async (t) => {
   await using mesh = new TestMesh()
-  const a = await mesh.start('a', { worlds: ['nether'] })
-  const b = await mesh.start('b')
-  await mesh.passUntil(b.ready)
+  const { a, b } = await netherOnA(mesh)
   chest(a).deposit(DIRT, 10)
   await mesh.passUntil(b.worlds.add('nether'))
   await mesh.passUntil(b.worlds.drop('nether'))
@@ -122,16 +120,14 @@ t.test(
   'a visit to a dropped world that a crash interrupts goes on; the application may host it',
   async (t) => {
     await using mesh = new TestMesh()
-    const a = await mesh.start('a', { worlds: ['nether'] })
-    const b = await mesh.start('b')
-    await mesh.passUntil(b.ready)
+    const { a, b } = await netherOnA(mesh)
     chest(a).deposit(DIRT, 10)
     await mesh.passUntil(b.worlds.add('nether'))
     await mesh.passUntil(b.worlds.drop('nether'))
     const { own, table } = partition(a)!
     own.grant(table.entry(table.namespace(CellKind.counter, 'chest'), DIRT), inspect(b).replica, 10)
     const taken = await mesh.passUntil(chest(a).withdraw(DIRT, 10))
-    while (partition(b) === undefined) await mesh.pass(1)
+    await until(() => partition(b), { mesh, stepMs: 1 })
     await mesh.pass(20)
     mesh.crash('b')
     const again = await mesh.start('b')

@@ -1,11 +1,8 @@
-import { jetstreamManager } from '@nats-io/jetstream'
-import { connect } from '@nats-io/transport-node'
-import { Redis } from 'ioredis'
 import { Client } from 'pg'
 import type { Test } from 'tap'
 import type { BackendSettings } from '../../src/index.js'
-import { answers as natsAnswers } from '../backends/nats/private-nats.js'
-import { answers as redisAnswers } from '../backends/redis/private-redis.js'
+import { answers as natsAnswers, removeStreams } from '../backends/nats/private-nats.js'
+import { answers as redisAnswers, removeKeys } from '../backends/redis/private-redis.js'
 import { withoutPostgres } from '../backends/sql/postgres-server.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, holds, writeContents } from './contents.js'
@@ -28,12 +25,7 @@ export const SERVICES: readonly Service[] = [
   {
     backend: { type: 'redis', url: REDIS, prefix },
     skip: (await redisAnswers(REDIS)) ? false : `service missing: no Redis at ${REDIS}`,
-    async clean() {
-      const client = new Redis(REDIS)
-      for await (const keys of client.scanStream({ match: `${prefix}:*` }))
-        if (keys.length > 0) await client.del(keys)
-      await client.quit()
-    },
+    clean: () => removeKeys(REDIS, prefix),
   },
   {
     backend: { type: 'postgres', url: POSTGRES, prefix },
@@ -50,12 +42,7 @@ export const SERVICES: readonly Service[] = [
   {
     backend: { type: 'nats', url: NATS, prefix },
     skip: (await natsAnswers(NATS)) ? false : `service missing: no NATS with JetStream at ${NATS}`,
-    async clean() {
-      const connection = await connect({ servers: NATS })
-      const { streams } = await jetstreamManager(connection)
-      for await (const name of streams.names()) if (name.startsWith(`${prefix}-`)) await streams.delete(name)
-      await connection.close()
-    },
+    clean: () => removeStreams(NATS, prefix),
   },
 ]
 

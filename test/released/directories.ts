@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { collect } from '../../src/cli/commands/common.js'
 import type { LedgerEntry, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
@@ -55,10 +56,4 @@ async function checkLedger(t: Test, node: MeshNode, written: readonly LedgerEntr
     read.some(({ type }) => type === 'gap'),
     'no gap',
   )
-}
-
-async function collect<T>(values: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = []
-  for await (const value of values) all.push(value)
-  return all
 }

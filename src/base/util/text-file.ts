@@ -1,20 +1,12 @@
 import { DiskError, FileNotFoundError } from '../model/errors.js'
 import type { Disk } from '../ports/environment.js'
+import { readFileBytes } from './file-bytes.js'
 
 /** The text of a small file; undefined when there is none. @throws DiskError when it is longer than `maxBytes` */
 export async function readTextFile(disk: Disk, path: string, maxBytes: number): Promise<string | undefined> {
-  try {
-    const file = await disk.openRead(path)
-    try {
-      if (file.size > maxBytes) throw new DiskError(`${path} has ${file.size} bytes, at most ${maxBytes}`)
-      return Buffer.from(await file.read(0, file.size)).toString('utf8')
-    } finally {
-      await file.close()
-    }
-  } catch (error) {
-    if (error instanceof FileNotFoundError) return undefined
-    throw error
-  }
+  const tooLarge = (size: number) => new DiskError(`${path} has ${size} bytes, at most ${maxBytes}`)
+  const bytes = await readFileBytes(disk, path, maxBytes, tooLarge)
+  return bytes && Buffer.from(bytes).toString('utf8')
 }
 
 /**

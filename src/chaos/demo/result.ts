@@ -10,6 +10,7 @@ import { durability } from '../core/judge/durability.js'
 import { finalState } from '../core/judge/final-state.js'
 import { withdrawalsSettle } from '../core/judge/settlements.js'
 import { type Tally, tallyItems } from '../core/judge/tally.js'
+import { sum } from '../harness/faults/words.js'
 import { type AuditRow, type AuditVerdict, judgeAudits } from './audit-verdict.js'
 import { isChest } from './chests.js'
 import type { DemoCounts } from './scenario.js'
@@ -197,8 +198,4 @@ function withdrawalsOf({ operations }: History): DemoResult['withdrawals'] {
 
 function total(quantities: FinalRead['quantities']): number {
   return sum(quantities.map(([, , quantity]) => Number(quantity)))
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((before, value) => before + value, 0)
 }

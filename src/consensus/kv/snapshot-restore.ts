@@ -4,13 +4,8 @@ import type { Lease } from './leases.js'
 import { MAX_SESSION_NAME_LENGTH, STATE_MACHINE_LIMITS, STATE_MACHINE_VERSION } from './limits.js'
 import { type Result, readResult } from './results.js'
 import type { Session } from './sessions.js'
-import { CHUNK_KINDS, SNAPSHOT_CHUNK_BYTES } from './snapshot.js'
+import { CHUNK_KINDS, type Position, SNAPSHOT_CHUNK_BYTES } from './snapshot.js'
 import { StateMachine, type StateMachineInput } from './state-machine.js'
-
-interface Position {
-  readonly appliedIndex: number
-  readonly revision: number
-}
 
 /**
  * Builds a state machine from the chunks of a snapshot, in order. `add` and `finish` throw FrameError for a

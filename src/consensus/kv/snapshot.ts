@@ -15,7 +15,7 @@ export const CHUNK_KINDS = ['header', 'keys', 'leases', 'sessions', 'end'] as co
 /** Rough size of a lease or of a result in a chunk. */
 const SMALL_ITEM_BYTES = 24
 
-interface Position {
+export interface Position {
   readonly appliedIndex: number
   readonly revision: number
 }

@@ -1,8 +1,9 @@
+import { ifReadable } from '../../base/codec/readable.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { assertInvariant, FrameError } from '../../base/model/errors.js'
+import { assertInvariant } from '../../base/model/errors.js'
 import { RAFT_INVARIANTS } from '../raft/invariants.js'
 import { requestFromTuple } from './command-codec.js'
-import type { Command, Expiry, Request, Transaction } from './commands.js'
+import type { Command, Expiry, Transaction } from './commands.js'
 import { EventHistory, type WatchPage } from './event-history.js'
 import { GROUP_ENDED_KEY, GROUP_HOME_KEY, GROUP_MOVED_KEY, GROUP_PREFIX } from './group-keys.js'
 import { type KeyEvent, type KeyValue, KeyValueStore, type ListOptions } from './key-value-store.js'
@@ -113,13 +114,8 @@ export class StateMachine {
       `entry ${index} is applied after ${this.#appliedIndex}`,
     )
     this.#appliedIndex = index
-    let request: Request
-    try {
-      request = requestFromTuple(data, this.#limits)
-    } catch (error) {
-      if (error instanceof FrameError) return refused('malformed')
-      throw error
-    }
+    const request = ifReadable(() => requestFromTuple(data, this.#limits))
+    if (request === undefined) return refused('malformed')
     const run = () => this.#execute(index, request.command)
     return request.session === 0 ? run() : this.#sessions.once(request, run)
   }

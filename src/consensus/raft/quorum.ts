@@ -6,14 +6,6 @@ export function majority(voterCount: number): number {
 }
 
 /**
- * The highest value that a majority of `voters` has reached; 0 without voters, since then nothing can ever
- * be decided. Used for log indexes (commitment) and for read rounds alike.
- */
-export function quorumValue(voters: readonly NodeId[], reachedBy: (voter: NodeId) => number): number {
-  return valueReached(voters, reachedBy, majority(voters.length))
-}
-
-/**
  * The quorum size when unconfirmed members are counted (`confirmation.ts`). At most one of them is assumed to have
  * forgotten something, so a majority remains without it. In a group too small for that, all voters suffice.
  */
@@ -22,8 +14,8 @@ export function majorityAndOne(voterCount: number): number {
 }
 
 /**
- * Like `quorumValue`, but needs either a majority of `confirmed` values or a majority plus one of `reachedBy`
- * values.
+ * The highest log index or read round that a majority has `confirmed`, or that a majority plus one has reached. It is
+ * 0 without voters, since then nothing can ever be decided.
  */
 export function certainValue(
   voters: readonly NodeId[],

@@ -1,4 +1,4 @@
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import { type Position, textOfSegment } from '../../base/model/world-position.js'
 import type { StrongChange, StrongStore } from '../group/strong-store.js'
 import type { KeyValue } from '../kv/key-value-store.js'
@@ -38,7 +38,7 @@ export class AnchorPlaces {
     if (change.kind === 'reset') return
     for (const event of change.events) {
       if (event.kind !== 'put' || this.worlds.size === 0) continue
-      const placed = placeOf(event.current)
+      const placed = ifReadable(() => anchorOf(event.current))
       // The position of an unreadable anchor is unknown, so every tree must be rebuilt.
       if (placed === undefined) this.worlds.clear()
       else this.worlds.get(placed.world)?.get(placed.position)?.forget()
@@ -84,15 +84,6 @@ export class PlacedAnchor {
   /** Invalidates the cached anchor. */
   forget(): void {
     this.anchor = undefined
-  }
-}
-
-function placeOf(entry: KeyValue): Pick<Anchor, 'position' | 'world'> | undefined {
-  try {
-    return anchorOf(entry)
-  } catch (error) {
-    if (error instanceof FrameError) return undefined
-    throw error
   }
 }
 

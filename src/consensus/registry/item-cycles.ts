@@ -1,4 +1,4 @@
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
 import type { StrongStore } from '../group/strong-store.js'
@@ -93,12 +93,7 @@ export class ItemCycles {
   /** Returns undefined if the entry is missing or was written by a later version. */
   private read<Entity>(key: string, decode: (entry: KeyValue) => Entity): Entity | undefined {
     const entry = this.store.get(key)
-    try {
-      return entry && decode(entry)
-    } catch (error) {
-      if (error instanceof FrameError) return undefined
-      throw error
-    }
+    return entry && ifReadable(() => decode(entry))
   }
 }
 

@@ -1,5 +1,6 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { expectString, expectUint } from '../../base/codec/expect.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
@@ -149,29 +150,19 @@ function encode(to: string, renamedBy: string, renamedAtMs: number): Uint8Array 
 
 /** Returns the stored renames, skipping those that this version cannot read. */
 export function readRenames(store: StrongStore): ItemRename[] {
-  return store.list(RENAME_PREFIX).flatMap((entry) => {
-    try {
-      return renameOf(entry)
-    } catch (error) {
-      if (error instanceof FrameError) return []
-      throw error
-    }
-  })
+  return store.list(RENAME_PREFIX).flatMap((entry) => ifReadable(() => renameOf(entry)) ?? [])
 }
 
 /** Returns the namespace in which upper-case ids are merged, or undefined if none is or the format is unknown. */
 export function readUpperCaseNamespace(store: StrongStore): string | undefined {
   const entry = store.get(UPPER_CASE_KEY)
   if (entry === undefined) return undefined
-  try {
+  return ifReadable(() => {
     const [format, namespace] = decodeTuple(entry.value)
     return format === FORMAT_VERSION
       ? expectString(namespace, MAX_ITEM_KEY_LENGTH, 'upper_case.namespace')
       : undefined
-  } catch (error) {
-    if (error instanceof FrameError) return undefined
-    throw error
-  }
+  })
 }
 
 /** @throws FrameError */

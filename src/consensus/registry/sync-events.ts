@@ -1,5 +1,5 @@
 import { v5, v7 } from 'uuid'
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import type { SyncEvent, SyncEventType } from '../../base/model/event.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf } from './anchor.js'
@@ -30,14 +30,8 @@ const EVENT_NAMESPACE = '0d0f3c6e-5f0e-4c3a-9a52-2b7c1f6f7a11'
  * produce no events.
  */
 export function syncEventsOf({ type, previous, current, deletion }: StoredChange): SyncEvent[] {
-  try {
-    return type === 'anchor'
-      ? anchorEvents(previous, current, deletion)
-      : transferEvents(previous, current, deletion)
-  } catch (error) {
-    if (error instanceof FrameError) return []
-    throw error
-  }
+  const eventsOf = type === 'anchor' ? anchorEvents : transferEvents
+  return ifReadable(() => eventsOf(previous, current, deletion)) ?? []
 }
 
 type Deletion = StoredChange['deletion']

@@ -1,4 +1,4 @@
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import type { StrongStore } from '../group/strong-store.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf, storageOf } from './anchor.js'
@@ -70,11 +70,6 @@ export class TransferHosts {
   /** Returns undefined if the entry is missing or was written by a later version. */
   private read<Entity>(key: string, decode: (entry: KeyValue) => Entity): Entity | undefined {
     const entry = this.store.get(key)
-    try {
-      return entry && decode(entry)
-    } catch (error) {
-      if (error instanceof FrameError) return undefined
-      throw error
-    }
+    return entry && ifReadable(() => decode(entry))
   }
 }

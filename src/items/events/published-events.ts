@@ -1,4 +1,4 @@
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -97,7 +97,7 @@ export class HandledUpTo {
           cell === undefined ? partition.ownReplica.replica : partition.replicaAt(table.replicaOf(cell))
         const number = cell === undefined ? Number.MAX_SAFE_INTEGER : table.numberOf(cell)
         if (number <= (this.numbers.get(partition.name)?.get(writer) ?? 0)) continue
-        const event = readEvent(table.keyOf(entry), value, { number, world, writer })
+        const event = ifReadable(() => eventFromValue(table.keyOf(entry), value, { number, world, writer }))
         if (event) found.push({ event, number })
       }
     }
@@ -107,15 +107,5 @@ export class HandledUpTo {
   private set(partition: string, replica: ReplicaId, number: number): void {
     const numbers = this.numbers.get(partition) ?? new Map<ReplicaId, number>()
     this.numbers.set(partition, numbers.set(replica, Math.max(number, numbers.get(replica) ?? 0)))
-  }
-}
-
-/** Returns undefined for an event written by a later version. */
-function readEvent(...given: Parameters<typeof eventFromValue>): SyncEvent | undefined {
-  try {
-    return eventFromValue(...given)
-  } catch (error) {
-    if (error instanceof FrameError) return undefined
-    throw error
   }
 }

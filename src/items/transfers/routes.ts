@@ -1,3 +1,4 @@
+import { ifReadable } from '../../base/codec/readable.js'
 import { FrameError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
@@ -140,12 +141,7 @@ export class Routes {
   }
 
   private placeOf(anchor: string): StoragePlace | undefined {
-    try {
-      const found = this.options.registry.anchors.peek(anchor)
-      return found && storageOf(found)
-    } catch (error) {
-      if (error instanceof FrameError) return undefined
-      throw error
-    }
+    const found = ifReadable(() => this.options.registry.anchors.peek(anchor))
+    return found && storageOf(found)
   }
 }

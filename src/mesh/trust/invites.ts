@@ -2,11 +2,11 @@ import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import { INVITE_PREFIX } from '../../consensus/kv/group-keys.js'
 import { change } from '../../consensus/registry/attempts.js'
+import { put } from '../../consensus/registry/values.js'
 import { encodeInvite, type InviteEntry, KEY_BYTES, type ServerRole } from './core/entries.js'
 import { stateOfInvite } from './core/rules.js'
 import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
-import { put } from './trust-store.js'
 
 /** The most invites in the strong store. At the limit, a new invite removes those that can no longer be used. */
 export const MAX_INVITES = 100

@@ -2,13 +2,13 @@ import { JoinRefusedError, SiloMeshError } from '../../base/model/errors.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import { BINDING_PREFIX, INVITE_PREFIX } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
+import { put } from '../../consensus/registry/values.js'
 import { encodeBinding, encodeInvite } from './core/entries.js'
 import type { JoinAnswer, JoinRequest, Welcome } from './core/join-messages.js'
 import { stateOfInvite } from './core/rules.js'
 import { inviteIdOf } from './invites.js'
 import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
-import { put } from './trust-store.js'
 
 /** Anybody who reaches the port can send a token, and each one costs a read of the strong group. */
 const MAX_JOINS = 8

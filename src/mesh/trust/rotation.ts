@@ -10,12 +10,12 @@ import {
   ROTATION_KEY,
 } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
+import { put } from '../../consensus/registry/values.js'
 import { planRetirement } from '../membership/retire.js'
 import { encodeRotation, KEY_BYTES, MAX_UNBOUND_KEYS } from './core/entries.js'
 import { isKnownKey, keepsMajority } from './core/rules.js'
 import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
-import { put } from './trust-store.js'
 
 /** How long a rotation waits for the keys of new members, and at most half of its timeout. */
 const KEYS_MS = 2_500

@@ -1,6 +1,6 @@
 import { FrameError } from '../../base/model/errors.js'
 import type { StrongStore } from '../../consensus/group/strong-store.js'
-import type { Comparison, Operation } from '../../consensus/kv/commands.js'
+import type { Comparison } from '../../consensus/kv/commands.js'
 import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../consensus/kv/group-keys.js'
 import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import {
@@ -63,8 +63,4 @@ export class TrustStore {
     }
     return this.decoded.get(stored.value) as Entry | undefined
   }
-}
-
-export function put(key: string, value: Uint8Array): Operation {
-  return { kind: 'put', key, value, lease: 0 }
 }

@@ -8,11 +8,11 @@ import {
   TRUST_PREFIX,
 } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
+import { put } from '../../consensus/registry/values.js'
 import { decodeRetirement } from '../membership/core/retirement.js'
 import { encodeBinding } from './core/entries.js'
 import { planRotation } from './rotation.js'
 import type { TrustParts } from './trust-parts.js'
-import { put } from './trust-store.js'
 
 export interface TrustUpkeepOptions {
   /** The key of this server outlives its process. */

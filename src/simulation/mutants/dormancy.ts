@@ -13,6 +13,17 @@ const asleepOften = (): Partial<RunOptions> => ({ dormancy: RESTLESS, operations
 /** Which checker first notices that cells are gone, or out of date, depends on what the server does next. */
 const CELLS_ARE_WRONG = { invariant: 'C1', alsoInvariants: ['A1', 'R1', 'S1', 'D3', 'W3', 'W13', 'N1'] }
 
+type Blocks = Map<number, Buffer>
+
+function alterCapture(alter: (blocks: Blocks, of: Sleepers) => Blocks): Mutant['apply'] {
+  return (run) =>
+    run.override(Sleepers.prototype, 'capture', (original) => {
+      return function* (this: Sleepers, scope: PackScope) {
+        return alter(yield* original.call(this, scope), this)
+      }
+    })
+}
+
 export const dormancyMutants: readonly Mutant[] = [
   {
     // A storage falls asleep although the new pack lacks its block.
@@ -20,17 +31,7 @@ export const dormancyMutants: readonly Mutant[] = [
     ...CELLS_ARE_WRONG,
     withinSeeds: 4,
     replaceOptions: asleepOften,
-    apply: (run) => {
-      run.override(
-        Sleepers.prototype,
-        'capture',
-        (original) =>
-          function* (this: Sleepers, scope: PackScope) {
-            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
-            return blocks.set(0, NO_BYTES)
-          },
-      )
-    },
+    apply: alterCapture((blocks) => blocks.set(0, NO_BYTES)),
   },
   {
     // The new pack keeps the old block of a storage that has changed.
@@ -38,17 +39,9 @@ export const dormancyMutants: readonly Mutant[] = [
     ...CELLS_ARE_WRONG,
     withinSeeds: 4,
     replaceOptions: asleepOften,
-    apply: (run) => {
-      run.override(
-        Sleepers.prototype,
-        'capture',
-        (original) =>
-          function* (this: Sleepers, scope: PackScope) {
-            const blocks: Map<number, Buffer> = yield* original.call(this, scope)
-            return new Map([...blocks].filter(([ordinal]) => !this.cells.layers.has(ordinal)))
-          },
-      )
-    },
+    apply: alterCapture(
+      (blocks, { cells }) => new Map([...blocks].filter(([ordinal]) => !cells.layers.has(ordinal))),
+    ),
   },
   {
     // The last snapshot leaves out the storages that were in use, although the pack lacks them.

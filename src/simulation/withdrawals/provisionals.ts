@@ -1,4 +1,4 @@
-import { FrameError } from '../../base/model/errors.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
@@ -24,7 +24,7 @@ export function* provisionalsOf(
     for (const namespace of partition.table.awakeNamespaces()) {
       if (namespace.kind !== CellKind.provisional) continue
       for (const entry of namespace.entries.values()) {
-        const withdrawal = readable(partition, entry)
+        const withdrawal = ifReadable(() => readProvisional(partition, entry))?.withdrawal
         if (withdrawal) yield { world, withdrawal }
       }
     }
@@ -98,15 +98,5 @@ function sumsOfEntry(
     compensated,
     rightsSum,
     quantity: BigInt(table.total(entry)),
-  }
-}
-
-/** What is written wrongly counts for nothing, as in the product. */
-function readable(partition: Partition, entry: EntryRow): ProvisionalWithdrawal | undefined {
-  try {
-    return readProvisional(partition, entry)?.withdrawal
-  } catch (error) {
-    if (error instanceof FrameError) return undefined
-    throw error
   }
 }

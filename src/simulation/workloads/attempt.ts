@@ -29,11 +29,12 @@ export function attempt(
   run: Run,
   server: Server<MeshNode>,
   what: string,
-  task: (node: MeshNode) => Promise<void>,
+  task: (node: MeshNode) => Promise<unknown>,
+  expected: ReadonlySet<string> = EXPECTED_ERRORS,
 ): void {
   run.cluster.within(server, (node) =>
     run.ask(server, what, task(node), (error) => {
-      if (error !== undefined && !hasCode(error, EXPECTED_ERRORS))
+      if (error !== undefined && !hasCode(error, expected))
         run.fail('O2', `${what}: ${textOf(error)}`, server.number)
     }),
   )

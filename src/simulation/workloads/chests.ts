@@ -8,7 +8,7 @@ import type { LedgerEntry } from '../run/ledger.js'
 import { type Run, textOf } from '../run/run.js'
 import { comeAbout, inTurn } from './come-about.js'
 import { hasCode } from './counters.js'
-import type { Workload } from './workload.js'
+import { scatter, type Workload } from './workload.js'
 
 const CHEST = { storage: 'vault', world: undefined }
 /** The item that every server polls for once the mesh has healed. */
@@ -57,12 +57,8 @@ export const chests: Workload = {
     inTurn(run, [(node) => node.storages.create({ id: CHEST.storage, capacity: first })], () =>
       run.cluster.after(Math.max(0, changeAtUs - run.nowUs) / 1_000, change),
     )
-    const count = Math.ceil((operationsPerSecond * safetyMs) / 1000)
-    for (let number = 0; number < count; number++) {
-      const draw = random.fork(number)
-      run.cluster.after(draw.uniform() * safetyMs, () => operate(run, draw))
-    }
-    run.plannedEvents += count + 1
+    scatter(run, random, operationsPerSecond, operate)
+    run.plannedEvents += 1
   },
   finish(run) {
     const random = run.cluster.kernel.random.fork('healed-chests')

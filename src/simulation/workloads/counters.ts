@@ -6,7 +6,7 @@ import type { Server } from '../cluster/server.js'
 import type { LedgerEntry } from '../run/ledger.js'
 import type { Place } from '../run/options.js'
 import { type Run, textOf } from '../run/run.js'
-import type { Workload } from './workload.js'
+import { scatter, type Workload } from './workload.js'
 
 /** Errors with which a node refuses an operation: it has not happened. */
 const REFUSALS = new Set([
@@ -34,13 +34,7 @@ export const counters: Workload = {
   name: 'counters',
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-counters')
-    const { operationsPerSecond, safetyMs } = run.options
-    const count = Math.ceil((operationsPerSecond * safetyMs) / 1000)
-    for (let number = 0; number < count; number++) {
-      const draw = random.fork(number)
-      run.cluster.after(draw.uniform() * safetyMs, () => operate(run, draw))
-    }
-    run.plannedEvents += count
+    scatter(run, random, run.options.operationsPerSecond, operate)
   },
 }
 

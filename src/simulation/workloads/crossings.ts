@@ -6,7 +6,7 @@ import type { Place } from '../run/options.js'
 import { type Run, textOf } from '../run/run.js'
 import { comeAbout, inTurn, TIMEOUT_MS } from './come-about.js'
 import { hasCode } from './counters.js'
-import type { Workload } from './workload.js'
+import { scatter, type Workload } from './workload.js'
 import { moveWorld, repeat } from './worlds.js'
 
 const ORE = ['sim:iron_ore', 'sim:gold_ore', 'sim:coal_ore']
@@ -67,12 +67,7 @@ export const crossings: Workload = {
     repeat(run, random.fork('moves'), MOVE_EVERY_MS * random.fork('pace').pick([1, 6]), ({ worlds }, draw) =>
       moveWorld(worlds, draw.pick(WORLDS), draw),
     )
-    const count = Math.ceil((OPERATIONS_PER_SECOND * run.options.safetyMs) / 1_000)
-    for (let number = 0; number < count; number++) {
-      const draw = random.fork(number)
-      run.cluster.after(draw.uniform() * run.options.safetyMs, () => operate(run, draw))
-    }
-    run.plannedEvents += count
+    scatter(run, random, OPERATIONS_PER_SECOND, operate)
   },
   /**
    * All items that a transfer must move arrive, and those of the deleted one return. Every server hosts both worlds for that: one that has dropped a world may have rights

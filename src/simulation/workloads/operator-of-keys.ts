@@ -3,8 +3,8 @@ import { redeemInvite } from '../../node/api/redeem-invite.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
-import { type Run, textOf } from '../run/run.js'
-import { hasCode } from './counters.js'
+import type { Run } from '../run/run.js'
+import { attempt } from './attempt.js'
 
 const LOOK_EVERY_MS = 500
 const TIMEOUT_MS = 3_000
@@ -121,13 +121,7 @@ export class OperatorOfKeys {
   }
 
   private call(server: Server<MeshNode>, what: string, act: (node: MeshNode) => Promise<void>): void {
-    const { run } = this
-    run.cluster.within(server, (node) =>
-      run.ask(server, what, act(node), (error) => {
-        if (error !== undefined && !hasCode(error, REFUSALS))
-          run.fail('O2', `${what}: ${textOf(error)}`, server.number)
-      }),
-    )
+    attempt(this.run, server, what, act, REFUSALS)
   }
 }
 

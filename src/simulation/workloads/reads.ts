@@ -5,7 +5,7 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { hasCode } from './counters.js'
-import type { Workload } from './workload.js'
+import { scatter, type Workload } from './workload.js'
 
 const STORAGE = 'read'
 const ITEMS = ['sim:read_0', 'sim:read_1']
@@ -27,13 +27,7 @@ export const reads: Workload = {
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-reads')
     accounts.set(run, new Map(ITEMS.map((item) => [item, 0n])))
-    const { operationsPerSecond, safetyMs } = run.options
-    const count = Math.ceil((operationsPerSecond * safetyMs) / 1000)
-    for (let number = 0; number < count; number++) {
-      const draw = random.fork(number)
-      run.cluster.after(draw.uniform() * safetyMs, () => operate(run, draw))
-    }
-    run.plannedEvents += count
+    scatter(run, random, run.options.operationsPerSecond, operate)
   },
   /** In a healed mesh every read succeeds. */
   finish(run) {

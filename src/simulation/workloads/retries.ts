@@ -4,9 +4,9 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import { faultInOrders, ORDERS, type Order } from '../checkers/retried-once.js'
 import type { Server } from '../cluster/server.js'
 import { keptOf } from '../run/kept.js'
-import { type Run, textOf } from '../run/run.js'
+import type { Run } from '../run/run.js'
+import { attempt } from './attempt.js'
 import { comeAbout } from './come-about.js'
-import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
 const ORDERS_PER_SECOND = 2
@@ -79,12 +79,12 @@ function planOrder(run: Run, draw: SeededRandom, number: number): Order {
   }
   const atMs = draw.uniform() * options.safetyMs
   const first = draw.pick(cluster.servers)
-  later(atMs, () => attempt(run, order, first))
+  later(atMs, () => submit(run, order, first))
   for (let left = draw.integer(1, 3); left > 0; left--) {
     const server = draw.pick(cluster.servers)
     const retry = draw.chance(0.2)
       ? () => checkAndAttempt(run, order, server, first)
-      : () => attempt(run, order, server)
+      : () => submit(run, order, server)
     later(atMs + draw.pick([1, MAX_RETRY_MS]) * draw.uniform(), retry)
   }
   for (let left = draw.pick([0, 0, 1, 3]); left > 0; left--) {
@@ -95,7 +95,7 @@ function planOrder(run: Run, draw: SeededRandom, number: number): Order {
   return order
 }
 
-function attempt(run: Run, order: Order, server: Server<MeshNode>): void {
+function submit(run: Run, order: Order, server: Server<MeshNode>): void {
   const { amount, id, item, kind } = order
   call(run, server, id, async (node) => {
     const storage = node.storage(ORDERS)
@@ -123,7 +123,7 @@ async function requireHeldByAll(run: Run, { id }: Order, node: MeshNode, receipt
 function checkAndAttempt(run: Run, order: Order, server: Server<MeshNode>, first: Server<MeshNode>): void {
   call(run, server, `check ${order.id}`, async (node) => {
     await node.storage(ORDERS).checkOperation(order.id, { triedAt: first.name, timeoutMs: 500 })
-    run.cluster.after(0, () => attempt(run, order, server))
+    run.cluster.after(0, () => submit(run, order, server))
   })
 }
 
@@ -138,16 +138,4 @@ function spend(run: Run, { item, spent }: Order, server: Server<MeshNode>, most:
   })
 }
 
-function call(
-  run: Run,
-  server: Server<MeshNode>,
-  what: string,
-  task: (node: MeshNode) => Promise<void>,
-): void {
-  run.cluster.within(server, (node) =>
-    run.ask(server, what, task(node), (error) => {
-      if (error !== undefined && !hasCode(error, EXPECTED_ERRORS))
-        run.fail('O2', `${what}: ${textOf(error)}`, server.number)
-    }),
-  )
-}
+const call: typeof attempt = (run, server, what, task) => attempt(run, server, what, task, EXPECTED_ERRORS)

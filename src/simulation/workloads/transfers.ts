@@ -5,7 +5,7 @@ import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { comeAbout, inTurn, TIMEOUT_MS } from './come-about.js'
 import { hasCode } from './counters.js'
-import type { Workload } from './workload.js'
+import { scatter, type Workload } from './workload.js'
 
 const ORE = ['sim:iron_ore', 'sim:gold_ore', 'sim:coal_ore']
 /** No transfer takes it. */
@@ -53,13 +53,7 @@ export const transfers: Workload = {
     const rates = LINES.map((_, line) => random.fork(`rate ${line}`).pick([5, 100, 10_000]))
     for (const [line, rate] of rates.entries()) run.transfers.rates.set(idOf(line), rate)
     build(run)
-    const { operationsPerSecond, safetyMs } = run.options
-    const count = Math.ceil((Math.min(operationsPerSecond, MAX_OPERATIONS_PER_SECOND) * safetyMs) / 1000)
-    for (let number = 0; number < count; number++) {
-      const draw = random.fork(number)
-      run.cluster.after(draw.uniform() * safetyMs, () => operate(run, draw))
-    }
-    run.plannedEvents += count
+    scatter(run, random, Math.min(run.options.operationsPerSecond, MAX_OPERATIONS_PER_SECOND), operate)
   },
   /** All items that a transfer must move arrive, wherever the rights to them were (T3). */
   finish(run) {

@@ -1,3 +1,4 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { Run } from '../run/run.js'
 
 /** What the simulated game servers do with their nodes. A new one is a file of its own and a line in all.ts. */
@@ -14,4 +15,20 @@ export interface Workload {
   rest?(run: Run): void
   /** Virtual time for `finish`, and for `rest`. Default: `FINISH_MS`. */
   readonly finishMs?: number
+}
+
+/** Plans operations at random moments of the time in which anything may fail. */
+export function scatter(
+  run: Run,
+  random: SeededRandom,
+  perSecond: number,
+  operate: (run: Run, draw: SeededRandom) => void,
+): void {
+  const { safetyMs } = run.options
+  const count = Math.ceil((perSecond * safetyMs) / 1000)
+  for (let number = 0; number < count; number++) {
+    const draw = random.fork(number)
+    run.cluster.after(draw.uniform() * safetyMs, () => operate(run, draw))
+  }
+  run.plannedEvents += count
 }

@@ -3,7 +3,8 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { MOVING_WORLD } from '../run/for-worlds.js'
 import { type Run, textOf } from '../run/run.js'
-import { counters, hasCode } from './counters.js'
+import { attempt } from './attempt.js'
+import { counters } from './counters.js'
 import { strong } from './strong.js'
 import type { Workload } from './workload.js'
 
@@ -62,12 +63,7 @@ export function repeat(run: Run, random: SeededRandom, everyMs: number, act: Act
     const draw = random.fork(number)
     run.cluster.after((number + draw.uniform()) * everyMs, () => {
       const server: Server<MeshNode> = draw.pick(run.cluster.servers)
-      run.cluster.within(server, (node) => {
-        run.ask(server, act.name, act(node, draw), (error) => {
-          if (error !== undefined && !hasCode(error, REFUSALS))
-            run.fail('O2', `${act.name}: ${textOf(error)}`, server.number)
-        })
-      })
+      attempt(run, server, act.name, (node) => act(node, draw), REFUSALS)
     })
   }
   run.plannedEvents += count

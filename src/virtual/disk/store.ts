@@ -47,12 +47,6 @@ export class StoredDisk {
     readonly place: DirectoryPlace,
   ) {}
 
-  get usedBytes(): number {
-    let total = 0
-    for (const file of this.#files.values()) total += file.size
-    return total
-  }
-
   makeDirectory(path: string): void {
     for (let at = normal(path); at !== '' && at !== '/'; at = parentOf(at)) this.#directories.add(at)
   }

@@ -22,6 +22,7 @@ import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { CellSums, MAX_SUMS_REMEMBERED } from '../../../src/state/partition/cell-sums.js'
 import { Partition } from '../../../src/state/partition/partition.js'
+import { pull } from '../../state/replicate.js'
 
 /** `HISTORIES=5000` for a long run. */
 const RUNS = Number(process.env.HISTORIES ?? 200)
@@ -61,11 +62,7 @@ class Side {
 
   /** Takes a bit of what the other has and it lacks. */
   pull(other: Side, bytes = 100): void {
-    for (const { replica } of other.partition.replicas()) {
-      if (replica === `${this.name}@1`) continue
-      const delta = other.partition.deltaSince(replica, this.partition.known(replica), bytes)
-      if (delta) this.partition.merge(delta)
-    }
+    pull(this.partition, other.partition, bytes)
   }
 
   /** Changes a durable cell behind the product's back, so that quantities still fit. */

@@ -2,6 +2,7 @@ import t from 'tap'
 import { MemoryBackend, type MeshNode } from '../../../src/index.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
+import { until } from '../../until.js'
 
 const ITEM = 'minecraft:diamond'
 
@@ -10,7 +11,7 @@ async function met(mesh: TestMesh, ...nodes: readonly MeshNode[]): Promise<void>
   await mesh.passUntil(Promise.all(nodes.map((node) => node.ready)))
   const areAlive = (node: MeshNode) =>
     node.members.list().filter(({ status }) => status === 'alive').length === nodes.length
-  while (!nodes.every(areAlive)) await mesh.pass(100)
+  await until(() => nodes.every(areAlive), { mesh, stepMs: 100 })
 }
 
 t.test('servers without any link deposit, borrow, settle and audit', async (t) => {

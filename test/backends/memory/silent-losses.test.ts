@@ -5,6 +5,7 @@ import { MAX_RAISED_REVISION } from '../../../src/consensus/kv/limits.js'
 import { type Backend, MemoryBackend, type MeshNode } from '../../../src/index.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
+import { until } from '../../until.js'
 
 const HOUR_MS = 3_600_000
 const NOW_MS = Date.UTC(2027, 0)
@@ -59,7 +60,7 @@ t.test('a server that knows less waits for one that knows more, although the ide
   store = backup
   behind!.heal()
   const token = tokenOf(mesh, one)
-  while (!one.status().backend!.connected) await mesh.pass(10)
+  await until(() => one.status().backend!.connected, { mesh, stepMs: 10 })
   await mesh.pass(500)
   ahead!.heal()
   await token

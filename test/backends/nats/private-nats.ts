@@ -113,3 +113,10 @@ export async function answers(servers: string): Promise<boolean> {
     return false
   }
 }
+
+export async function removeStreams(url: string, prefix: string): Promise<void> {
+  const connection = await connect({ servers: url })
+  const { streams } = await jetstreamManager(connection)
+  for await (const name of streams.names()) if (name.startsWith(`${prefix}-`)) await streams.delete(name)
+  await connection.close()
+}

@@ -85,3 +85,11 @@ export async function answers(url: string): Promise<boolean> {
     client.disconnect()
   }
 }
+
+export async function removeKeys(url: string, prefix: string): Promise<void> {
+  const client = new Redis(url)
+  for await (const keys of client.scanStream({ match: `${prefix}:*` })) {
+    if ((keys as string[]).length > 0) await client.del(keys as string[])
+  }
+  await client.quit()
+}

@@ -1,8 +1,7 @@
-import { Redis } from 'ioredis'
 import t from 'tap'
 import { RedisBackend } from '../../../src/backends/redis/redis-backend.js'
 import { backendConformance } from '../../../src/testing.js'
-import { answers } from './private-redis.js'
+import { answers, removeKeys } from './private-redis.js'
 
 const url = process.env.SILO_TEST_REDIS ?? 'redis://127.0.0.1:6379'
 
@@ -16,13 +15,7 @@ backendConformance(
     return {
       open: () => new RedisBackend({ url, prefix }),
       place: JSON.stringify({ url, prefix }),
-      async close() {
-        const client = new Redis(url)
-        for await (const keys of client.scanStream({ match: `${prefix}:*` })) {
-          if ((keys as string[]).length > 0) await client.del(keys as string[])
-        }
-        await client.quit()
-      },
+      close: () => removeKeys(url, prefix),
     }
   },
   { program: new URL('./server-process.js', import.meta.url) },

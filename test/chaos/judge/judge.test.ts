@@ -20,6 +20,17 @@ const OPEN_WITHDRAWAL = {
   withdrawal: 'w',
   ...VAULT,
 } as const
+const COMPENSATED = {
+  type: 'withdraw',
+  id: 's1-back',
+  item: 'gem',
+  amount: 1,
+  mode: 'optimistic',
+  withdrawal: 'w',
+  settled: 'compensated',
+  ...VAULT,
+} as const
+const LATER_LOCK = { type: 'lock', id: 's2-y', server: 's2', lock: 'l', start: 140, end: 161 } as const
 const CHECKPOINT = { type: 'checkpoint', id: 's1-save', item: 'gem', amount: 3, mark: 'm', ...VAULT } as const
 const SET_STATE = { type: 'set-state', id: 's1-set', key: 'motd' } as const
 
@@ -337,18 +348,7 @@ const DEFECTS: readonly (readonly [
     'each compensation once',
     ['s1-back', 'twice'],
     {
-      operations: [
-        {
-          type: 'withdraw',
-          id: 's1-back',
-          item: 'gem',
-          amount: 1,
-          mode: 'optimistic',
-          withdrawal: 'w',
-          settled: 'compensated',
-          ...VAULT,
-        },
-      ],
+      operations: [COMPENSATED],
       lines: [300, 310].map((at) => ({ type: 'compensation', server: 's1', at, subject: 'w' }) as const),
     },
   ],
@@ -357,18 +357,7 @@ const DEFECTS: readonly (readonly [
     'each compensation once',
     ['s1-back', 'no report'],
     {
-      operations: [
-        {
-          type: 'withdraw',
-          id: 's1-back',
-          item: 'gem',
-          amount: 1,
-          mode: 'optimistic',
-          withdrawal: 'w',
-          settled: 'compensated',
-          ...VAULT,
-        },
-      ],
+      operations: [COMPENSATED],
     },
   ],
   [
@@ -389,16 +378,7 @@ const DEFECTS: readonly (readonly [
     {
       operations: [
         { type: 'lock', id: 's1-x', lock: 'l', token: 7, held: [100, 110] },
-        {
-          type: 'lock',
-          id: 's2-y',
-          server: 's2',
-          lock: 'l',
-          token: 7,
-          held: [150, 160],
-          start: 140,
-          end: 161,
-        },
+        { ...LATER_LOCK, token: 7, held: [150, 160] },
       ],
     },
   ],
@@ -409,16 +389,7 @@ const DEFECTS: readonly (readonly [
     {
       operations: [
         { type: 'lock', id: 's1-x', lock: 'l', token: 9, held: [100, 110] },
-        {
-          type: 'lock',
-          id: 's2-y',
-          server: 's2',
-          lock: 'l',
-          token: 8,
-          held: [150, 160],
-          start: 140,
-          end: 161,
-        },
+        { ...LATER_LOCK, token: 8, held: [150, 160] },
       ],
     },
   ],

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import t from 'tap'
 import { Inflights } from '../../../src/consensus/raft/inflights.js'
 import { RaftLog } from '../../../src/consensus/raft/log.js'
-import { majority, quorumActive, quorumValue, voteResult } from '../../../src/consensus/raft/quorum.js'
+import { certainValue, majority, quorumActive, voteResult } from '../../../src/consensus/raft/quorum.js'
 import { ReadQueue } from '../../../src/consensus/raft/read-queue.js'
 import type { Entry } from '../../../src/consensus/raft/types.js'
 
@@ -11,7 +11,7 @@ const RUNS = { numRuns: 2000 }
 
 const someVoters = fc.subarray(VOTERS)
 
-t.test('quorumValue is the highest value that a majority has reached', async () => {
+t.test('among confirmed voters, certainValue is the highest value that a majority has reached', async () => {
   fc.assert(
     fc.property(someVoters, fc.array(fc.nat(9), { minLength: 7, maxLength: 7 }), (voters, values) => {
       const reached = (voter: string) => values[VOTERS.indexOf(voter)]!
@@ -22,7 +22,7 @@ t.test('quorumValue is the highest value that a majority has reached', async () 
         if (count * 2 > voters.length) break
         expected -= 1
       }
-      return quorumValue(voters, reached) === (voters.length === 0 ? 0 : expected)
+      return certainValue(voters, reached, reached) === (voters.length === 0 ? 0 : expected)
     }),
     RUNS,
   )

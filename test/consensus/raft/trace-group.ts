@@ -3,21 +3,15 @@ import type { Message, Proposal } from '../../../src/consensus/raft/messages.js'
 import type { RaftOptions } from '../../../src/consensus/raft/options.js'
 import { founding, joining, RaftNode } from '../../../src/consensus/raft/raft-node.js'
 import type { Ready } from '../../../src/consensus/raft/ready.js'
-import type { Entry, HardState, SnapshotMetadata } from '../../../src/consensus/raft/types.js'
+import type { Entry, SnapshotMetadata } from '../../../src/consensus/raft/types.js'
+import type { DurableState } from './cluster.js'
 
 /** Messages are delivered until none is left; more than this is a conversation that never ends. */
 const MAX_DELIVERIES = 2000
 
-interface Disk {
-  hardState: HardState
-  snapshot: SnapshotMetadata
-  snapshotBytes: Uint8Array
-  entries: Entry[]
-}
-
 interface Member {
   readonly id: string
-  readonly disk: Disk
+  readonly disk: DurableState
   node: RaftNode | undefined
   slow: boolean
   frozen: boolean
@@ -53,7 +47,7 @@ export class TraceGroup {
     this.#lines.push(line)
   }
 
-  add(id: string, disk: Partial<Disk>): void {
+  add(id: string, disk: Partial<DurableState>): void {
     const first = { ...joining(), snapshotBytes: new Uint8Array(), ...disk }
     const state: string[] = []
     const idle = { node: undefined, slow: false, frozen: false, waiting: [], received: [], state }

@@ -1,16 +1,10 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { silentLogger } from '../../../src/base/model/logger.js'
 import type { MachineMemory } from '../../../src/base/ports/environment.js'
 import { DurableState } from '../../../src/durable/commit/durable-state.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
-
-const silent = {
-  debug: () => undefined,
-  info: () => undefined,
-  warn: () => undefined,
-  error: () => undefined,
-}
 
 class Memory implements MachineMemory {
   private readonly notes = new Map<string, Uint8Array>()
@@ -25,7 +19,7 @@ t.test(
     const root = t.testdir({ data: {} })
     const dataDir = join(root, 'data')
     const open = (machineMemory: MachineMemory) => {
-      const config = { serverId: 'b', dataDir, worlds: [], ledger: undefined, logger: silent }
+      const config = { serverId: 'b', dataDir, worlds: [], ledger: undefined, logger: silentLogger }
       return DurableState.open(config, { ...createRealEnvironment(), machineMemory })
     }
     const machine = new Memory()

@@ -1,4 +1,4 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { coreOf } from '../../../src/node/internals.js'
 import { takeCensus } from '../../../src/node/status/census.js'
 import {
@@ -20,6 +20,15 @@ import {
 } from './vaults.js'
 
 const vaults = Array.from({ length: VAULTS }, (_, number) => vault(number))
+
+async function stockedPair(t: Test) {
+  const mesh = sleepyMesh(t)
+  const a = await mesh.start('a')
+  const b = await mesh.start('b')
+  stock(a)
+  await mesh.pass(1_000)
+  return { mesh, a, b }
+}
 
 t.test(
   'storages with two writers, grants, large numbers, large items and operation ids sleep and wake',
@@ -102,11 +111,7 @@ for (const [storages, kinds, packs] of [
   )
 
 t.test('storages that another server keeps changing wake once, and then stay awake', async (t) => {
-  const mesh = sleepyMesh(t)
-  const a = await mesh.start('a')
-  const b = await mesh.start('b')
-  stock(a)
-  await mesh.pass(1_000)
+  const { mesh, a, b } = await stockedPair(t)
   await untilAsleep(mesh, a, b)
   const wakes = t.capture(sharedOf(b).sleepers, 'wake', sharedOf(b).sleepers.wake)
   for (let round = 0; round < 30; round++) {
@@ -120,11 +125,7 @@ t.test('storages that another server keeps changing wake once, and then stay awa
 })
 
 t.test('cells that replace dormant ones keep the checksum and the totals exact', async (t) => {
-  const mesh = sleepyMesh(t)
-  const a = await mesh.start('a')
-  const b = await mesh.start('b')
-  stock(a)
-  await mesh.pass(1_000)
+  const { mesh, a, b } = await stockedPair(t)
   await untilAsleep(mesh, a, b)
   const wakes = t.capture(sharedOf(b).sleepers, 'wake', sharedOf(b).sleepers.wake)
   for (const id of vaults) a.storage(id).tryWithdraw(ORE, 7)
@@ -143,11 +144,7 @@ t.test('cells that replace dormant ones keep the checksum and the totals exact',
 })
 
 t.test('a watched storage reports a change that arrives while it sleeps', async (t) => {
-  const mesh = sleepyMesh(t)
-  const a = await mesh.start('a')
-  const b = await mesh.start('b')
-  stock(a)
-  await mesh.pass(1_000)
+  const { mesh, a, b } = await stockedPair(t)
   const changes = b.storage(vault(2)).changes()
   await untilAsleep(mesh, a, b)
   a.storage(vault(2)).deposit(ORE, 1)

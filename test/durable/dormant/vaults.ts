@@ -5,6 +5,7 @@ import { coreOf } from '../../../src/node/internals.js'
 import { RESTLESS } from '../../../src/simulation/run/sleep-sooner.js'
 import { TestMesh } from '../../../src/testing.js'
 import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
+import { until } from '../../until.js'
 
 export const VAULTS = 12
 export const ORE = 'minecraft:iron_ore'
@@ -55,10 +56,7 @@ export function awakeStorages(node: MeshNode): string[] {
 }
 
 export async function passUntil(mesh: TestMesh, holds: () => boolean): Promise<void> {
-  for (let steps = 0; !holds(); steps++) {
-    if (steps === 3_000) throw new Error(`never came true: ${holds}`)
-    await mesh.pass(100)
-  }
+  await until(holds, { mesh, stepMs: 100, timeoutMs: 300_000 })
 }
 
 /** Waits until every storage of these servers sleeps in a pack that a snapshot names. */

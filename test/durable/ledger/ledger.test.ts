@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import t from 'tap'
 import { InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
+import { collect } from '../../../src/cli/commands/common.js'
 import { checkActor, type LedgerEntry, type LedgerLine } from '../../../src/durable/ledger/entry.js'
 import { readLedger } from '../../../src/durable/ledger/file-store.js'
 import { Ledger, MAX_BLOCK_ENTRIES, MAX_WAITING_BYTES } from '../../../src/durable/ledger/ledger.js'
@@ -103,12 +104,6 @@ class Home {
   names(): string[] {
     return [...this.storage.files.keys()].filter((name) => name.includes('ledger-')).sort()
   }
-}
-
-async function collect<T>(values: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = []
-  for await (const value of values) all.push(value)
-  return all
 }
 
 /** Amounts of the lines less one, which is their number; gaps by their reason. */

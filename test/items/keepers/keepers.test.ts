@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import type { HandOverProgress, MeshNode } from '../../../src/index.js'
 import { CellKind } from '../../../src/state/model/cell.js'
-import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
+import type { TestNodeOptions } from '../../../src/testing.js'
 import {
   GOLD,
   ORE,
@@ -12,6 +12,7 @@ import {
   VAULTS,
   vault,
 } from '../../durable/dormant/vaults.js'
+import { virtualMesh } from '../../node/virtual-mesh.js'
 
 const KEEPER = { keeper: true }
 const vaults = Array.from({ length: VAULTS }, (_, number) => vault(number))
@@ -26,8 +27,7 @@ const vaultsOf = (node: MeshNode) => vaults.filter((id) => rights(node, id) > 0)
 const writesOf = (...nodes: MeshNode[]) => nodes.map((node) => sharedOf(node).ownReplica.known)
 
 async function network(t: Test, options: TestNodeOptions = {}) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
+  const mesh = virtualMesh(t)
   const lobby = await mesh.start('lobby', { ...KEEPER, ...options })
   const hub = await mesh.start('hub', { ...KEEPER, ...options })
   const mine = await mesh.start('mine', { worlds: ['nether'], ...options })

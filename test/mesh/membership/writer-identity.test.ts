@@ -1,5 +1,6 @@
 import t from 'tap'
 import { DiskFullError } from '../../../src/base/model/errors.js'
+import { silentLogger } from '../../../src/base/model/logger.js'
 import type { Scheduler } from '../../../src/base/ports/environment.js'
 import type { DurableState } from '../../../src/durable/commit/durable-state.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
@@ -10,12 +11,6 @@ import { Partition } from '../../../src/state/partition/partition.js'
 const OLD = 's1@0001'
 const BETWEEN = 's1@0002'
 const NEW = 's1@0003'
-const silent = {
-  debug: () => undefined,
-  info: () => undefined,
-  warn: () => undefined,
-  error: () => undefined,
-}
 
 /** What s1 holds of its former incarnation arrives as a delta that ends at `to`. */
 function arrive(partition: Partition, to: number): void {
@@ -81,7 +76,7 @@ function restored(adopted: boolean, starts = 2) {
   const writership = new WriterIdentity({
     durableState: durableState as unknown as DurableState,
     formerWrites,
-    logger: silent,
+    logger: silentLogger,
     scheduler,
     patienceMs: 4_000,
     duplicateCheck: {

@@ -4,6 +4,7 @@ import t from 'tap'
 import { CellKind, type Delta, type ObjectValue } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { removeExpired, reportTime } from '../expire.js'
+import { flushAll } from '../replicate.js'
 
 class Server {
   readonly contested: string[] = []
@@ -27,9 +28,7 @@ class Server {
   }
 
   flush(): this {
-    const { partition } = this
-    for (let flush = partition.prepareFlush(1e6); flush; flush = partition.prepareFlush(1e6))
-      partition.completeFlush(flush)
+    flushAll(this.partition, 1e6)
     return this
   }
 

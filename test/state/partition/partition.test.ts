@@ -10,6 +10,7 @@ import { MAX_GENERATION_CHANGES } from '../../../src/state/partition/own-writes.
 import { Partition } from '../../../src/state/partition/partition.js'
 import { removeExpired } from '../expire.js'
 import { checksums, History, step } from '../history.js'
+import { flushAll } from '../replicate.js'
 
 /** The entry that a partition makes first. */
 const FIRST = 0 as EntryRow
@@ -48,18 +49,10 @@ function written(writes: readonly number[], bytes: number): { source: Partition;
   const items = source.table.namespace(CellKind.counter, 's')
   for (const write of writes) {
     source.own.deposit(source.table.entry(items, `item${write % 7}`), 1 + (write % 3))
-    if (write % 4 === 0) flush(source)
+    if (write % 4 === 0) flushAll(source)
   }
-  flush(source)
+  flushAll(source)
   return { source, deltas: cut(source, bytes) }
-}
-
-function flush(partition: Partition, bytes = 1000): void {
-  for (;;) {
-    const prepared = partition.prepareFlush(bytes)
-    if (!prepared) return
-    partition.completeFlush(prepared)
-  }
 }
 
 function cut(source: Partition, bytes: number, replica = REPLICA): Delta[] {
@@ -84,7 +77,7 @@ t.test('merge is idempotent, commutative and associative over whatever arrives',
         const early = cut(source, 90)
         for (const write of more)
           source.own.deposit(source.table.entry(source.table.namespace(0, 's'), `item${write % 9}`), 2)
-        flush(source)
+        flushAll(source)
         const pool = [...deltas, ...early, ...cut(source, bytes)]
         const target = new Partition('p')
         // Any order, many times over: gaps are refused, the rest adds up to the source.
@@ -129,7 +122,7 @@ t.test('a repair brings back what is missing, anywhere', async (t) => {
       source.writeAs(REPLICA)
       const items = source.table.namespace(CellKind.counter, 's')
       for (let item = 0; item < 3000; item++) source.own.deposit(source.table.entry(items, `item${item}`), 1)
-      flush(source, 1e6)
+      flushAll(source, 1e6)
       const broken = new Partition('p')
       // A defect: cells that were never merged although the vector says so.
       const [whole] = cut(source, 1e9)
@@ -195,12 +188,12 @@ t.test('expired objects are forgotten, and nothing older comes back', async (t) 
   source.own.setObject(entry('short'), [100, 'x'])
   source.own.setObject(entry('ever'), [0, 'x'])
   source.own.setObject(entry('shortened'), [0, 'old'])
-  flush(source)
+  flushAll(source)
   const late = new Partition('p')
   const [before] = cut(source, 1e6)
   late.merge(before!)
   source.own.setObject(entry('shortened'), [100, 'new'])
-  flush(source)
+  flushAll(source)
   const target = new Partition('p')
   for (const delta of cut(source, 1)) target.merge(delta)
   t.equal(removeExpired(source, 99), 0)
@@ -220,7 +213,7 @@ t.test('expired objects are forgotten, and nothing older comes back', async (t) 
   const other = new Partition('p')
   other.writeAs('b@1')
   other.own.setObject(other.table.entry(other.table.namespace(1, ''), 'fresh'), [0, 'y'])
-  flush(other)
+  flushAll(other)
   for (const delta of cut(other, 1e6, 'b@1')) source.merge(delta)
   t.equal(cut(source, 1e6, 'b@1')[0]?.cells[0]?.key, 'fresh')
   t.equal(cut(source, 1e6)[0]?.cells.length, 2)
@@ -236,7 +229,7 @@ t.test('an expired value with a write under way stays until that is flushed', as
   source.writeAs(REPLICA)
   const entry = source.table.entry(source.table.namespace(1, ''), 'k')
   source.own.setObject(entry, [10, 'x'])
-  flush(source)
+  flushAll(source)
   source.own.setObject(entry, [10, 'y'])
   const prepared = source.prepareFlush(100)!
   t.equal(removeExpired(source, 50), 0)
@@ -255,7 +248,7 @@ t.test('the newest own value is read until the table has it', async (t) => {
   source.own.setObject(entry, [0, 'y'])
   source.completeFlush(prepared)
   t.same(source.own.pendingObject(entry), [0, 'y'])
-  flush(source)
+  flushAll(source)
   t.equal(source.own.pendingObject(entry), undefined)
 })
 
@@ -265,7 +258,7 @@ t.test('a counter written for ever does not make its log grow', async (t) => {
   const entry = source.table.entry(source.table.namespace(0, 's'), 'k')
   for (let round = 0; round < 5000; round++) {
     source.own.deposit(entry, 1)
-    flush(source)
+    flushAll(source)
   }
   const { segments } = source.ownReplica.log as unknown as { segments: readonly unknown[] }
   t.equal(segments.length <= 2, true)
@@ -289,9 +282,9 @@ t.test('large amounts go beyond 2^53 and come back to numbers', async (t) => {
   source.own.deposit(entry, 1)
   t.equal(source.table.total(entry), 2n ** 53n)
   t.equal(source.own.rights(entry), 2n ** 53n)
-  flush(source)
+  flushAll(source)
   source.own.withdraw(entry, 2n ** 53n - 1n)
-  flush(source)
+  flushAll(source)
   t.equal(source.table.total(entry), 1)
   t.equal(source.own.rights(entry), 1)
   const target = new Partition('p')
@@ -348,7 +341,7 @@ t.test('batches', async (t) => {
         { entry: entry(item), deposited: 1 },
         { entry: entry(90_000), deposited: 1 },
       ])
-      flush(source)
+      flushAll(source)
     }
     const known = source.ownReplica.known
     const pieces = []
@@ -405,7 +398,7 @@ t.test('grants', async (t) => {
   t.throws(() => source.own.grant(entry, 'b@1', 0), InvariantViolation)
   source.own.grant(entry, 'b@1', 4)
   t.equal(source.own.rights(entry), 6, 'gone at once')
-  flush(source)
+  flushAll(source)
   const target = new Partition('p')
   target.writeAs('b@1')
   const [delta] = cut(source, 1e6)

@@ -1,9 +1,10 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { type Arrival, Arrivals, LOOK_AGAIN_US } from '../../../../src/items/transfers/core/arrivals.js'
-import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
+import { CellKind } from '../../../../src/state/model/cell.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
 import { transitName } from '../../../../src/state/table/namespace.js'
+import { flushAll, pull } from '../../../state/replicate.js'
 
 const WORLD = 'nether'
 const TRANSIT = transitName({ target: { world: WORLD, storage: 'chest' } })
@@ -53,16 +54,11 @@ class Server {
 
   /** Its journal has what was written. */
   flush(): void {
-    for (let flush = this.shared.prepareFlush(1_000); flush; flush = this.shared.prepareFlush(1_000))
-      this.shared.completeFlush(flush)
+    flushAll(this.shared)
   }
 
   hear(from: Server): void {
-    for (const { replica } of from.shared.replicas()) {
-      if (replica === this.replica) continue
-      const delta: Delta | undefined = from.shared.deltaSince(replica, this.shared.known(replica), 1_000_000)
-      if (delta) this.shared.merge(delta)
-    }
+    pull(this.shared, from.shared)
     const { entries } = this.shared.table.namespace(CellKind.counter, TRANSIT)
     for (const entry of entries.values()) this.arrivals.changed(entry)
   }

@@ -23,28 +23,24 @@ import {
 } from '../../../../src/items/withdrawals/core/resolver.js'
 import { RESOLVER_PATIENCE_MS, Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
-import { CellKind, type Delta } from '../../../../src/state/model/cell.js'
-import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
 import {
   PROVISIONAL_KEPT_MS,
   type ProvisionalWithdrawal,
 } from '../../../../src/state/partition/provisional.js'
 import { removeExpired, reportTime } from '../../../state/expire.js'
+import { Holder, NOW, PLACE } from './holder.js'
 
-const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
-const NOW = 1_000_000
-
-class Server {
+class Server extends Holder {
   readonly replica: string
   partition!: Partition
   settlement!: Settlement
-  readonly journal: Delta[] = []
 
   constructor(
     name: string,
     readonly resolver = lowerIdResolver,
   ) {
+    super()
     this.replica = `${name}@1`
     this.restart()
   }
@@ -58,43 +54,8 @@ class Server {
     this.settlement = new Settlement(partition, this.resolver)
   }
 
-  get entry(): EntryRow {
-    return this.partition.table.entry(
-      this.partition.table.namespace(CellKind.counter, PLACE.storage),
-      PLACE.item,
-    )
-  }
-
   get rights(): number | bigint {
     return this.partition.own.rights(this.entry)
-  }
-
-  deposit(amount: number | bigint): this {
-    this.partition.own.deposit(this.entry, amount)
-    return this.flush()
-  }
-
-  flush(): this {
-    for (;;) {
-      const flush = this.partition.prepareFlush(1000)
-      if (!flush) return this
-      this.journal.push(...flush.deltas)
-      this.partition.completeFlush(flush)
-    }
-  }
-
-  /** Takes everything that `from` knows. */
-  hear(...from: Server[]): this {
-    for (const { partition } of from) {
-      for (const { replica } of partition.replicas()) {
-        if (replica === this.replica) continue
-        const delta = partition.deltaSince(replica, this.partition.known(replica), 1e6)
-        if (!delta) continue
-        this.partition.merge(delta)
-        this.journal.push(delta)
-      }
-    }
-    return this
   }
 
   reach(...others: Server[]): this {

@@ -1,20 +1,17 @@
 import t from 'tap'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import type { SettlementConditions } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
-import { CellKind } from '../../../../src/state/model/cell.js'
-import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
-
-const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
-const NOW = 1_000_000
+import { Holder, NOW, PLACE } from './holder.js'
 
 /** A server in one of its incarnations, and what it believes. */
-class Incarnation {
+class Incarnation extends Holder {
   readonly partition: Partition
   readonly settlement: Settlement
   readonly conditions = { certain: true, knowsFormer: true, knowsGrants: true, superseded: new Set<string>() }
 
   constructor(readonly replica: string) {
+    super()
     const partition: Partition = new Partition('p', (entry) => this.settlement?.changed(entry))
     partition.writeAs(replica)
     this.partition = partition
@@ -31,11 +28,6 @@ class Incarnation {
     this.settlement = new Settlement(partition, undefined, asked)
   }
 
-  get entry(): EntryRow {
-    const { table } = this.partition
-    return table.entry(table.namespace(CellKind.counter, PLACE.storage), PLACE.item)
-  }
-
   get total(): number | bigint {
     return this.partition.table.total(this.entry)
   }
@@ -44,31 +36,8 @@ class Incarnation {
     return this.partition.rightsOf(this.entry).get(replica) ?? 0
   }
 
-  deposit(amount: number): this {
-    this.partition.own.deposit(this.entry, amount)
-    return this.flush()
-  }
-
   take(amount: number, id: string): string {
     return this.settlement.withdraw({ ...PLACE, amount, id }, NOW).type
-  }
-
-  flush(): this {
-    for (;;) {
-      const flush = this.partition.prepareFlush(1000)
-      if (!flush) return this
-      this.partition.completeFlush(flush)
-    }
-  }
-
-  hear(...others: Incarnation[]): this {
-    for (const { partition } of others) {
-      for (const { replica } of partition.replicas()) {
-        const delta = partition.deltaSince(replica, this.partition.known(replica), 1e6)
-        if (delta && replica !== this.replica) this.partition.merge(delta)
-      }
-    }
-    return this
   }
 
   run(nowMs = NOW): { type: string; state: string | undefined }[] {

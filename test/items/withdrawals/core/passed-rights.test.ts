@@ -2,47 +2,22 @@ import t from 'tap'
 import type { BorrowAsk, Effect } from '../../../../src/items/withdrawals/core/effects.js'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
 import { CellGc } from '../../../../src/state/gc/cell-gc.js'
-import { CellKind } from '../../../../src/state/model/cell.js'
-import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
-
-const PLACE = { storage: 'vault', item: 'minecraft:diamond' }
-const NOW = 1_000_000
+import { Holder, NOW, PLACE } from './holder.js'
 
 /** A server that frees cells, and knows one other server. */
-class Server {
+class Server extends Holder {
   readonly partition: Partition
   readonly settlement: Settlement
   private readonly freeing: CellGc
 
   constructor(readonly replica: string) {
+    super()
     const partition: Partition = new Partition('p', (entry) => this.settlement?.changed(entry))
     partition.writeAs(replica)
     this.partition = partition
     this.settlement = new Settlement(partition)
     this.freeing = new CellGc(partition)
-  }
-
-  get entry(): EntryRow {
-    const { table } = this.partition
-    return table.entry(table.namespace(CellKind.counter, PLACE.storage), PLACE.item)
-  }
-
-  deposit(amount: number): this {
-    this.partition.own.deposit(this.entry, amount)
-    return this.flush()
-  }
-
-  flush(): this {
-    for (let next = this.partition.prepareFlush(1e6); next; next = this.partition.prepareFlush(1e6))
-      this.partition.completeFlush(next)
-    return this
-  }
-
-  hear({ partition, replica }: Server): this {
-    const delta = partition.deltaSince(replica, this.partition.known(replica), 1e6)
-    if (delta) this.partition.merge(delta)
-    return this
   }
 
   /** Goes over its cells twice: what was written lately may be in use. */
