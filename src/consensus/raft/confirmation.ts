@@ -9,7 +9,6 @@
  * precedes the entry in the log or can never gain a majority.
  */
 
-import { sameBytes } from '../../base/util/same-bytes.js'
 import type { RaftCore } from './core.js'
 import type { Entry } from './types.js'
 
@@ -28,5 +27,9 @@ export function createMark(random: () => number): Uint8Array {
 export function noteCommitted(core: RaftCore, entries: readonly Entry[]): void {
   const { mark } = core
   if (mark === undefined) return
-  if (entries.some((entry) => entry.kind === 'command' && sameBytes(entry.data, mark))) core.mark = undefined
+  if (entries.some((entry) => entry.kind === 'command' && areEqual(entry.data, mark))) core.mark = undefined
+}
+
+function areEqual(left: Uint8Array, right: Uint8Array): boolean {
+  return left.length === right.length && left.every((byte, at) => byte === right[at])
 }
