@@ -182,8 +182,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     await until(() => copy.log.includes('is a copy'))
     t.match(await copy.ask(open), /SAVE_UNVERIFIABLE/)
     const steps = /is a copy.*/.exec(copy.log)![0].match(/(?<=`)silo-mesh [^`]+/g)!
-    for (const step of steps)
-      t.match(await copy.ask(step.replace('--yes', '--yes --world chest')), /^done/, step)
+    for (const step of steps) t.match(await copy.ask(step), /^done/, step)
     t.same([await copy.ask(open), await copy.ask('take')], ['open', '1'])
     t.match(await copy.ask('invite'), /^silo-mesh-1/)
     await until(async () => /learner\W+yes/.test(await copy.ask('silo-mesh raft peers')))

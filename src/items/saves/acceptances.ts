@@ -1,3 +1,4 @@
+import { checkServerId } from '../../base/model/checks.js'
 import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
 import type { Clock } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
@@ -49,9 +50,9 @@ export class Acceptances {
     await this.record(scopeKey(save), options)
   }
 
-  /** Accepts every save of a server that was copied, restored or retired. @throws as `accept` */
+  /** Accepts every save of a server that was copied, restored or retired. @throws InvalidArgumentError, and as `accept` */
   async acceptAllOf(serverId: string, options: StrongOptions): Promise<void> {
-    await this.record(ALL_OF_SERVER + serverId, options)
+    await this.record(ALL_OF_SERVER + checkServerId(serverId), options)
   }
 
   private async record(scope: string, options: StrongOptions): Promise<void> {

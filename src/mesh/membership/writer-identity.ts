@@ -1,7 +1,7 @@
 import { ConflictError } from '../../base/model/errors.js'
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import { STARTED_AS_COPY_REMEDY } from '../../base/model/remedies.js'
+import { startedAsCopyRemedy } from '../../base/model/remedies.js'
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
@@ -230,7 +230,7 @@ export class WriterIdentity {
     const { replica } = durableState.incarnation
     logger.error(
       { replica },
-      `this data directory is a copy, so the server continues as a new incarnation and the items of its original are locked. ${STARTED_AS_COPY_REMEDY}`,
+      `this data directory is a copy, so the server continues as a new incarnation and the items of its original are locked. ${startedAsCopyRemedy(serverOfReplica(replica))}`,
     )
     this.change(replica)
   }

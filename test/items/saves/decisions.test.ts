@@ -41,6 +41,7 @@ t.test("accepting all saves of a server does not cover another server's", async 
   await mesh.passUntil(steve.session.close())
   await mesh.pass(1_000)
   file.stored = old
+  await t.rejects(hub.saves.acceptances.acceptAllOf('<name>', LIMIT), { code: 'INVALID_ARGUMENT' })
   await mesh.passUntil(hub.saves.acceptances.acceptAllOf('hub', LIMIT))
   await t.rejects(login(hub), SaveUnverifiableError)
   await mesh.passUntil(hub.saves.acceptances.acceptAllOf('game', LIMIT))
