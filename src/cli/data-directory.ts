@@ -25,7 +25,7 @@ export async function findDataDir(given: string | undefined, context: CommandCon
   if (only === undefined) {
     throw new UsageError(
       'no data directory here or above: give --data-dir, or found a mesh with `silo-mesh init`, or enter one with ' +
-        '`silo-mesh join <token> --server <name>`. If a game embeds this server, start the game instead',
+        '`silo-mesh join <token> --server <name>`',
     )
   }
   if (others.length > 0)
@@ -55,7 +55,7 @@ export async function requireConfig(
   if (config) return config
   throw new ConfigError(
     `${dataDir} has no ${CONFIG_NAME}: found a mesh there with \`silo-mesh init\`, or enter one with ` +
-      '`silo-mesh join <token> --server <name>`',
+      '`silo-mesh join <token> --server <name>`. If a game embeds this server, start the game instead',
   )
 }
 

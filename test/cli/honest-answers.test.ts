@@ -33,7 +33,7 @@ t.test('an empty range of time is named', async (t) => {
     '-d',
     '/nonexistent',
   ])
-  t.match(stderr, 'no time has passed from 2020-01-01T00:00:00.000Z')
+  t.match(stderr, /from 2020-01-01T00:00:00.000Z until .* is empty/)
 })
 
 t.test('a leave whose peer falls silent is an error, and can be repeated', async (t) => {

@@ -136,7 +136,10 @@ t.test('the data directory is found, or asked for', async (t) => {
     exitCode: 69,
     stderr: /two/,
   })
-  t.match(await silo(['join', '--data-dir', 'data/none']), { exitCode: 78, stderr: /has no config.json/ })
+  t.match(await silo(['join', '--data-dir', 'data/none']), {
+    exitCode: 78,
+    stderr: /has no config.json.*start the game instead/,
+  })
 })
 
 t.test('a config file is checked key by key', async (t) => {

@@ -42,7 +42,7 @@ export function ledgerFilterOf(
   const [sinceMs, untilMs] = [since?.at(nowMs), until?.at(nowMs)]
   if (sinceMs !== undefined && sinceMs >= Math.min(nowMs, untilMs ?? nowMs))
     stderr.write(
-      `warning: no time has passed from ${isoTime(sinceMs)} until ${untilMs === undefined ? 'now' : isoTime(untilMs)}. A date alone means the beginning of that day\n`,
+      `warning: the range from ${isoTime(sinceMs)} until ${untilMs === undefined ? 'now' : isoTime(untilMs)} is empty or lies in the future. A date alone means the beginning of that day\n`,
     )
   return { item, storage, by, since_ms: sinceMs, until_ms: untilMs, loose: !exact }
 }

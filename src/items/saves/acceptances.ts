@@ -69,7 +69,7 @@ export class Acceptances {
     await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + VALID_MS }, options, expired)
   }
 
-  /** A server that has forgotten its saves is no reason to load one that is known to be outdated. */
+  /** Accepting all saves of a server does not cover one that is known to be an outdated copy. */
   covers(mark: MarkFacts, { isOutdated = false } = {}): boolean {
     if (!isOutdated && this.valid(PREFIX + ALL_OF_SERVER + parseMark(mark.text)?.serverId)) return true
     const restore = this.latestRestore()

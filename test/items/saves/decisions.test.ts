@@ -48,6 +48,21 @@ t.test("accepting all saves of a server does not cover another server's", async 
   t.equal((await login(hub)).diamonds, steve.diamonds + 1)
 })
 
+t.test('new acceptances remove a thousand that have expired', async (t) => {
+  await using servers = await twoServers()
+  const { hub, mesh } = servers
+  const { environment, registry } = coreOf(hub)
+  const acceptMany = async (name: string, count: number) => {
+    for (let number = 0; number < count; number++)
+      await hub.saves.acceptances.accept({ player: `${name}-${number}` }, LIMIT)
+    return registry.parts.store.list('accepted-save/').length
+  }
+  t.equal(await mesh.passUntil(acceptMany('old', 1_000)), 1_000)
+  const wallMs = environment.clock.wallMs.bind(environment.clock)
+  t.capture(environment.clock, 'wallMs', () => wallMs() + 8 * 86_400_000)
+  t.equal(await mesh.passUntil(acceptMany('new', 10)), 10)
+})
+
 for (const which of ['one save', 'the saves before a restore'])
   t.test(`accepting ${which} holds on every server, and not for a later save`, async (t) => {
     await using servers = await twoServers()

@@ -23,6 +23,8 @@ for (const where of ['its owner, after a restart', 'the server that replaced it'
       node = await mesh.start('game')
     }
     row.stored = old
+    // Accepting all saves of its owner must not let an outdated one through.
+    await mesh.passUntil(node.saves.acceptances.acceptAllOf('game', { timeoutMs: 30_000 }))
     const refusal: SaveUnverifiableError = await login(node, strict).catch((error) => error)
     t.match(refusal, { code: 'SAVE_UNVERIFIABLE', message: /outdated copy/ })
     t.equal(row.stored, old)
