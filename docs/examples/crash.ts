@@ -43,6 +43,7 @@ async function logIn(node: MeshNode, store: SaveStore<Items>) {
     {
       ...store,
       takeOverAfterMs: 2_000,
+      takeOverSilentAfterMs: 60_000,
       refuseOutdated: true,
       snapshot: () => items,
       apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),

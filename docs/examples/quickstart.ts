@@ -18,6 +18,7 @@ function logIn(node: MeshNode, player: string, items: Record<string, number> = {
   const options: SessionOptions<typeof items> = {
     ...folderSaves('data/players').of(player), // Or postgresSaves, or mariadbSaves.
     takeOverAfterMs: 2_000, // If a server crashes, its players can log in elsewhere.
+    takeOverSilentAfterMs: 60_000, // A server that may only be lagging gets longer.
     refuseOutdated: true,
     autosaveMs: 5_000,
     snapshot: () => items,

@@ -61,6 +61,7 @@ async function logIn(id: string, connection?: { closed: AbortSignal; kick(reason
     {
       ...players.of(id),
       takeOverAfterMs: 2_000,
+      takeOverSilentAfterMs: 60_000,
       refuseOutdated: true,
       autosaveMs: 5_000,
       inventory: bag,

@@ -49,6 +49,7 @@ async function logIn(node: MeshNode, players: SaveStores, player: string) {
     {
       ...players.of(player),
       takeOverAfterMs: 2_000,
+      takeOverSilentAfterMs: 60_000,
       refuseOutdated: true,
       snapshot: () => items,
       apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),

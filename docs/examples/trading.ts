@@ -24,6 +24,7 @@ async function logIn(player: string, options: { ifOffline?: boolean } = {}) {
       ...players.of(player),
       ...options,
       takeOverAfterMs: 2_000,
+      takeOverSilentAfterMs: 60_000,
       refuseOutdated: true,
       inventory,
       snapshot: () => [...balances].map(([item, amount]) => ({ item, amount: String(amount) })),

@@ -89,7 +89,10 @@ await installSharedChest(server, {
   node,
   saves: {
     async open(scope, options) {
-      latestSession = await node.saves.open(scope, checkpoints ? options : withoutCheckpoints(options))
+      latestSession = await node.saves.open(
+        scope,
+        checkpoints ? behindProxy(options) : withoutCheckpoints(options),
+      )
       return latestSession
     },
   },
@@ -145,11 +148,17 @@ function inGame(text: string, count: number): GameStack {
   return { name, nbt, count }
 }
 
+/** The play cuts its link in a proxy, behind which a killed server looks like a silent one. Its bots would wait for a minute. */
+function behindProxy<State>(options: SessionOptions<State>): SessionOptions<State> {
+  return { ...options, takeOverSilentAfterMs: options.takeOverAfterMs }
+}
+
 /** For `--no-checkpoints`: ordinary autosaves, whose marks are ignored, so that nothing is undone after a crash. */
 function withoutCheckpoints<State>(options: SessionOptions<State>): SessionOptions<State> {
   return {
     ...options,
     takeOverAfterMs: undefined,
+    takeOverSilentAfterMs: undefined,
     comparesAndSwaps: false,
     async read(context) {
       const stored = await options.read(context)

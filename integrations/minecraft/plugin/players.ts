@@ -6,6 +6,7 @@ import type { Click, Player } from './squid.js'
 
 const MAIN_SLOTS = { first: 9, last: 44 }
 const TAKE_OVER_AFTER_MS = 2_000
+const TAKE_OVER_SILENT_AFTER_MS = 60_000
 
 /** Loads a player's inventory, saves it until the player leaves, and gives the player a chest window. */
 export async function logIn(
@@ -21,6 +22,7 @@ export async function logIn(
       {
         ...plugin.stores.of(`player-${player.uuid}`),
         takeOverAfterMs: TAKE_OVER_AFTER_MS,
+        takeOverSilentAfterMs: TAKE_OVER_SILENT_AFTER_MS,
         onReconciled: (reconciliation) => explain(player, reconciliation),
         refuseOutdated: true,
         autosaveMs: plugin.autosaveMs,

@@ -329,6 +329,13 @@ export class AddressInUseError extends SiloMeshError {
 export class DialError extends SiloMeshError {
   readonly code: string = 'DIAL_FAILED'
   readonly retryable: boolean = true
+  /** Whether the machine has answered that nothing listens at that port. */
+  readonly isRefused: boolean
+
+  constructor(message: string, options?: ErrorOptions & { readonly isRefused?: boolean }) {
+    super(message, options)
+    this.isRefused = options?.isRefused === true
+  }
 }
 
 /** A peer sent bytes that do not follow the protocol. The node closes that link. */

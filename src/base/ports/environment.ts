@@ -124,6 +124,11 @@ export interface Channel {
   readonly handshakeHash: Uint8Array
   /** The peer's address, for operators and logs. */
   readonly remoteAddress: string
+  /**
+   * The address of the peer's own listener, if this side has dialled it and nothing in between could answer in its place. A
+   * later dial to it that fails with `DialError.isRefused` then shows that the peer's process has ended.
+   */
+  readonly directAddress?: string | undefined
   /** Bytes accepted by `send` that have not left yet. */
   readonly bufferedBytes: number
   /**

@@ -305,6 +305,12 @@ export class CheckpointLog {
     return first.stage === 'open' || first.kind === 'sealed' || !first.isKept || followed.changes > 0
   }
 
+  /** Whether the operations after this mark were freed for lack of room, and not because a later save has replaced it. */
+  isGivenUp({ scope, text }: MarkFacts): boolean {
+    const mark = this.scopes.get(scope)?.marks.find((each) => each.text === text)
+    return mark?.isKept === false && mark.kind !== 'sealed'
+  }
+
   /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
   committing({ scope, text }: MarkFacts): ScopeMarks {
     const { marks } = this.scopes.get(scope)!

@@ -1,6 +1,6 @@
 import { pause } from '../../base/util/deadline.js'
 import { beginHandover, type FinishedHandover, type Handover, isPending } from './core/handover.js'
-import type { SaveMark } from './core/save-mark.js'
+import { isAcceptedBy, type SaveMark } from './core/save-mark.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { SaveParts } from './save-parts.js'
 
@@ -15,7 +15,7 @@ export async function handOverCarried(
   mark: SaveMark,
   { accept, signal }: { readonly accept?: string | undefined; readonly signal: AbortSignal },
 ): Promise<FinishedHandover | undefined> {
-  const isAccepted = () => accept === mark.text || acceptances.use(mark.checkpoint)
+  const isAccepted = () => isAcceptedBy(accept, mark) || acceptances.use(mark.checkpoint)
   let handover: Handover = beginHandover(mark)
   let pauseMs = FIRST_PAUSE_MS
   while (isPending(handover)) {

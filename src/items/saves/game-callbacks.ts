@@ -1,7 +1,10 @@
 import { SaveCallbackError, SaveDamagedError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
+import type { SaveMark } from './core/save-mark.js'
 import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
+
+export type Remark = (state: unknown, from: SaveMark, to: SaveMark, aborted: AbortSignal) => Promise<void>
 
 /** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
 export class GameCallbacks {
@@ -33,6 +36,17 @@ export class GameCallbacks {
       }
     }
     return this.limited(read, () => this.tooSlow('read'), signal)
+  }
+
+  /** Writes a stored save back under another mark. Only a store that compares and swaps can do that safely. */
+  get remark(): Remark | undefined {
+    const { options } = this
+    if (!options.comparesAndSwaps) return undefined
+    return async (state, from, to, aborted) => {
+      const write = ({ signal }: SaveCallContext) =>
+        options.write({ state, mark: to.text }, { replaces: from.text, signal })
+      await this.limited(write, () => this.tooSlow('write'), aborted)
+    }
   }
 
   /** @throws SaveCallbackError when the time is up, and what the callback throws */

@@ -48,8 +48,10 @@ export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: Ha
 function answerToWire(answer: HandoverAnswer): WireValue[] {
   if (answer.status === 'unfenced') return answerToWire({ status: 'busy', detail: UNFENCED_DETAIL })
   const status = STATUSES.indexOf(answer.status)
-  if (answer.status !== 'done')
-    return [status, answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')]
+  if (answer.status !== 'done') {
+    const detail = answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')
+    return answer.status === 'unverifiable' && answer.isOutdated ? [status, detail, true] : [status, detail]
+  }
   const { awaited, corrections, hasMore, undone } = answer
   const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
   return undone.length > 0 ? [...fields, undone.map(correctionToWire)] : fields
@@ -70,6 +72,7 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const status = STATUSES[expectUint(fields[4], 'save_answer.status', STATUSES.length - 1)]!
   if (status !== 'done') {
     const detail = expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail')
+    if (status === 'unverifiable' && fields[6] === true) return { status, detail, isOutdated: true }
     return detail === UNFENCED_DETAIL ? { status: 'unfenced' } : { status, detail }
   }
   const corrections = expectArray(fields[5], MAX_PAGE_CORRECTIONS, 'save_answer.corrections').map(

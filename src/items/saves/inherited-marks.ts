@@ -3,9 +3,9 @@ import { armLimit } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { alertOfDropped, handOverCarried } from './carried-handover.js'
-import { correctionsOf, type FinishedHandover } from './core/handover.js'
+import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from './core/handover.js'
 import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
-import type { SaveMark } from './core/save-mark.js'
+import { isAcceptedBy, type SaveMark } from './core/save-mark.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { LoadedSave } from './save-loader.js'
 import type { CheckedSaveOptions } from './save-options.js'
@@ -20,6 +20,7 @@ export interface InheritingSession {
   readonly signal: AbortSignal
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
+  closeUnattended(reason: Error): Promise<void>
 }
 
 /**
@@ -40,7 +41,7 @@ export class InheritedMarks {
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly session: InheritingSession,
-    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'onReconciled'>,
+    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'onReconciled' | 'refuseOutdated'>,
   ) {}
 
   adopt({ carried, handover, returned }: LoadedSave): void {
@@ -94,6 +95,14 @@ export class InheritedMarks {
       signal,
     })
     if (!handover || signal.aborted) return
+    const { accept, refuseOutdated } = this.options
+    const refusal =
+      refuseOutdated &&
+      isOfOutdatedSave(handover) &&
+      !isAcceptedBy(accept, mark) &&
+      this.parts.outdated.refusal(mark)
+    // The save keeps the mark, so that every later login is refused too until somebody accepts it.
+    if (refusal) return void this.session.closeUnattended(refusal)
     this.carried = this.carried.filter((other) => other !== mark)
     this.unsaved = [...this.unsaved, handover]
     this.session.correctLate(correctionsOf(handover))
@@ -107,7 +116,9 @@ export class InheritedMarks {
         this.report({ serverId, outcome: 'reconciled', undone, corrections })
       return
     }
-    if (outcome.mark.text !== this.options.accept) alertOfDropped(this.parts, outcome.mark, outcome.detail)
+    if (outcome.isOutdated) this.parts.outdated.loaded(outcome.mark)
+    else if (!isAcceptedBy(this.options.accept, outcome.mark))
+      alertOfDropped(this.parts, outcome.mark, outcome.detail)
     this.report({ serverId, outcome: outcome.state, undone: [], corrections: [] })
   }
 

@@ -2,7 +2,7 @@ import { SaveUnverifiableError } from '../../base/model/errors.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { SaveParts } from './save-parts.js'
 
-/** The most scopes whose replaced save is remembered. The one with the oldest login is forgotten first. */
+/** The most replaced saves that are remembered. The one with the oldest login is forgotten first. */
 const MAX_REMEMBERED = 16_384
 /** How long the health check reports the latest outdated save. */
 const REPORTED_MS = 24 * 60 * 60 * 1000
@@ -33,10 +33,10 @@ export class OutdatedSaves {
   }
 
   /** The first save of a session is stored in place of the one that it loaded. */
-  replaced({ checkpoint }: SaveMark, successor?: SaveMark): void {
+  replaced(mark: SaveMark, successor?: SaveMark): void {
     const { successions } = this
-    successions.delete(checkpoint.scope)
-    successions.set(checkpoint.scope, { replaced: checkpoint.text, successor })
+    successions.delete(keyOf(mark))
+    successions.set(keyOf(mark), { replaced: mark.checkpoint.text, successor })
     if (successions.size > MAX_REMEMBERED) successions.delete(successions.keys().next().value!)
   }
 
@@ -58,28 +58,42 @@ export class OutdatedSaves {
 
   /** @throws SaveUnverifiableError unless an operator has accepted the save */
   refuse(mark: SaveMark): void {
-    if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return
-    this.report(mark, 'was refused')
+    const refusal = this.refusal(mark)
+    if (refusal) throw refusal
+  }
+
+  refusal(mark: SaveMark): SaveUnverifiableError | undefined {
+    if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return undefined
+    this.reportCopy(mark, 'was refused')
     const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
-    throw new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')
+    return new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')
   }
 
   loaded(mark: SaveMark): void {
-    this.report(mark, 'was loaded, so items may be doubled or lost')
+    this.reportCopy(mark, 'was loaded, so items may be doubled or lost')
   }
 
-  private report({ checkpoint: { scope } }: SaveMark, outcome: string): void {
-    const message = `an outdated copy of the save of ${scope} ${outcome}`
+  /** Alerts the operator to a save that is behind the game or the storages, and keeps that for the health check. */
+  report(fields: object, message: string): void {
     this.latest = { message, untilMs: this.nowMs() + REPORTED_MS }
-    this.parts.alert({ scope }, message)
+    this.parts.alert(fields, message)
   }
 
-  private successionOf({ checkpoint }: SaveMark): Succession | undefined {
-    const found = this.successions.get(checkpoint.scope)
-    return found?.replaced === checkpoint.text ? found : undefined
+  private reportCopy({ checkpoint: { scope } }: SaveMark, outcome: string): void {
+    this.report({ scope }, `an outdated copy of the save of ${scope} ${outcome}`)
+  }
+
+  private successionOf(mark: SaveMark): Succession | undefined {
+    const found = this.successions.get(keyOf(mark))
+    return found?.replaced === mark.checkpoint.text ? found : undefined
   }
 
   private nowMs(): number {
     return this.parts.host.environment.clock.monotonicMs()
   }
+}
+
+/** An open save of an embedded session has a place of its own, so that it does not displace the last closed one. */
+function keyOf({ checkpoint, isClean, kind }: SaveMark): string {
+  return kind === 'embedded' && !isClean ? `open ${checkpoint.scope}` : checkpoint.scope
 }

@@ -11,13 +11,16 @@ import {
   beginHandover,
   type FinishedHandover,
   type Handover,
+  isOfOutdatedSave,
   isPending,
   judgeWait,
+  type Obstacle,
   type PendingHandover,
 } from './core/handover.js'
 import { MAX_CARRIED_MARKS, takeOverFactsOf } from './core/save-envelope.js'
-import { markOfStored, type SaveMark } from './core/save-mark.js'
-import type { GameCallbacks } from './game-callbacks.js'
+import { fenced, isAcceptedBy, markOfStored, type SaveMark } from './core/save-mark.js'
+import { untilTakeOver } from './core/take-over.js'
+import type { GameCallbacks, Remark } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { CheckedSaveOptions, StoredSave } from './save-options.js'
 import { BORROW_TIMEOUT_MS } from './save-owner.js'
@@ -43,6 +46,7 @@ export interface LoadedSave {
 interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
   /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
   confirmWanted?(): Promise<void>
+  readonly remark?: Remark | undefined
 }
 
 /**
@@ -55,10 +59,12 @@ interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
 export class SaveLoader {
   private pauseMs = FIRST_PAUSE_MS
   private hasAwaitedPeers = false
-  /** Silence belongs to a server and not to a mark, because an owner that is only cut off goes on saving. */
-  private silence: { readonly owner: string; readonly sinceMs: number } | undefined
-  /** The owner for which this login has stopped waiting. */
-  private overtaken: string | undefined
+  /** The mark that this login is waiting for, and the time at which it looks at its patience again. */
+  private waiting: { readonly mark: SaveMark; readonly sinceMs: number; decidesAtMs: number } | undefined
+  /** When this login began to wait for any owner. */
+  private firstWaitMs: number | undefined
+  /** Tells the saves for which this login has stopped waiting. */
+  private isOvertaken: (mark: SaveMark) => boolean = () => false
 
   constructor(
     private readonly parts: SaveParts,
@@ -67,7 +73,13 @@ export class SaveLoader {
     private readonly game: LoadingGame,
     private readonly options: Pick<
       CheckedSaveOptions,
-      'accept' | 'ifOffline' | 'signal' | 'takeOverAfterMs' | 'timeoutMs'
+      | 'accept'
+      | 'ifOffline'
+      | 'refuseOutdated'
+      | 'signal'
+      | 'takeOverAfterMs'
+      | 'takeOverSilentAfterMs'
+      | 'timeoutMs'
     >,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
@@ -82,11 +94,12 @@ export class SaveLoader {
     for (;;) {
       const stored = await this.read()
       const mark = markOfStored(stored, this.scope)
+      this.parts.owners.sawStored(this.scope, mark)
       const facts = takeOverFactsOf(stored?.state, this.scope)
       const carried = facts.carried.filter(({ owner }) => owner !== serverId)
       const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined && !ifOffline
       const mayTakeOver = usesTakeOver && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
-      const isTakeOver = mayTakeOver && mark?.isClean === false && mark.owner === this.overtaken
+      const isTakeOver = mayTakeOver && mark?.isClean === false && this.isOvertaken(mark)
 
       handover = continued(
         handover,
@@ -94,10 +107,11 @@ export class SaveLoader {
         ifOffline ? 'probe' : 'fence',
       )
       if (handover && isPending(handover)) {
-        handover = await this.advance(handover, mayTakeOver)
+        if (!(await this.fenceStore(stored?.state, handover)))
+          handover = await this.advance(handover, mayTakeOver)
         continue
       }
-      if (handover && !usesTakeOver) this.requireAccepted(handover)
+      if (handover) this.requireLoadable(handover, usesTakeOver)
 
       // The commit of a new mark would free the operations that followed this server's carried one.
       returned = continued(
@@ -108,6 +122,7 @@ export class SaveLoader {
         returned = await this.advance(returned, false)
         continue
       }
+      if (returned) this.requireLoadable(returned, true)
       if (isTakeOver) carried.push(mark)
       return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
     }
@@ -122,19 +137,36 @@ export class SaveLoader {
       .finally(() => this.requireWanted())
   }
 
+  /**
+   * A session that has ended, even in a crash, may have left a write waiting in the database. That write must not win once the
+   * operations which it contains are undone, so the stored mark is swapped before the owner is asked to undo anything. Returns
+   * whether the stored save has changed, by this swap or by that write.
+   */
+  private async fenceStore(state: unknown, { mark, state: step }: PendingHandover): Promise<boolean> {
+    const { remark, stopped } = this.game
+    const swapped = fenced(mark)
+    if (!remark || step !== 'reconciling' || swapped.text === mark.text) return false
+    const { signal = stopped } = this.options
+    try {
+      await this.parts.storeTurns.take(() => remark(state, mark, swapped, signal), signal)
+    } catch (error) {
+      // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+      if ((await this.read())?.mark === mark.text) throw error
+    }
+    return true
+  }
+
   /** Sends the next request, and waits a moment if it brought no progress. */
   private async advance(before: PendingHandover, mayTakeOver: boolean): Promise<Handover> {
-    const { accept, signal, takeOverAfterMs = 0 } = this.options
+    const { accept, signal, takeOverSilentAfterMs } = this.options
     const { mark } = before
-    const { owner } = mark
-    if (owner === this.parts.serverId) await this.awaitPeers()
-    const sinceMs = this.silence?.owner === owner ? this.silence.sinceMs : this.nowMs()
-    const patienceMs = () =>
-      mayTakeOver ? Math.max(0, sinceMs + takeOverAfterMs - this.nowMs()) : Number.POSITIVE_INFINITY
+    if (mark.owner === this.parts.serverId) await this.awaitPeers()
+    const askedMs = this.nowMs()
+    const waiting = this.waitFor(mark)
+    const timeoutMs = mayTakeOver ? Math.max(0, waiting.decidesAtMs - askedMs) : Number.POSITIVE_INFINITY
 
-    const handover = await this.channel.advance(before, { timeoutMs: patienceMs(), signal })
+    const handover = await this.channel.advance(before, { timeoutMs, signal })
     const obstacle = isPending(handover) ? handover.obstacle : undefined
-    this.silence = obstacle && obstacle.reason !== 'busy' ? { owner, sinceMs } : undefined
     if (!obstacle) {
       this.pauseMs = FIRST_PAUSE_MS
       if (before.state === 'fencing' && isPending(handover)) await this.confirmWanted()
@@ -142,30 +174,91 @@ export class SaveLoader {
     }
 
     this.requireWanted()
-    if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, owner)
+    if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, mark.owner)
     const isLate = this.nowMs() >= this.untilMs
-    const isOwnerSilent = this.silence !== undefined && patienceMs() < 1
-    const isAccepted = accept === mark.text || this.parts.acceptances.covers(mark.checkpoint)
-    switch (judgeWait(obstacle, { isLate, isOwnerSilent, mayTakeOver, isAccepted })) {
-      case 'give-up':
-        throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail)
+    const untilTakeOverMs = mayTakeOver
+      ? this.untilTakeOver(mark, obstacle, { askedMs, isLate, sinceMs: waiting.sinceMs })
+      : Number.POSITIVE_INFINITY
+    const isAccepted = isAcceptedBy(accept, mark) || this.parts.acceptances.covers(mark.checkpoint)
+    switch (judgeWait(obstacle, { isLate, untilTakeOverMs, isAccepted })) {
+      case 'give-up': {
+        const outlook = mayTakeOver
+          ? `; a login can take it over in ${Math.ceil(untilTakeOverMs / 1000)} s`
+          : ''
+        throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail + outlook)
+      }
       case 'accept':
         return { state: 'unverifiable', mark, detail: obstacle.detail }
       case 'take-over':
-        this.overtaken = owner
+        // A login that has to succeed also overtakes the saves that a cut-off owner goes on writing.
+        this.isOvertaken =
+          isLate && takeOverSilentAfterMs === undefined
+            ? ({ owner }) => owner === mark.owner
+            : ({ text }) => text === mark.text
         return handover
       case 'wait':
-        await pause(this.parts.host.environment.scheduler, Math.min(this.pauseMs, patienceMs()), signal)
+        waiting.decidesAtMs = this.nextDecisionMs(waiting.sinceMs, untilTakeOverMs)
+        await pause(this.parts.host.environment.scheduler, Math.min(this.pauseMs, untilTakeOverMs), signal)
         this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS)
         return handover
     }
   }
 
-  /** @throws SaveOwnerRetiredError, SaveUnverifiableError */
-  private requireAccepted(handover: FinishedHandover): void {
+  /** Fencing a mark in the store does not begin the wait anew, whereas another save of the owner does. */
+  private waitFor(mark: SaveMark): NonNullable<SaveLoader['waiting']> {
+    const sinceMs = this.nowMs()
+    this.firstWaitMs ??= sinceMs
+    if (this.waiting?.mark.checkpoint.text !== mark.checkpoint.text)
+      this.waiting = { mark, sinceMs, decidesAtMs: this.nextDecisionMs(sinceMs, Number.POSITIVE_INFINITY) }
+    return this.waiting
+  }
+
+  /** A request waits for its answer only until one of the limits of a take-over could be reached. */
+  private nextDecisionMs(sinceMs: number, untilTakeOverMs: number): number {
+    const nowMs = this.nowMs()
+    const limits = [sinceMs + (this.options.takeOverAfterMs ?? 0), this.untilMs].filter(
+      (atMs) => atMs > nowMs,
+    )
+    return Math.min(nowMs + untilTakeOverMs, ...limits)
+  }
+
+  private untilTakeOver(
+    mark: SaveMark,
+    obstacle: Obstacle,
+    {
+      askedMs,
+      isLate,
+      sinceMs,
+    }: { readonly askedMs: number; readonly isLate: boolean; readonly sinceMs: number },
+  ): number {
+    const { owners } = this.parts
+    const { takeOverAfterMs = 0, takeOverSilentAfterMs, timeoutMs } = this.options
+    return untilTakeOver(
+      { takeOverAfterMs, takeOverSilentAfterMs, timeoutMs },
+      {
+        hasEnded: owners.hasEnded(mark),
+        waitedMs: this.nowMs() - sinceMs,
+        withheldMs: owners.withheld(mark, obstacle, askedMs, takeOverSilentAfterMs ?? timeoutMs),
+        isLate,
+      },
+    )
+  }
+
+  /**
+   * With take-over, a mark that nobody can reconcile is dropped without a decision, unless its save is known to be outdated.
+   * @throws SaveOwnerRetiredError, SaveUnverifiableError
+   */
+  private requireLoadable(handover: FinishedHandover, usesTakeOver: boolean): void {
+    const { accept, refuseOutdated } = this.options
+    const { mark } = handover
     if (handover.state === 'reconciled') return
-    const facts = this.factsOf(handover.mark)
-    if (this.options.accept !== facts.mark && !this.parts.acceptances.use(handover.mark.checkpoint))
+    if (usesTakeOver) {
+      if (isOfOutdatedSave(handover) && refuseOutdated && !isAcceptedBy(accept, mark))
+        this.parts.outdated.refuse(mark)
+      return
+    }
+    const facts = this.factsOf(mark)
+    if (!isAcceptedBy(accept, mark) && !this.parts.acceptances.use(mark.checkpoint))
       throw handover.state === 'owner-retired'
         ? new SaveOwnerRetiredError(facts)
         : new SaveUnverifiableError(facts, handover.detail)
@@ -188,7 +281,7 @@ export class SaveLoader {
     if (this.hasAwaitedPeers || this.parts.isCertain()) return
     this.hasAwaitedPeers = true
     const { signal, timeoutMs, takeOverAfterMs = Number.POSITIVE_INFINITY } = this.options
-    const silentSinceMs = this.silence?.sinceMs ?? this.nowMs()
+    const silentSinceMs = this.firstWaitMs ?? this.nowMs()
     await awaitStartupCheck(this.parts, Math.min(this.untilMs, silentSinceMs + takeOverAfterMs), signal)
     this.requireWanted()
     this.untilMs = this.nowMs() + BORROW_TIMEOUT_MS + timeoutMs

@@ -53,7 +53,7 @@ export interface SaveWriteContext {
 export interface SaveStore<State> {
   /**
    * Reads the stored save, or returns undefined if there is none. It must see the latest completed write of any server
-   * and have no side effects, because it is called several times while opening and once before each write. A
+   * and have no side effects, because it is called several times while opening, and around writes. A
    * SyntaxError or SaveDamagedError means that the save is damaged, and any other error that the store is unavailable.
    */
   read(context: SaveCallContext): StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
@@ -65,7 +65,7 @@ export interface SaveStore<State> {
   write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
   /**
    * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
-   * past a write that fails or never answers, by repeating it.
+   * past a write that fails or never answers, by repeating it, and need not read before each write.
    */
   readonly comparesAndSwaps?: boolean | undefined
 }
@@ -113,14 +113,22 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly autosaveMs?: number | undefined
   /**
-   * Lets a player log in while the server that last had the save is away. Once that server has been silent for so many
-   * milliseconds, `open` loads the stored save, and the session reconciles it when the server is back. 2,000 suits players.
+   * Lets a player log in while the server that last had the save is away. If its process is known to have ended, `open` loads
+   * the stored save after so many milliseconds, and the session reconciles it when the server is back. 2,000 suits players. A
+   * server that is merely silent keeps the save for `takeOverSilentAfterMs`.
    *
    * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
    * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
    * operation ids and provisional withdrawals.
    */
   readonly takeOverAfterMs?: number | undefined
+  /**
+   * How long a server that may still be running keeps the save, in milliseconds. It may only lag, and a take-over would then
+   * double what the player has dropped or handed over there since the last save. 60,000 suits players. The time counts across
+   * logins, and one that reaches `timeoutMs` earlier rejects with SaveOwnerUnavailableError. By default the limit is
+   * `timeoutMs`, and every login succeeds.
+   */
+  readonly takeOverSilentAfterMs?: number | undefined
   /**
    * Tells the game what a reconciliation has undone or corrected, or that none is possible, so that it can tell the
    * player. It is called after `open` has resolved, and only once the outcome is saved. There is nothing left to apply.
@@ -143,8 +151,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly ifOffline?: boolean | undefined
   /**
-   * Rejects with SaveUnverifiableError if this server knows the save to be an older copy, as after a restore of the game's
-   * store alone. By default such a save is loaded if it was closed, and `onReconciled` and an alert report it.
+   * Rejects with SaveUnverifiableError if this server or the save's owner knows it to be an older copy, as after a restore of the game's
+   * store alone. By default such a save is loaded if it was closed or may be taken over, and `onReconciled` and an alert report it.
    */
   readonly refuseOutdated?: boolean | undefined
   /**
@@ -202,6 +210,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   snapshot: true,
   autosaveMs: true,
   takeOverAfterMs: true,
+  takeOverSilentAfterMs: true,
   onReconciled: true,
   onSaveFailed: true,
   maxUnsavedMs: true,
@@ -219,6 +228,8 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   requireKnownOptions('saves.open', options, NAMES)
   const { accept, autosaveMs, correct, inventory, takeOverAfterMs, maxUnsavedMs = takeOverAfterMs } = options
   if (takeOverAfterMs !== undefined) checkTakeOver(options, takeOverAfterMs)
+  else if (options.takeOverSilentAfterMs !== undefined)
+    refuse('takeOverSilentAfterMs needs takeOverAfterMs, such as 2000, without which no save is taken over')
   const { timeoutMs = Math.max(DEFAULT_TIMEOUT_MS, takeOverAfterMs ?? 0) } = options
   const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
   for (const name of ['read', 'write'] as const)
@@ -251,7 +262,13 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
 }
 
 function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {
-  const { comparesAndSwaps, correct, inventory, timeoutMs = afterMs } = options
+  const {
+    comparesAndSwaps,
+    correct,
+    inventory,
+    takeOverSilentAfterMs = afterMs,
+    timeoutMs = afterMs,
+  } = options
   if (!(Number.isFinite(afterMs) && afterMs > 0))
     refuse('takeOverAfterMs must be a number of milliseconds above 0, such as 2000')
   if (inventory === undefined || correct !== undefined)
@@ -261,6 +278,10 @@ function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void 
   if (comparesAndSwaps !== true)
     refuse(
       'takeOverAfterMs needs a store that compares and swaps, which saveFile() does not; docs/guide/save-stores.md lists those of the package',
+    )
+  if (!(Number.isFinite(takeOverSilentAfterMs) && takeOverSilentAfterMs >= afterMs))
+    refuse(
+      'takeOverSilentAfterMs must be a number of milliseconds of at least takeOverAfterMs, such as 60000',
     )
   if (timeoutMs < afterMs) refuse('timeoutMs must not be less than takeOverAfterMs')
 }

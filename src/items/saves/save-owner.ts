@@ -96,6 +96,8 @@ export class SaveOwner {
       return this.reconcile(request, asker)
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
+      if (error instanceof CheckpointTooOldError && !this.parts.log.isGivenUp(request.mark.checkpoint))
+        return { status: 'unverifiable', detail: error.message, isOutdated: true }
       const isFinal = error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError
       return { status: isFinal ? 'unverifiable' : 'busy', detail: error.message }
     }

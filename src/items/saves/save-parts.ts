@@ -8,7 +8,9 @@ import type { Storage } from '../storage/storage.js'
 import type { Acceptances } from './acceptances.js'
 import type { Standing } from './core/handover.js'
 import type { FreedIds } from './freed-ids.js'
+import type { HeldLogouts } from './last-save.js'
 import type { OutdatedSaves } from './outdated-saves.js'
+import type { OwnerWatch } from './owner-watch.js'
 import type { StoreTurns } from './store-turns.js'
 
 /** The parts of a node that save sessions depend on. */
@@ -33,6 +35,12 @@ export interface SaveParts extends CheckpointParts {
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
   readonly acceptances: Acceptances
   readonly outdated: OutdatedSaves
+  readonly owners: OwnerWatch
+  readonly heldLogouts: HeldLogouts
+  /** The random id by which peers know this process. */
+  readonly instanceId: string
+  /** See `PeerProcesses.askToBeWatched`. */
+  readonly askToBeWatched: () => void
   readonly freedIds: FreedIds
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */

@@ -25,7 +25,7 @@ export interface SaveBacklog {
   readonly oldestUnsavedMs: number
   /** The session with the oldest unsaved move, among the failing ones if there are any. */
   readonly worst: SaveLag | undefined
-  /** Describes an outdated save that a game has presented within the last day. */
+  /** Describes a save that was found to be behind the game or the storages within the last day. */
   readonly outdated?: string | undefined
 }
 

@@ -6,6 +6,7 @@ import { takeOverFactsOf } from './core/save-envelope.js'
 import type { SaveMark } from './core/save-mark.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './core/stored-save.js'
 import type { GameCallbacks } from './game-callbacks.js'
+import type { Holdings } from './outflow.js'
 import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 
@@ -15,6 +16,8 @@ export interface CapturedSave {
   readonly mark: SaveMark
   /** The reconciliations that this save contains, and the stored one may lack. */
   readonly outcomes: readonly FinishedHandover[]
+  /** Undefined in a session without an inventory. */
+  readonly holdings?: Holdings | undefined
 }
 
 /** The session on whose behalf a writer works. */
@@ -22,7 +25,7 @@ export interface WritingSession {
   readonly id: string
   readonly key: string
   /** Another session has replaced the save. Returns the error with which the write fails. */
-  replaced(replacement: Replacement): Error
+  replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
   stored(save: CapturedSave): void
 }
 
@@ -102,6 +105,11 @@ export class SaveWriter {
     }, this.game.stopped)
   }
 
+  /** Stops repeating a write that the store keeps rejecting. Should a copy still land, the next login's swap meets it. */
+  abandon(): void {
+    this.attempt = undefined
+  }
+
   stalledError(): SaveWriteStalledError {
     const { callbackTimeoutMs, comparesAndSwaps } = this.options
     const end = comparesAndSwaps ? 'the store has accepted it or a repetition of it' : 'that call has settled'
@@ -115,10 +123,29 @@ export class SaveWriter {
     )
   }
 
+  /**
+   * A swap checks the stored mark by itself, so the store is read only to explain a failure. A last save is an exception: if it
+   * were sent before its session knew of a foreign save, that save would pass for the proof that this one was stored.
+   */
   private async send(save: CapturedSave): Promise<void> {
+    if (!this.options.comparesAndSwaps || this.attempt || save.mark.isClean) {
+      await this.swap(save, await this.checkStored())
+      return
+    }
+    const expected = (this.saved ?? this.loaded)?.text ?? null
+    try {
+      await this.swap(save, expected)
+    } catch (error) {
+      if (this.isStalled || this.game.stopped.aborted) throw error
+      const found = await this.checkStored()
+      if (found === expected) throw error
+      await this.swap(save, found)
+    }
+  }
+
+  private async swap(save: CapturedSave, replaces: string | null): Promise<void> {
     const { callbackTimeoutMs, comparesAndSwaps } = this.options
     const { mark, state } = save
-    const replaces = await this.checkStored()
     if (this.saved?.text === mark.text) return
     // A first write that lands late is harmless there, since no operation has followed it.
     const repeatsUntilMs = comparesAndSwaps && this.saved ? this.nowMs() + callbackTimeoutMs : 0
@@ -165,8 +192,9 @@ export class SaveWriter {
     const verdict = this.judge(stored)
     if (verdict.kind === 'landed') this.confirm(this.attempt!.save)
     else if (verdict.kind !== 'unchanged') {
+      const inDoubt = this.attempt?.save
       this.attempt = undefined
-      throw this.session.replaced(verdict)
+      throw this.session.replaced(verdict, inDoubt)
     } else if (this.saved && text !== this.saved.text && !this.hasAlerted) {
       this.hasAlerted = true
       const advice = 'write() must resolve only once the save is stored, and read() must not use a cache'

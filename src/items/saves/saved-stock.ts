@@ -1,5 +1,5 @@
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
-import type { Tally } from '../containers/tally.js'
+import type { Kind, Tally } from '../containers/tally.js'
 
 /** What the containers of a session held at a snapshot. */
 export class SavedStock {
@@ -8,6 +8,11 @@ export class SavedStock {
 
   /** A save with a single container has it under the name undefined. */
   constructor(private readonly tallies: ReadonlyMap<string | undefined, Tally>) {}
+
+  /** The kinds of each container, one container after the other. */
+  kinds(): Kind[] {
+    return [...this.tallies.values()].flatMap(({ kinds }) => [...kinds.values()])
+  }
 
   /** Whether any container has gained or lost items that can be counted exactly. */
   differsFrom(earlier: SavedStock): boolean {

@@ -1,6 +1,5 @@
 import {
   InvalidArgumentError,
-  SaveCallbackError,
   SaveInUseError,
   SaveOwnerUnavailableError,
   ScopeClosedError,
@@ -17,7 +16,7 @@ import { beginMark } from '../checkpoints/marking.js'
 import { correctionsOf } from './core/handover.js'
 import type { SaveCorrection } from './core/save-correction.js'
 import { type SaveDebt, type SaveEnvelope, unwrapState, wrapState } from './core/save-envelope.js'
-import { makeSaveMark, type SaveMark, SESSION_ID_BYTES } from './core/save-mark.js'
+import { isAcceptedBy, makeSaveMark, type SaveMark, SESSION_ID_BYTES, sessionId } from './core/save-mark.js'
 import {
   isLoggingIn,
   isOver,
@@ -30,7 +29,9 @@ import type { Replacement } from './core/stored-save.js'
 import { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { InheritedMarks, type InheritingSession } from './inherited-marks.js'
+import { LastSave } from './last-save.js'
 import { OperationGate } from './operation-gate.js'
+import { type Holdings, reportOutflow } from './outflow.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
 import type { CheckedSaveOptions, SaveApplyContext } from './save-options.js'
 import type { HeldScope } from './save-owner.js'
@@ -83,6 +84,7 @@ export class SessionDriver
   private readonly ending = new AbortController()
   private readonly gate: OperationGate
   private readonly writer: SaveWriter
+  private readonly lastSave: LastSave
   /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
   /** Settles, and never rejects, when all saves requested so far are over. */
@@ -92,6 +94,9 @@ export class SessionDriver
   private closing: Promise<void> | undefined
   /** Gives the capture that `close` has made at once, or throws what prevented it. */
   private last: (() => Capture) | undefined
+  /** The inventory in the latest save that is known to be stored, and in the last snapshot once that is taken. */
+  private storedHoldings: Holdings | undefined
+  private lastHoldings: Holdings | undefined
   /** The game's state and the content of its inventory at the previous capture. */
   private previous: { readonly state: string; readonly stock: SavedStock } | undefined
 
@@ -103,11 +108,13 @@ export class SessionDriver
     private readonly events: SessionEvents,
   ) {
     const { random, scheduler } = parts.host.environment
-    this.id = Buffer.from(random.bytes(SESSION_ID_BYTES)).toString('hex')
+    this.id = sessionId(parts.instanceId, random.bytes(SESSION_ID_BYTES))
+    if (options.takeOverAfterMs !== undefined) parts.askToBeWatched()
     this.scope = Object.freeze(scopeOfKey(key))
     this.gate = new OperationGate(scheduler)
     this.game = new GameCallbacks(scheduler, key, options, events.stopped)
     this.writer = new SaveWriter(parts, this, this.game, options)
+    this.lastSave = new LastSave(parts, this.writer, options)
     this.schedule = new SaveSchedule(parts, this, options)
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory = options.inventory && new SessionInventory(parts, key, options.inventory, this.signal)
@@ -137,9 +144,9 @@ export class SessionDriver
     return !this.gate.isIdle
   }
 
-  /** The error that explains why the scope is held, if a stalled write is the reason. */
+  /** The error that explains why the scope is held, if its store is the reason. */
   get stalledError(): Error | undefined {
-    return this.writer.isStalled ? this.writer.stalledError() : undefined
+    return this.writer.isStalled ? this.writer.stalledError() : this.lastSave.failure
   }
 
   get holdsBecause(): string {
@@ -161,7 +168,7 @@ export class SessionDriver
     // The scope stays fenced until the stored save names this server as its owner.
     await this.write()
     this.step('saved')
-    if (loaded.mark?.isClean) parts.outdated.replaced(loaded.mark)
+    if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
     parts.log.fence.lift(key, this)
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
@@ -175,6 +182,8 @@ export class SessionDriver
     try {
       for (let claims = 1; ; claims++) {
         const loaded = await loader.load()
+        if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
+          this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)
         if (!loaded.isTakeOver || (await this.claim(contents, claims < MAX_CLAIMS)))
           return { loaded, contents }
@@ -188,9 +197,14 @@ export class SessionDriver
   }
 
   /** @throws SaveUnverifiableError */
-  private admitOutdated(mark: SaveMark): void {
+  private refuseOutdated(mark: SaveMark): void {
     const { accept, refuseOutdated } = this.options
-    if (refuseOutdated && accept !== mark.text) this.parts.outdated.refuse(mark)
+    if (refuseOutdated && !isAcceptedBy(accept, mark)) this.parts.outdated.refuse(mark)
+  }
+
+  /** @throws SaveUnverifiableError */
+  private admitOutdated(mark: SaveMark): void {
+    this.refuseOutdated(mark)
     this.parts.outdated.loaded(mark)
     this.inherited.report({ serverId: mark.owner, outcome: 'outdated', undone: [], corrections: [] })
   }
@@ -279,7 +293,8 @@ export class SessionDriver
     if (this.state === (isOverdue ? 'open' : 'overdue')) this.step(isOverdue ? 'fell-behind' : 'saved')
   }
 
-  stored({ outcomes }: CapturedSave): void {
+  stored({ holdings, outcomes }: CapturedSave): void {
+    this.storedHoldings = holdings
     this.schedule.stored()
     this.inherited.stored(outcomes)
   }
@@ -352,6 +367,7 @@ export class SessionDriver
     // An admin's tool that waits for an absent owner must not keep the player waiting too.
     if (this.state === 'loading' && this.options.ifOffline) this.end(new SaveInUseError(this.key, server))
     if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
+    this.lastSave.wantedBy(server)
   }
 
   /** Closes the session when the game has not asked for that, and so would not learn of a failure. */
@@ -373,7 +389,7 @@ export class SessionDriver
     this.ending.abort(reason)
   }
 
-  replaced(replacement: Replacement): Error {
+  replaced(replacement: Replacement, inDoubt?: CapturedSave): Error {
     if (replacement.kind === 'moved') {
       const error = this.closedError('another server has carried the save over to another store')
       this.end(error)
@@ -390,12 +406,42 @@ export class SessionDriver
     const error = this.closedError(
       `${by.owner} has ${kind === 'taken-over' ? 'taken over' : 'overwritten'} the save`,
     )
+    // The game reacts to the end of the session by discarding the inventory, so it is counted first.
+    if (replacement.kind === 'taken-over')
+      this.reportOutflow(
+        `${by.owner} has taken a save over`,
+        replacement.carried.text === inDoubt?.mark.text ? inDoubt : undefined,
+      )
     this.end(error)
     // A take-over may have loaded a later save than the last one that the store acknowledged, so only the carried mark says
     // how far to undo. That mark is missing if this server has been retired meanwhile.
     if (this.options.takeOverAfterMs !== undefined) this.parts.logger.info(facts, error.message)
     else if (saved) this.events.overwritten(saved)
     return error
+  }
+
+  /** `loaded` is the save with which the player goes on, unless that is the last one which the store has acknowledged. */
+  private reportOutflow(why: string, loaded?: CapturedSave): void {
+    const { holdings, mark } = loaded ?? { holdings: this.storedHoldings, mark: this.writer.saved }
+    if (!holdings || !mark || !this.inventory) return
+    try {
+      reportOutflow(
+        this.parts,
+        mark,
+        holdings,
+        this.lastHoldings ?? this.holdings(this.inventory.stock()),
+        why,
+      )
+    } catch (error) {
+      this.parts.alert(
+        { scope: this.key, error },
+        `${why}, and the inventory of ${this.key} cannot be compared with it`,
+      )
+    }
+  }
+
+  private holdings(stock: SavedStock): Holdings {
+    return { stock, debts: this.inventory?.debts() ?? [], outcomes: this.inherited.unsaved }
   }
 
   /** Lets other sessions have the scope, at once unless a callback may still replace the save or the live state. */
@@ -435,29 +481,24 @@ export class SessionDriver
     this.savedJson = save.json
   }
 
-  /**
-   * A last save has no successor that would make up for it, so it outlasts a store that is away for a moment,
-   * and any stalled write. `giveUp` releases the caller of `close` from waiting for the latter.
-   */
+  /** `giveUp` releases the caller of `close` from waiting for a store that stalls or stays away. */
   private async writeLast(giveUp: (error: unknown) => void): Promise<void> {
-    const { clock, scheduler } = this.parts.host.environment
+    const { events, key, parts } = this
     const save = await this.captureDurably(true)
-    let retriesUntilMs: number | undefined
-    for (;;) {
-      const wasStalled = this.writer.isStalled
-      const beganMs = clock.monotonicMs()
-      try {
-        return await this.writer.write(save)
-      } catch (error) {
-        if (wasStalled || this.writer.isStalled) giveUp(this.stalledError ?? error)
-        else {
-          retriesUntilMs ??= beganMs + this.options.callbackTimeoutMs
-          const mayPass = error instanceof SaveCallbackError || this.writer.mayLand
-          if (!mayPass || beganMs >= retriesUntilMs) throw error
-        }
-      }
-      this.requireNotEnded()
-      await pause(scheduler, RETRY_MS, this.events.stopped)
+    let isDelayed = false
+    const delayed = (error: unknown) => {
+      isDelayed = true
+      giveUp(error)
+    }
+    try {
+      const session = { key, stopped: events.stopped, delayed, requireNotEnded: () => this.requireNotEnded() }
+      await this.lastSave.write(save, save.json?.length ?? 0, session)
+    } catch (error) {
+      if (isOver(this.state)) throw error
+      if (isDelayed)
+        parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
+      this.reportOutflow('a last save has failed')
+      throw error
     }
   }
 
@@ -492,7 +533,9 @@ export class SessionDriver
     const isClean = this.parts.freedIds.areKnownEverywhere(this.key) && isSettled && isLast
     const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
     this.schedule.captured()
-    return save
+    const holdings = this.previous && this.holdings(this.previous.stock)
+    if (isLast) this.lastHoldings = holdings
+    return { ...save, holdings }
   }
 
   private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {

@@ -37,6 +37,7 @@ import {
   type RelayStatus,
 } from './link-manager-options.js'
 import { OpenLink } from './open-link.js'
+import { PeerProcesses } from './peer-processes.js'
 import { RefusalLog } from './refusal-log.js'
 import { haveDiverged, restoreFeatures } from './restores.js'
 import { leadsTo, type Transport, Transports } from './transports.js'
@@ -61,6 +62,7 @@ export class LinkManager {
   /** This process's random id, hex; sent in every hello. */
   readonly instanceId: string
   readonly refusals: RefusalLog
+  readonly processes: PeerProcesses
   /** A link is removed when it closes. Beyond `MAX_LINKS`, further ones are refused with `too-many-links`. */
   private readonly open = new Map<string, OpenLink>()
   /** At most `MAX_GREETINGS` incoming ones, each removed when it ends. */
@@ -88,6 +90,13 @@ export class LinkManager {
     this.refusals = new RefusalLog(clock)
     this.turns = new Turns(clock, scheduler)
     this.ways = new Transports(options.environment.network, options.relays ?? [])
+    const { signal: stopping } = this.stopping
+    this.processes = new PeerProcesses({
+      clock,
+      scheduler,
+      stopping,
+      dial: (address) => this.connect(address),
+    })
     this.dialler = new Dialler({
       clock,
       scheduler,
@@ -215,17 +224,21 @@ export class LinkManager {
     await Promise.all(this.ways.relays.map(({ relay }) => relay.stop()))
   }
 
+  private connect(address: string): Promise<Channel> {
+    const { handshakeTimeoutMs, network } = this.ways.to(address)
+    return network.dial({
+      address,
+      keyPair: this.options.keyPair,
+      handshakeTimeoutMs,
+      signal: this.stopping.signal,
+    })
+  }
+
   private async dial(address: string): Promise<DialOutcome> {
-    const { keyPair, logger } = this.options
-    const way = this.ways.to(address)
+    const { logger } = this.options
     let channel: Channel
     try {
-      channel = await way.network.dial({
-        address,
-        keyPair,
-        handshakeTimeoutMs: way.handshakeTimeoutMs,
-        signal: this.stopping.signal,
-      })
+      channel = await this.connect(address)
     } catch (error) {
       const isLasting = error instanceof CertificateError
       logger[isLasting ? 'warn' : 'debug']({ address, error: (error as Error).message }, 'dial failed')
@@ -239,7 +252,11 @@ export class LinkManager {
         })
       return { kind: 'failed', isLasting }
     }
-    return new Promise((resolve) => this.greet(channel, way, address, resolve))
+    const outcome = await new Promise<DialOutcome>((resolve) =>
+      this.greet(channel, this.ways.to(address), address, resolve),
+    )
+    this.processes.reached(channel)
+    return outcome
   }
 
   private greet(
@@ -355,6 +372,7 @@ export class LinkManager {
     }
     this.open.get(hello.serverId)?.close('replaced by a newer link')
     this.open.set(hello.serverId, link)
+    this.processes.linkUp(link)
     this.refusals.linked(hello.serverId, hello.listenAddress, channel.remoteAddress)
     this.options.logger.info({ serverId: hello.serverId, address: channel.remoteAddress }, 'link up')
     this.events.push(() => link.setHandler(this.options.owner.linkUp(link)))
@@ -378,6 +396,7 @@ export class LinkManager {
     // A link that was refused as it opened was never announced to the owner.
     if (this.open.get(serverId) !== link) return
     this.open.delete(serverId)
+    this.processes.linkDown(link)
     const { logger, owner, environment } = this.options
     const fields = { serverId, reason: reason.reason, by: reason.by }
     if (reason.error === undefined) logger.info(fields, 'link down')

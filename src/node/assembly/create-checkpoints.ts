@@ -8,7 +8,9 @@ import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import { Acceptances } from '../../items/saves/acceptances.js'
 import { FreedIds } from '../../items/saves/freed-ids.js'
+import { HeldLogouts } from '../../items/saves/last-save.js'
 import { OutdatedSaves } from '../../items/saves/outdated-saves.js'
+import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
@@ -69,12 +71,13 @@ function checkpointParts(core: NodeCore): CheckpointParts {
 }
 
 function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
-  const { config, directory, durableState, environment, gossip, registry, settlements, view } = core
+  const { config, directory, durableState, environment, gossip, links, registry, settlements, view } = core
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   const alert: SaveParts['alert'] = (fields, message) =>
     config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message)
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts.latestRestore)
+  const { clock } = environment
   return {
     ...parts,
     logger: config.logger,
@@ -99,6 +102,14 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     },
     acceptances,
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
+    owners: new OwnerWatch({
+      clock,
+      silentMs: (server) => gossip.membership.detail(server, clock.monotonicMs())?.silentMs,
+      hasProcessEnded: (server, tag) => links.processes.hasEnded(server, tag),
+    }),
+    heldLogouts: new HeldLogouts(),
+    instanceId: links.instanceId,
+    askToBeWatched: () => links.processes.askToBeWatched(),
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),

@@ -10,6 +10,7 @@ import { onAbort } from '../../base/util/abort.js'
 import { keyPairFromSeed } from '../key-pair.js'
 import { loadSecretStream } from '../native-addons.js'
 import { ConnectionRateLimit } from './connection-limits.js'
+import { confirmEnds, directAddressOf, sendWithEnds } from './direct-connection.js'
 import { MAX_RECORD_BYTES, SecureChannel } from './secure-channel.js'
 
 /** Connections whose handshake has not ended; beyond it the oldest is closed, since honest ones take milliseconds. */
@@ -63,6 +64,7 @@ class Acceptor {
     })
     this.server.on('upgrade', (request, socket, head) => this.onUpgrade(request, socket, head))
     this.server.on('clientError', (_error, socket) => socket.destroy())
+    this.upgrader.on('headers', confirmEnds)
     this.upgrader.on('wsClientError', (_error, socket) => socket.destroy())
   }
 
@@ -179,15 +181,21 @@ async function dial(options: DialOptions): Promise<Channel> {
     timer.unref()
     // After the promise has settled a further failure changes nothing; the channel reports its own.
     webSocket.on('error', (error) => {
-      const isCertificate = /CERT|UNABLE_TO_VERIFY/.test((error as NodeJS.ErrnoException).code ?? '')
-      if (isCertificate) failWith(new CertificateError(`${address}: ${error.message}`, { cause: error }))
-      else fail(error.message)
+      const { code = '' } = error as NodeJS.ErrnoException
+      const message = `${address}: ${error.message}`
+      if (/CERT|UNABLE_TO_VERIFY/.test(code)) failWith(new CertificateError(message, { cause: error }))
+      else failWith(new DialError(message, { isRefused: code === 'ECONNREFUSED' }))
     })
-    webSocket.on('upgrade', (response) => response.socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS))
+    let directAddress: string | undefined
+    webSocket.on('upgrade', (response) => {
+      response.socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS)
+      directAddress = directAddressOf(response)
+    })
     webSocket.on('open', () => {
       new SecureChannel(Stream, webSocket, true, address, options.keyPair, {
         established: (channel) => {
           settle()
+          channel.directAddress = directAddress
           resolve(channel)
         },
         failed: fail,
@@ -207,6 +215,7 @@ function openSocket(address: string, reject: (error: Error) => void): WebSocket 
     return new WebSocket(address, {
       ...SOCKET_OPTIONS,
       followRedirects: false,
+      finishRequest: sendWithEnds,
       createConnection: isSecure ? createTlsConnection : createConnection,
     })
   } catch (error) {

@@ -25,6 +25,7 @@ const CLOSE_TIMEOUT_MS = 1_000
  * handshake is done, `failed` once when it never will be; then the channel itself is never used.
  */
 export class SecureChannel implements Channel {
+  directAddress: string | undefined
   private readonly raw: RecordStream
   private readonly secret: SecretStream
   private handler: ChannelHandler | undefined

@@ -109,8 +109,8 @@ export const saveMutants: readonly Mutant[] = [
     name: 'an-owner-undoes-back-to-its-last-acknowledged-save',
     apply(run) {
       run.override(SessionDriver.prototype, 'replaced', (original) => {
-        return function (this: SessionDriver, replacement) {
-          const error = original.call(this, replacement)
+        return function (this: SessionDriver, replacement, inDoubt) {
+          const error = original.call(this, replacement, inDoubt)
           const { events, writer } = this as unknown as { events: SessionEvents; writer: SaveWriter }
           if (writer.saved) events.overwritten(writer.saved)
           return error

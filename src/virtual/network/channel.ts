@@ -25,6 +25,7 @@ export class VirtualChannel implements Channel {
   readonly remotePublicKey: Uint8Array
   readonly handshakeHash: Uint8Array
   readonly remoteAddress: string
+  readonly directAddress: string | undefined
   #outgoing: Pipe | undefined
   #incoming: Pipe | undefined
   #handler: ChannelHandler | undefined
@@ -46,6 +47,7 @@ export class VirtualChannel implements Channel {
     this.remotePublicKey = identity.remotePublicKey
     this.handshakeHash = identity.handshakeHash
     this.remoteAddress = identity.remoteAddress
+    this.directAddress = identity.initiator ? identity.remoteAddress : undefined
   }
 
   get server(): number {

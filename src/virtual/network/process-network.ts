@@ -15,6 +15,7 @@ import type { VirtualChannel } from './channel.js'
 import type { VirtualNetwork } from './network.js'
 
 const SYSTEM_CALL_US = 50
+const REFUSED = 'connection refused'
 
 /** The network as one process uses it. */
 export class ProcessNetwork implements Network {
@@ -92,13 +93,13 @@ class Dial {
     process.schedule(options.handshakeTimeoutMs * 1000, EventKind.network, () => this.#fail('timed out'))
     const to = network.serverAt(options.address)
     if (to === undefined) {
-      process.schedule(SYSTEM_CALL_US * 4, EventKind.network, () => this.#fail('connection refused'))
+      process.schedule(SYSTEM_CALL_US * 4, EventKind.network, () => this.#fail(REFUSED))
       return
     }
     const from = process.server
     this.#travel(from, to, () => {
       if (network.listenerAt(options.address) === undefined) {
-        this.#travel(to, from, () => this.#fail('connection refused'))
+        this.#travel(to, from, () => this.#fail(REFUSED))
         return
       }
       this.#travel(to, from, () => this.#travel(from, to, () => this.#accept(to)))
@@ -150,7 +151,7 @@ class Dial {
     this.process.deliver(EventKind.network, () => {
       if (this.#settled) return
       this.#settle()
-      this.reject(new DialError(`${this.options.address}: ${reason}`))
+      this.reject(new DialError(`${this.options.address}: ${reason}`, { isRefused: reason === REFUSED }))
     })
   }
 

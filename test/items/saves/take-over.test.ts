@@ -133,7 +133,7 @@ t.test(
 t.test('an owner that is cut off undoes nothing that a save without an answer contains', async (t) => {
   await using world = await network()
   const { game, hub, login, mesh } = world
-  const first = await login(game, { callbackTimeoutMs: 5_000 })
+  const first = await login(game, { callbackTimeoutMs: 15_000 })
   mesh.cut('hub', 'game')
   first.store.mode = 'mute'
   first.vault.insert(DIAMOND, 64)

@@ -26,7 +26,9 @@ export interface Done {
 
 export type NotDone =
   /** `detail` is a clause for an error message, and no decision depends on it. */
-  | { readonly status: 'busy' | 'in-use' | 'unverifiable'; readonly detail: string }
+  | { readonly status: 'busy' | 'in-use'; readonly detail: string }
+  /** `isOutdated`: the owner has stored a later save, whereas otherwise it has merely lost its undo log. */
+  | { readonly status: 'unverifiable'; readonly detail: string; readonly isOutdated?: boolean }
   /** The owner has had a later session, which the asker's fence did not cover. */
   | { readonly status: 'unfenced' }
 
@@ -59,7 +61,13 @@ export type FinishedHandover =
       readonly undone: readonly SaveCorrection[]
     }
   /** Nobody will ever know what followed the mark. */
-  | { readonly state: 'unverifiable' | 'owner-retired'; readonly mark: SaveMark; readonly detail: string }
+  | {
+      readonly state: 'unverifiable' | 'owner-retired'
+      readonly mark: SaveMark
+      readonly detail: string
+      /** The save is known to be an older copy. */
+      readonly isOutdated?: boolean | undefined
+    }
 
 /** The asker's side of the reconciliation of one mark, be it that of the stored save or one that the save carries. */
 export type Handover = PendingHandover | FinishedHandover
@@ -80,6 +88,10 @@ export function isPending(handover: Handover): handover is PendingHandover {
 
 export function correctionsOf(handover: FinishedHandover | undefined): readonly SaveCorrection[] {
   return handover?.state === 'reconciled' ? handover.corrections : []
+}
+
+export function isOfOutdatedSave(handover: FinishedHandover): boolean {
+  return handover.state !== 'reconciled' && handover.isOutdated === true
 }
 
 export function nextRequest({ corrections, firstStep, mark, state }: PendingHandover): HandoverRequest {
@@ -104,7 +116,7 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
         obstacle: { reason: 'busy', detail: 'it has opened the save again' },
       }
     case 'unverifiable':
-      return { state: 'unverifiable', mark, detail: reply.detail }
+      return { state: 'unverifiable', mark, detail: reply.detail, isOutdated: reply.isOutdated }
     case 'silent':
       return reply.standing === 'departed'
         ? { state: 'owner-retired', mark, detail: 'it is retired' }
@@ -116,16 +128,14 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
 export interface Waiting {
   /** Whether the login has used up its `timeoutMs`. */
   readonly isLate: boolean
-  /** Whether the owner has answered nothing for `takeOverAfterMs`. */
-  readonly isOwnerSilent: boolean
-  readonly mayTakeOver: boolean
+  /** See `untilTakeOver`. It is infinite for a save that cannot be taken over. */
+  readonly untilTakeOverMs: number
   /** Whether the game has named this save in `accept`, or an operator has accepted it. */
   readonly isAccepted: boolean
 }
 
 export function judgeWait(obstacle: Obstacle, waiting: Waiting): 'wait' | 'take-over' | 'accept' | 'give-up' {
-  // An owner that answers may be about to store a newer save, so it gets the whole time of the login.
-  if (waiting.mayTakeOver && (waiting.isOwnerSilent || waiting.isLate)) return 'take-over'
+  if (waiting.untilTakeOverMs < 1) return 'take-over'
   if (!waiting.isLate) return 'wait'
   // The save may come from a mesh that no longer exists, where there is no server to retire.
   return obstacle.reason === 'unknown' && waiting.isAccepted ? 'accept' : 'give-up'

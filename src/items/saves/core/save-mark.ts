@@ -3,6 +3,10 @@ import { contentHash } from '../../../base/util/content-hash.js'
 import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
 
 export const SESSION_ID_BYTES = 6
+/** A session id begins with so many digits of its process's instance id. The others are its own. */
+const PROCESS_TAG_DIGITS = 6
+/** Takes the place of the session id in a fenced mark. */
+const NO_SESSION = '0'.repeat(2 * SESSION_ID_BYTES)
 /** The maximum length of the mark that a session writes into a save, in UTF-16 code units. */
 export const MAX_SAVE_MARK_LENGTH = MAX_MARK_LENGTH + 40
 /** Precedes the mark of a save that was carried over to another store. No version loads it, and an operator can remove it. */
@@ -56,6 +60,36 @@ export function isClaimable(mark: SaveMark): boolean {
 
 export function isOfSession(mark: SaveMark, session: string): boolean {
   return mark.kind === 'embedded' && mark.session === session
+}
+
+/** `random` has `SESSION_ID_BYTES`. */
+export function sessionId(instanceId: string, random: Uint8Array): string {
+  return (
+    instanceId.slice(0, PROCESS_TAG_DIGITS) + Buffer.from(random).toString('hex').slice(PROCESS_TAG_DIGITS)
+  )
+}
+
+/** Names the process that wrote the mark. The session id of an earlier release is all random, and names none. */
+export function processTagOf({ session }: EmbeddedMark): string {
+  return session.slice(0, PROCESS_TAG_DIGITS)
+}
+
+/**
+ * The same checkpoint under another text. Once a store that compares and swaps holds it, a write that the ended session left
+ * on its way can no longer take effect. Every release reads it as the open mark of a session that is over.
+ */
+export function fenced(mark: SaveMark): SaveMark {
+  return mark.kind === 'embedded' && !mark.isClean ? makeSaveMark({ ...mark, session: NO_SESSION }) : mark
+}
+
+export function isFenced(mark: SaveMark): boolean {
+  return isOfSession(mark, NO_SESSION)
+}
+
+/** Whether the option `accept` names this save, which may have been fenced since. */
+export function isAcceptedBy(accept: string | undefined, mark: SaveMark): boolean {
+  const named = parseSaveMark(accept)
+  return named !== undefined && fenced(named).text === fenced(mark).text
 }
 
 /** Returns undefined unless the value is an intact mark. */

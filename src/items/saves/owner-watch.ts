@@ -1,0 +1,79 @@
+import type { Clock } from '../../base/ports/environment.js'
+import type { Obstacle } from './core/handover.js'
+import { isFenced, processTagOf, type SaveMark } from './core/save-mark.js'
+
+/** The most saves whose wait is remembered. The one that a login has asked for least recently is forgotten first. */
+const MAX_WAITS = 16_384
+/** The same for owners whose saves were seen to change. */
+const MAX_OWNERS = 1_024
+
+export interface OwnerPorts {
+  readonly clock: Clock
+  /** The time since a server's last heartbeat, or undefined if none has arrived. */
+  silentMs(server: string): number | undefined
+  /** See `PeerProcesses.hasEnded`. */
+  hasProcessEnded(server: string, tag: string): boolean
+}
+
+/** The logins on this server that have waited for one stored mark. */
+interface Wait {
+  readonly mark: SaveMark
+  readonly sinceMs: number
+  readonly lastMs: number
+  /** The owner has answered that it is closing the session, so the player has not played there since. */
+  readonly isClosing: boolean
+}
+
+/** Keeps what outlasts one login about the owners that do not hand their saves over. */
+export class OwnerWatch {
+  private readonly waits = new Map<string, Wait>()
+  /** When each owner was last seen to store a save, which shows that it lives even if it is cut off. */
+  private readonly savedMs = new Map<string, number>()
+  private readonly startedMs: number
+
+  constructor(private readonly ports: OwnerPorts) {
+    this.startedMs = ports.clock.monotonicMs()
+  }
+
+  /** A game in another process can outlive its node, so only an embedded session is known to end with the process. */
+  hasEnded(mark: SaveMark): boolean {
+    return (
+      mark.kind === 'embedded' &&
+      (isFenced(mark) || this.ports.hasProcessEnded(mark.owner, processTagOf(mark)))
+    )
+  }
+
+  /** A login has read this mark from the store. */
+  sawStored(scope: string, mark: SaveMark | undefined): void {
+    const before = this.waits.get(scope)?.mark
+    if (!before || before.text === mark?.text) return
+    this.waits.delete(scope)
+    if (mark?.owner === before.owner && !isFenced(mark))
+      remember(this.savedMs, mark.owner, this.ports.clock.monotonicMs(), MAX_OWNERS)
+  }
+
+  /**
+   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. An unanswered wait lapses
+   * after `lapsesAfterMs` without a login, because the owner may never have learnt of it, and the player may have played on.
+   */
+  withheld(mark: SaveMark, { reason }: Obstacle, askedMs: number, lapsesAfterMs: number): number {
+    const { scope } = mark.checkpoint
+    const nowMs = this.ports.clock.monotonicMs()
+    const before = this.waits.get(scope)
+    const goesOn =
+      before?.mark.text === mark.text && (before.isClosing || askedMs - before.lastMs <= lapsesAfterMs)
+    const sinceMs = goesOn ? before.sinceMs : askedMs
+    const isClosing = reason === 'busy' || (goesOn && before.isClosing)
+    remember(this.waits, scope, { mark, sinceMs, lastMs: nowMs, isClosing }, MAX_WAITS)
+
+    const heardMs = nowMs - (this.ports.silentMs(mark.owner) ?? nowMs - this.startedMs)
+    const silentSinceMs = Math.max(heardMs, this.savedMs.get(mark.owner) ?? heardMs)
+    return nowMs - Math.min(sinceMs, silentSinceMs)
+  }
+}
+
+function remember<Value>(latest: Map<string, Value>, key: string, value: Value, most: number): void {
+  latest.delete(key)
+  latest.set(key, value)
+  if (latest.size > most) latest.delete(latest.keys().next().value!)
+}

@@ -1,0 +1,147 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import { DialError } from '../../base/model/errors.js'
+import type { Channel, Clock, Scheduler } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
+import type { Link } from './link.js'
+
+/** The most servers whose processes are remembered. The one that has linked least recently is forgotten first. */
+const MAX_SERVERS = 1_024
+/** The most earlier processes of one server that are remembered, the latest first. */
+const MAX_FORMER = 8
+/** When a server that has dialled this one is dialled back, until it has been reached. A busy one may miss a handshake. */
+const DIAL_BACK_AFTER_MS = [0, 10_000, 60_000]
+/** The pause before each check of a port. It also lets a dying process close its listener after its connections. */
+const CHECK_PAUSE_MS = 50
+const CHECK_EVERY_MS = 250
+
+interface PeerProcess {
+  link: Link
+  /** The instance ids of the processes that this one has succeeded. */
+  readonly former: readonly string[]
+  /** Where this process has accepted a connection without a proxy or address translation in between. */
+  directAddress?: string
+  /** The link over which it has last asked to be watched. A mesh without take-overs makes no connections for that. */
+  watchedOver?: Link
+  isRefused?: true | undefined
+  /** The monotonic time before which its port is not checked again. */
+  nextCheckMs: number
+}
+
+export interface PeerProcessPorts {
+  readonly clock: Clock
+  readonly scheduler: Scheduler
+  readonly stopping: AbortSignal
+  /** Opens a channel, and does not greet. @throws DialError */
+  dial(address: string): Promise<Channel>
+}
+
+/**
+ * Collects evidence that the process of a linked server has ended, which silence never proves. There are two kinds: a later
+ * process of that server has linked, or the link has closed and the operating system refuses connections at a port where that
+ * very process had accepted one. A refusal counts only at an address that was reached directly, because a proxy can go down
+ * while the server behind it plays on.
+ */
+export class PeerProcesses {
+  private readonly latest = new Map<string, PeerProcess>()
+  private wantsWatching = false
+
+  constructor(private readonly ports: PeerProcessPorts) {}
+
+  linkUp(link: Link): void {
+    const { instanceId, serverId } = link.remote
+    const known = this.latest.get(serverId)
+    const former = known ? [known.link.remote.instanceId, ...known.former] : []
+    const process =
+      known && former[0] === instanceId
+        ? Object.assign(known, { link, isRefused: undefined })
+        : { link, former: former.filter((id) => id !== instanceId).slice(0, MAX_FORMER), nextCheckMs: 0 }
+    this.latest.delete(serverId)
+    this.latest.set(serverId, process)
+    if (this.latest.size > MAX_SERVERS) this.latest.delete(this.latest.keys().next().value!)
+    if (this.wantsWatching) askToWatch(link)
+  }
+
+  /** From now on, peers may need evidence that this process has ended. */
+  askToBeWatched(): void {
+    if (this.wantsWatching) return
+    this.wantsWatching = true
+    for (const { link } of this.latest.values()) askToWatch(link)
+  }
+
+  /** The process at the other end has asked for that. */
+  watch(link: Link): void {
+    const process = this.latest.get(link.remote.serverId)
+    if (process?.link !== link || process.watchedOver === link) return
+    process.watchedOver = link
+    if (link.remote.listenAddress !== '') void this.dialBack(process, link)
+  }
+
+  /** Checks the port at once, because the machine itself may soon be gone too. */
+  linkDown(link: Link): void {
+    const process = this.latest.get(link.remote.serverId)
+    if (process?.watchedOver) void this.checkPort(process)
+  }
+
+  /** A dial has led to this channel, whose key tells which of the linked processes has accepted it. */
+  reached({ directAddress, remotePublicKey }: Channel): void {
+    if (directAddress === undefined) return
+    for (const process of this.latest.values())
+      if (!process.link.closed && sameBytes(process.link.remote.publicKey, remotePublicKey))
+        process.directAddress = directAddress
+  }
+
+  /** Whether the process whose instance id begins with `tag` is known to have ended. If not, a later call may know more. */
+  hasEnded(server: string, tag: string): boolean {
+    const process = this.latest.get(server)
+    if (!process) return false
+    if (!process.link.remote.instanceId.startsWith(tag))
+      return process.former.some((id) => id.startsWith(tag))
+    void this.checkPort(process)
+    return process.isRefused === true
+  }
+
+  /** A link that the other server has opened does not show that its own address can be reached from here. */
+  private async dialBack(process: PeerProcess, link: Link): Promise<void> {
+    const { scheduler, stopping } = this.ports
+    for (const afterMs of DIAL_BACK_AFTER_MS) {
+      await pause(scheduler, afterMs, stopping)
+      if (link.closed || stopping.aborted || process.directAddress !== undefined) return
+      const found = await this.knock(link.remote.listenAddress)
+      if (found instanceof Error) continue
+      this.reached(found)
+      return
+    }
+  }
+
+  private async checkPort(process: PeerProcess): Promise<void> {
+    const { clock, scheduler, stopping } = this.ports
+    const { directAddress, link } = process
+    if (!directAddress || !link.closed || process.isRefused || clock.monotonicMs() < process.nextCheckMs)
+      return
+    process.nextCheckMs = Number.POSITIVE_INFINITY
+    await pause(scheduler, CHECK_PAUSE_MS, stopping)
+    if (stopping.aborted) return
+    const found = await this.knock(directAddress)
+    process.nextCheckMs = clock.monotonicMs() + CHECK_EVERY_MS
+    if (found instanceof DialError && found.isRefused && process.link === link) process.isRefused = true
+  }
+
+  /** Connects and hangs up. A greeting would compete with the link that exists. */
+  private async knock(address: string): Promise<Channel | Error> {
+    try {
+      const channel = await this.ports.dial(address)
+      channel.setHandler({ message: () => undefined, drain: () => undefined, closed: () => undefined })
+      channel.close('the address was only being checked')
+      return channel
+    } catch (error) {
+      return error as Error
+    }
+  }
+}
+
+/** Earlier releases ignore the message. */
+function askToWatch(link: Link): void {
+  link.sendControl(encodeMessage([MessageType.watchProcess]))
+}
