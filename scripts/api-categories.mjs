@@ -9,6 +9,7 @@ const CORE = new Set([
   'Saves',
   'SessionOptions',
   'SaveStores',
+  'ManagedSaveStores',
   'folderSaves',
   'postgresSaves',
   'mariadbSaves',

@@ -16,6 +16,7 @@ export const SLOW = [
   'backends/sql/postgres',
   'backends/sql/postgres-order',
   'backends/sql/save-store',
+  'backends/sql/save-store-faults',
   // Private database servers, their restarts and clusters.
   'backends/moving',
   'backends/nats/cluster',

@@ -277,12 +277,16 @@ export {
 export { saveFile } from './game-files/save-file.js'
 export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './game-files/saved-state.js'
 export { type StateFileOptions, stateFile } from './game-files/state-file.js'
+export type { SaveStoresOptions } from './game-files/stores/creation.js'
 export { folderSaves } from './game-files/stores/folder-saves.js'
-export { type MariadbSavesPool, mariadbSaves } from './game-files/stores/mariadb-saves.js'
+export type { MariadbSavesPool } from './game-files/stores/mariadb-pool.js'
+export { mariadbSaves } from './game-files/stores/mariadb-saves.js'
 export { memorySaves } from './game-files/stores/memory-saves.js'
-export { type PostgresSavesPool, postgresSaves } from './game-files/stores/postgres-saves.js'
+export type { PostgresSavesPool } from './game-files/stores/postgres-pool.js'
+export { postgresSaves } from './game-files/stores/postgres-saves.js'
 export type {
   AnyStateStore,
+  ManagedSaveStores,
   SaveStoreOptions,
   SaveStores,
   SwappingStore,

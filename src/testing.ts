@@ -17,5 +17,6 @@ export {
   type SaveStoresUnderTest,
   saveStoreConformance,
 } from './testing/save-store-conformance.js'
+export type { SaveStoreFaults } from './testing/save-store-faults.js'
 export { saveStoreProcess } from './testing/save-store-process.js'
 export { TestMesh, type TestMeshOptions, type TestNodeOptions } from './testing/test-mesh.js'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { SaveStore } from '../items/saves/save-options.js'
 import type { DefineTest } from './define-test.js'
+import { checkFaults, type SaveStoreFaults } from './save-store-faults.js'
 import { raceProcesses } from './save-store-processes.js'
 
 /** An empty place for saves, such as a new table, for one test. */
@@ -14,9 +15,18 @@ export interface SaveStoresUnderTest {
 }
 
 /** The options of `saveStoreConformance`. */
-export interface SaveStoreConformanceOptions {
+export interface SaveStoreConformanceOptions<Place = SaveStoresUnderTest> {
   /** A module that calls `saveStoreProcess`. With it, the suite also lets processes race, and kills some. */
   readonly program?: string | URL
+  /** With these, the suite also checks that the store recovers from them. */
+  readonly faults?: SaveStoreFaults<Place>
+  /** Returns the `list` and `delete` of a place. With it, the suite also checks those. */
+  readonly manage?: (place: Place) => {
+    /** As `ManagedSaveStores.list`. */
+    list(): AsyncIterable<string>
+    /** As `ManagedSaveStores.delete`. */
+    delete(id: string): Promise<boolean>
+  }
 }
 
 const IDS = [
@@ -56,12 +66,12 @@ const RACERS = 8
  * @param test defines a test: `test` of node:test or vitest, `it` of mocha
  * @param create makes the place for one test; the test closes it
  */
-export function saveStoreConformance(
+export function saveStoreConformance<Place extends SaveStoresUnderTest>(
   test: DefineTest,
-  create: () => SaveStoresUnderTest | Promise<SaveStoresUnderTest>,
-  { program }: SaveStoreConformanceOptions = {},
+  create: () => Place | Promise<Place>,
+  { faults = {}, manage, program }: SaveStoreConformanceOptions<NoInfer<Place>> = {},
 ): void {
-  const check = (name: string, body: (saves: Saves) => Promise<void>) =>
+  const check = (name: string, body: (saves: Saves<Place>) => Promise<void>) =>
     test(name, async () => {
       const stores = await create()
       try {
@@ -144,6 +154,33 @@ export function saveStoreConformance(
     }
   })
 
+  checkFaults<Place>((name, body) => check(name, ({ stores }) => body(stores)), faults)
+
+  if (manage)
+    check(
+      'every id is listed until its save is deleted, and can then have a first save again',
+      async (saves) => {
+        const managed = manage(saves.stores)
+        const listed = async () => {
+          const ids = []
+          for await (const id of managed.list()) ids.push(id)
+          return ids.sort()
+        }
+        assert.deepEqual(await listed(), [])
+        for (const id of IDS) await saves.write(id, id, 'first', null)
+        assert.deepEqual(await listed(), [...IDS].sort())
+        const [kept, ...deleted] = IDS
+        for (const id of deleted) assert.equal(await managed.delete(id), true)
+        assert.deepEqual(await listed(), [kept])
+        for (const id of deleted) {
+          assert.equal(await managed.delete(id), false)
+          await assert.rejects(saves.write(id, 1, 'late', 'first'))
+          assert.equal(await saves.read(id), undefined)
+          await saves.write(id, 2, 'again', null)
+        }
+      },
+    )
+
   if (program)
     check('racing processes lose no write, and a killed one holds up no other', ({ stores }) =>
       raceProcesses(program, stores.place ?? '', stores.of),
@@ -151,10 +188,10 @@ export function saveStoreConformance(
 }
 
 /** Makes each call through a new store, as if it came from another server. */
-class Saves {
+class Saves<Place extends SaveStoresUnderTest> {
   readonly context = { signal: new AbortController().signal }
 
-  constructor(readonly stores: SaveStoresUnderTest) {}
+  constructor(readonly stores: Place) {}
 
   async read(id: string): Promise<{ state: unknown; mark: string | null } | undefined> {
     const save = await this.stores.of(id).read(this.context)

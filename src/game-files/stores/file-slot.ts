@@ -5,8 +5,9 @@ import { decodeText } from '../../base/util/decode-text.js'
 import { removeIfThere } from '../../base/util/text-file.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { encodeSaveFile, parseSaveFile, readSaveFile } from '../save-format.js'
-import type { SaveSlot, SerialisedSave } from './save-slot.js'
+import { DELETED, type SaveSlot, type SerialisedSave } from './save-slot.js'
 
+export const SAVE_FILE = 'save.json'
 const ATTEMPT_SUFFIX = '.attempt'
 const MAX_PAUSE_MS = 250
 const LEADING_MARK = /^\s*\{\s*"mark"\s*:\s*("(?:[^"\\]|\\.)*")/
@@ -25,8 +26,10 @@ export class FileSlot implements SaveSlot {
   constructor(
     private readonly environment: Environment,
     private readonly directory: string,
+    /** The id to store in the file, if the name of the directory does not show it. */
+    private readonly id?: string,
   ) {
-    this.file = join(directory, 'save.json')
+    this.file = join(directory, SAVE_FILE)
   }
 
   async read(): Promise<StoredSave<unknown> | undefined> {
@@ -35,12 +38,14 @@ export class FileSlot implements SaveSlot {
     if (!bytes) return undefined
     // A session takes what it reads as durable, but the writer may have died between its rename and its sync.
     await disk.syncDirectory(this.directory)
-    return parseSaveFile(bytes, this.file)
+    const { mark, state } = parseSaveFile(bytes, this.file)
+    return mark === DELETED.mark ? undefined : { state, mark }
   }
 
   async swap(expected: string | null, { json, mark }: SerialisedSave, signal: AbortSignal): Promise<boolean> {
     const { disk, random } = this.environment
-    const bytes = encodeSaveFile(`{"mark":${JSON.stringify(mark)},"state":${json}}`, this.file)
+    const id = this.id === undefined || mark === DELETED.mark ? '' : `"id":${JSON.stringify(this.id)},`
+    const bytes = encodeSaveFile(`{"mark":${JSON.stringify(mark)},${id}"state":${json}}`, this.file)
     for (let pauseMs = 4; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
       await disk.makeDirectory(this.directory)
       // Another process may have made the directory, and not yet synced its name.
@@ -50,6 +55,11 @@ export class FileSlot implements SaveSlot {
       await this.pause(random.uniform() * pauseMs)
       signal.throwIfAborted()
     }
+  }
+
+  /** Only a rename can be fenced. Unlinking the file could hit a save that another process has just stored. */
+  remove(expected: string | null, signal: AbortSignal): Promise<boolean> {
+    return this.swap(expected, { json: JSON.stringify(DELETED.state), mark: DELETED.mark }, signal)
   }
 
   private async attempt(
@@ -81,7 +91,8 @@ export class FileSlot implements SaveSlot {
     const bytes = await readSaveFile(this.environment.disk, this.file)
     if (!bytes) return expected === null
     try {
-      return parseSaveFile(bytes, this.file).mark === expected
+      const { mark } = parseSaveFile(bytes, this.file)
+      return (mark === DELETED.mark ? null : mark) === expected
     } catch (error) {
       if (!(error instanceof SaveDamagedError)) throw error
       // An open session replaces a damaged save. The mark comes first in the file, so that it usually still fences others.

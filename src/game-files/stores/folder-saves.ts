@@ -1,31 +1,133 @@
 import { join, resolve } from 'node:path'
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { FileNotFoundError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
+import { parseSaveMark } from '../../items/saves/core/save-mark.js'
+import type { StoredSave } from '../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { saveFile } from '../save-file.js'
-import { FileSlot } from './file-slot.js'
-import { type SaveStores, saveStores } from './save-stores.js'
+import { Creation, type SaveStoresOptions } from './creation.js'
+import { FileSlot, SAVE_FILE } from './file-slot.js'
+import { isMoved, type ListedSave, type SaveSlot } from './save-slot.js'
+import { type ManagedSaveStores, saveStores } from './save-stores.js'
 
 const MAX_FILE_NAME_BYTES = 255
+const DIRECTORY_NAME = /^([\w-]{1,40})-[0-9a-f]{32}$/
+const FORMER_SUFFIX = '.json'
 
 /**
- * Keeps saves in a folder that the servers of one machine share, and creates it if necessary. It must be on a local
- * file system, and not on NFS or SMB. A file `<id>.json` that `saveFile` has left in that folder is carried over.
+ * Keeps saves in a folder that the servers of one machine share, and creates it if it is missing at first. It must be on
+ * a local file system, and not on NFS or SMB. A file `<id>.json` that `saveFile` has left in that folder is carried over.
  * @throws InvalidArgumentError
  */
-export function folderSaves(path: string): SaveStores {
+export function folderSaves(path: string, options: SaveStoresOptions = {}): ManagedSaveStores {
   if (typeof path !== 'string' || path === '') throw new InvalidArgumentError('folderSaves: a path expected')
-  const environment = createRealEnvironment()
-  const folder = resolve(path)
-  return saveStores(
-    (id) => new FileSlot(environment, join(folder, directoryNameOf(id))),
-    (id) => formerFileNamesOf(id).map((name) => saveFile(join(folder, name))),
-  )
+  const root = resolve(path)
+  const folder = new SaveFolder(root, new Creation('folderSaves', `the folder ${root}`, options))
+  return saveStores({
+    slotOf: (id) => folder.slotOf(id),
+    list: () => folder.list(),
+    formerStoresOf: (id) => formerFileNamesOf(id).map((name) => saveFile(join(root, name))),
+  })
+}
+
+class SaveFolder {
+  private readonly environment = createRealEnvironment()
+
+  constructor(
+    private readonly root: string,
+    private readonly creation: Creation,
+  ) {}
+
+  slotOf(id: string): SaveSlot {
+    const directory = join(this.root, directoryNameOf(id))
+    const slot = new FileSlot(this.environment, directory, legiblePartOf(id) === id ? undefined : id)
+    const changing = async (change: () => Promise<boolean>) => {
+      await this.exists()
+      const isDone = await change()
+      this.creation.wasUsed = true
+      return isDone
+    }
+    return {
+      read: async () => {
+        const save = await slot.read()
+        if (save) this.creation.wasUsed = true
+        else await this.exists()
+        return save
+      },
+      swap: (expected, save, signal) => changing(() => slot.swap(expected, save, signal)),
+      remove: (expected, signal) => changing(() => slot.remove(expected, signal)),
+    }
+  }
+
+  async *list(): AsyncIterable<ListedSave> {
+    if (!(await this.exists())) return
+    const names = await this.environment.disk.list(this.root)
+    const listed = new Set<string>()
+    // The directories come first, because a former file counts only for an id without a save of its own.
+    const directories = names.filter((name) => DIRECTORY_NAME.test(name))
+    for (const name of [...directories, ...names.filter((each) => each.endsWith(FORMER_SUFFIX))]) {
+      const save = await (DIRECTORY_NAME.test(name) ? this.inDirectory(name) : this.inFormerFile(name))
+      if (!save || listed.has(save.id)) continue
+      listed.add(save.id)
+      yield save
+    }
+  }
+
+  /** A file of an earlier version has no id. If the name has lost characters, the scope in the mark usually has them. */
+  private async inDirectory(name: string): Promise<ListedSave | undefined> {
+    const save = await this.peek(join(name, SAVE_FILE))
+    if (!save) return undefined
+    const scope = parseSaveMark(save.mark)?.checkpoint.scope
+    const candidates = [DIRECTORY_NAME.exec(name)![1], save.id, scope, scope?.slice(scope.indexOf(':') + 1)]
+    const id = candidates.find(
+      (each): each is string => typeof each === 'string' && directoryNameOf(each) === name,
+    )
+    if (id !== undefined) return { id, mark: save.mark }
+    if (!isMoved(save))
+      this.environment.warn?.(
+        `The save in ${join(this.root, name)} does not name its id, and is listed only after its next write.`,
+      )
+    return undefined
+  }
+
+  private async inFormerFile(name: string): Promise<ListedSave | undefined> {
+    const id = decodeName(name.slice(0, -FORMER_SUFFIX.length))
+    const save = id && formerFileNamesOf(id).includes(name) ? await this.peek(name) : undefined
+    return save && { id: id!, mark: save.mark }
+  }
+
+  /** A damaged save is still a player's. */
+  private async peek(path: string): Promise<(StoredSave<unknown> & { id?: unknown }) | undefined> {
+    try {
+      return await saveFile(join(this.root, path)).read<unknown>()
+    } catch (error) {
+      if (error instanceof SaveDamagedError) return { state: null, mark: null }
+      throw error
+    }
+  }
+
+  /** @throws SaveCallbackError if the folder is missing, and may not be created */
+  private async exists(): Promise<boolean> {
+    const mayBeNew = this.creation.isAllowed
+    try {
+      await (await this.environment.disk.openRead(this.root)).close()
+      this.creation.wasUsed = true
+      return true
+    } catch (error) {
+      if (!(error instanceof FileNotFoundError)) throw error
+      if (!mayBeNew) throw this.creation.missingError(error)
+      return false
+    }
+  }
+}
+
+function legiblePartOf(id: string): string {
+  return id.replace(/[^\w-]/g, '_').slice(0, 40)
 }
 
 /** The first part is for people. The hash keeps ids apart on file systems that fold case or normalise accents. */
 function directoryNameOf(id: string): string {
-  return `${id.replace(/[^\w-]/g, '_').slice(0, 40)}-${contentHash(id).slice(0, 32)}`
+  return `${legiblePartOf(id)}-${contentHash(id).slice(0, 32)}`
 }
 
 /** The plain id is left out if it could lead out of the folder, or be the encoded form of another id. */
@@ -33,6 +135,14 @@ function formerFileNamesOf(id: string): string[] {
   const stems = new Set([encodeURIComponent(id)])
   if (!/[/\\%]/.test(id)) stems.add(id)
   return [...stems]
-    .map((stem) => `${stem}.json`)
+    .map((stem) => stem + FORMER_SUFFIX)
     .filter((name) => Buffer.byteLength(name) <= MAX_FILE_NAME_BYTES)
+}
+
+function decodeName(stem: string): string | undefined {
+  try {
+    return decodeURIComponent(stem)
+  } catch {
+    return undefined
+  }
 }

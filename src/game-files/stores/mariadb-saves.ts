@@ -1,47 +1,36 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { parseJsonBytes } from '../save-format.js'
-import type { SerialisedSave } from './save-slot.js'
-import { type SaveStores, saveStores } from './save-stores.js'
+import type { Borrower } from './borrower.js'
+import { Creation, type SaveStoresOptions } from './creation.js'
+import { borrowerOf, type Execute, type MariadbSavesPool } from './mariadb-pool.js'
+import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
+import { type ManagedSaveStores, saveStores } from './save-stores.js'
 import { quoteTableName } from './table-name.js'
 
 /** Binary columns, because even the `_bin` collations ignore trailing spaces. */
 const COLUMN_TYPES = { id: 'varbinary(765)', state: 'longblob', mark: 'blob' }
-/** Overrides the settings of the game's pool that change the shape of rows. */
-const PLAIN_ROWS = {
-  rowsAsArray: true,
-  nestTables: false,
-  typeCast: (_field: unknown, next: () => unknown) => next(),
-}
 /** A smaller state fits into the default `max_allowed_packet` of every version. */
 const LARGE_STATE_BYTES = 1_000_000
 /** Room in a packet for an id, two marks and the headers. */
 const PACKET_OVERHEAD_BYTES = 4_096
+const DUPLICATE_ENTRY = 1062
+const NO_SUCH_TABLE = 1146
+const NO_SUCH_KEY = 1176
 
-/** What `mariadbSaves` needs of a pool of `mysql2/promise`. */
-export interface MariadbSavesPool {
-  /** Borrows a connection. */
-  getConnection(): Promise<{
-    /** Runs a prepared statement. */
-    execute(statement: { sql: string }, values: Buffer[]): Promise<[unknown, unknown]>
-    /** Commits, for a pool without autocommit. */
-    commit(): Promise<void>
-    /** Ends the transaction of a statement that has failed. */
-    rollback(): Promise<void>
-    /** Returns the connection to its pool. */
-    release(): void
-  }>
-}
+const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
+const changesRow = async (result: Promise<{ affectedRows: number }>) => (await result).affectedRows === 1
 
 /**
- * Keeps saves in a table of MariaDB or MySQL, and creates the table if it is missing. The pool comes from `mysql2` or
- * `mysql2/promise`, and stays the game's: end it after the node has stopped.
+ * Keeps saves in a table of MariaDB or MySQL, and creates the table if it is missing at first. The pool comes from
+ * `mysql2` or `mysql2/promise`, and stays the game's: end it after the node has stopped.
  * @throws InvalidArgumentError
  */
 export function mariadbSaves(
   pool: MariadbSavesPool | { promise(): MariadbSavesPool },
   table: string,
-): SaveStores {
+  options: SaveStoresOptions = {},
+): ManagedSaveStores {
   if (
     typeof (pool as Partial<MariadbSavesPool>)?.getConnection !== 'function' ||
     !('promise' in pool || 'pool' in pool)
@@ -49,112 +38,156 @@ export function mariadbSaves(
     throw new InvalidArgumentError(
       'mariadbSaves: the first argument must come from createPool() of the package mysql2',
     )
+  const name = quoteTableName('mariadbSaves', table, '`')
   const saves = new SaveTable(
-    'promise' in pool ? pool.promise() : pool,
-    quoteTableName('mariadbSaves', table, '`'),
+    borrowerOf('promise' in pool ? pool.promise() : pool),
+    name,
+    new Creation('mariadbSaves', `table ${name}`, options),
   )
-  return saveStores((id) => ({
-    read: () => saves.read(id),
-    swap: (expected, save) => saves.swap(id, expected, save),
-  }))
+  return saveStores({
+    slotOf: (id) => ({
+      read: (context) => saves.read(id, context),
+      swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
+      remove: (expected, signal) => saves.remove(id, expected, signal),
+    }),
+    list: (signal) => saves.list(signal),
+  })
 }
 
 class SaveTable {
-  private prepared: Promise<void> | undefined
+  /** Names the key on `id` once the table is checked. A statement with this hint fails if the table has lost that key. */
+  private keyHint: string | undefined
 
   constructor(
-    private readonly pool: MariadbSavesPool,
+    private readonly borrower: Borrower<Execute>,
     private readonly name: string,
+    private readonly creation: Creation,
   ) {}
 
-  async read(id: string): Promise<StoredSave<unknown> | undefined> {
-    await this.prepare()
-    // A locking read sees the latest commit, whatever the isolation level and the snapshot of the connection.
-    const select = `SELECT state, mark FROM ${this.name} WHERE id = ? LOCK IN SHARE MODE`
-    const [row] = await this.run<[Buffer, Buffer | null][]>(select, [id])
+  async read(id: string, { needsPrimary, signal }: ReadContext): Promise<StoredSave<unknown> | undefined> {
+    // Either lock sees the latest commit, whatever the isolation level. A read-only server refuses the first.
+    const lock = needsPrimary ? 'FOR UPDATE' : 'LOCK IN SHARE MODE'
+    const [row] = await this.run(signal, (execute, hint) =>
+      execute<[Buffer, Buffer | null][]>(
+        `SELECT state, mark FROM ${this.name} ${hint} WHERE id = ? ${lock}`,
+        [id],
+      ),
+    )
     if (!row) return undefined
     const [state, mark] = row
     return { state: parseJsonBytes(state, `${id} in table ${this.name}`), mark: mark?.toString() ?? null }
   }
 
-  async swap(id: string, expected: string | null, { json, mark }: SerialisedSave): Promise<boolean> {
-    await this.prepare()
-    await this.checkSize(id, Buffer.byteLength(json))
-    const values = [json, mark, id]
-    if (expected !== null) return this.update('mark = ?', [...values, expected])
-    // With the driver's default flags, ON DUPLICATE KEY UPDATE reports one row both for an insertion and for a refusal.
-    try {
-      await this.run(`INSERT INTO ${this.name} (state, mark, id) VALUES (?, ?, ?)`, values)
-      return true
-    } catch (error) {
-      if ((error as { code?: string }).code !== 'ER_DUP_ENTRY') throw error
-      return this.update('mark IS NULL', values)
-    }
-  }
-
-  private async update(condition: string, values: readonly string[]): Promise<boolean> {
-    const update = `UPDATE ${this.name} SET state = ?, mark = ? WHERE id = ? AND ${condition}`
-    return (await this.run<{ affectedRows: number }>(update, values)).affectedRows === 1
-  }
-
-  private prepare(): Promise<void> {
-    this.prepared ??= this.checkOrCreate().catch((error: unknown) => {
-      this.prepared = undefined
-      throw error
+  swap(
+    id: string,
+    expected: string | null,
+    { json, mark }: SerialisedSave,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    return this.run(signal, async (execute, hint) => {
+      await checkSize(execute, id, Buffer.byteLength(json))
+      const values = [json, mark, id]
+      const update = `UPDATE ${this.name} ${hint} SET state = ?, mark = ? WHERE id = ? AND mark`
+      if (expected !== null) return changesRow(execute(`${update} = ?`, [...values, expected]))
+      // With the driver's default flags, ON DUPLICATE KEY UPDATE reports one row both for an insertion and for a refusal.
+      // An INSERT takes no hint, so a subquery that reads nothing carries it.
+      const insert = `INSERT INTO ${this.name} (state, mark, id) SELECT ?, ?, ? FROM DUAL
+        WHERE NOT EXISTS (SELECT 1 FROM ${this.name} AS keyed ${hint} WHERE FALSE)`
+      try {
+        return await changesRow(execute(insert, values))
+      } catch (error) {
+        if (errnoOf(error) !== DUPLICATE_ENTRY) throw error
+        return changesRow(execute(`${update} IS NULL`, values))
+      }
     })
-    return this.prepared
+  }
+
+  remove(id: string, expected: string | null, signal: AbortSignal): Promise<boolean> {
+    const sql = `DELETE FROM ${this.name} WHERE id = ? AND mark`
+    return this.run(signal, (execute) =>
+      changesRow(expected === null ? execute(`${sql} IS NULL`, [id]) : execute(`${sql} = ?`, [id, expected])),
+    )
+  }
+
+  list(signal: AbortSignal): AsyncIterable<ListedSave> {
+    return pagesOf(async (after, limit) => {
+      const sql = `SELECT id, mark FROM ${this.name} WHERE id > ? ORDER BY id LIMIT ${limit}`
+      const rows = await this.run(signal, (execute) => execute<[Buffer, Buffer | null][]>(sql, [after]))
+      return rows.map(([id, mark]) => ({ id: id.toString(), mark: mark?.toString() ?? null }))
+    })
+  }
+
+  private run<Result>(
+    signal: AbortSignal,
+    work: (execute: Execute, keyHint: string) => Promise<Result>,
+  ): Promise<Result> {
+    return this.borrower.run(signal, async (execute) => {
+      try {
+        this.keyHint ??= await this.checkOrCreate(execute)
+        return await work(execute, this.keyHint)
+      } catch (error) {
+        if (errnoOf(error) !== NO_SUCH_TABLE && errnoOf(error) !== NO_SUCH_KEY) throw error
+        // The table that takes its place may be another.
+        this.keyHint = undefined
+        throw errnoOf(error) === NO_SUCH_KEY ? this.keylessError() : this.creation.missingError(error)
+      }
+    })
   }
 
   /** The table is created only once it is missed, so that a user without that privilege can use an existing one. */
-  private async checkOrCreate(): Promise<void> {
+  private async checkOrCreate(execute: Execute): Promise<string> {
+    // Another call may create the table and use it while this one is learning that it was missing.
+    const mayBeNew = this.creation.isAllowed
     try {
-      await this.checkColumns()
+      return await this.check(execute)
     } catch (error) {
-      if ((error as { code?: string }).code !== 'ER_NO_SUCH_TABLE') throw error
+      if (errnoOf(error) !== NO_SUCH_TABLE || !mayBeNew) throw error
       const { id, mark, state } = COLUMN_TYPES
-      await this.run(
-        `CREATE TABLE IF NOT EXISTS ${this.name} (id ${id} PRIMARY KEY, state ${state} NOT NULL, mark ${mark}) ENGINE = InnoDB`,
-      )
+      if (this.creation.isAllowed)
+        await execute(
+          `CREATE TABLE IF NOT EXISTS ${this.name} (id ${id} PRIMARY KEY, state ${state} NOT NULL, mark ${mark}) ENGINE = InnoDB`,
+        )
+      return this.check(execute)
     }
   }
 
-  /** Other types could merge two ids or truncate a state, and the database would not report either. */
-  private async checkColumns(): Promise<void> {
-    const columns = await this.run<unknown[][]>(`SHOW COLUMNS FROM ${this.name}`)
+  /**
+   * Returns the hint for the key. Other types could merge two ids or truncate a state, and without the key two first
+   * saves would both be inserted. The database would report none of that.
+   */
+  private async check(execute: Execute): Promise<string> {
+    const columns = await execute<unknown[][]>(`SHOW COLUMNS FROM ${this.name}`)
+    this.creation.wasUsed = true
     const types = new Map(columns.map(([column, type]) => [String(column), String(type)]))
     for (const [column, type] of Object.entries(COLUMN_TYPES))
       if (types.get(column) !== type)
         throw new InvalidArgumentError(
           `table ${this.name} has no column ${column} of type ${type}; alter it, or give mariadbSaves the name of a new table`,
         )
+    const parts = (await execute<unknown[][]>(`SHOW INDEX FROM ${this.name}`)).map(
+      ([, nonUnique, key, , column]) => ({
+        key: String(key),
+        isUniqueId: Number(nonUnique) === 0 && String(column) === 'id',
+      }),
+    )
+    const found = parts.find(({ key }) => parts.every((part) => part.key !== key || part.isUniqueId))
+    if (!found) throw this.keylessError()
+    return `FORCE INDEX (\`${found.key.replaceAll('`', '``')}\`)`
   }
 
-  /** The server answers an oversized packet by dropping the connection, which would hide the cause. */
-  private async checkSize(id: string, bytes: number): Promise<void> {
-    if (bytes < LARGE_STATE_BYTES) return
-    const [[limit]] = await this.run<[[unknown]]>('SELECT @@max_allowed_packet')
-    if (bytes + PACKET_OVERHEAD_BYTES > Number(limit))
-      throw new InvalidArgumentError(
-        `the save of ${id} has ${bytes} bytes; raise max_allowed_packet of the database, which is ${limit}`,
-      )
+  private keylessError(): InvalidArgumentError {
+    return new InvalidArgumentError(
+      `table ${this.name} has no primary key on id; wait for its restore to finish, or add that key`,
+    )
   }
+}
 
-  /** Values travel as the bytes of a prepared statement, which no character set and no SQL mode alters. */
-  private async run<Result>(sql: string, values: readonly string[] = []): Promise<Result> {
-    const connection = await this.pool.getConnection()
-    try {
-      const [result] = await connection.execute(
-        { sql, ...PLAIN_ROWS },
-        values.map((value) => Buffer.from(value)),
-      )
-      // This is for pools without autocommit. On the others no lock outlasts the statement, even if this process freezes.
-      await connection.commit()
-      return result as Result
-    } catch (error) {
-      await connection.rollback().catch(() => undefined)
-      throw error
-    } finally {
-      connection.release()
-    }
-  }
+/** The server answers an oversized packet by dropping the connection, which would hide the cause. */
+async function checkSize(execute: Execute, id: string, bytes: number): Promise<void> {
+  if (bytes < LARGE_STATE_BYTES) return
+  const [[limit]] = await execute<[[unknown]]>('SELECT @@max_allowed_packet')
+  if (bytes + PACKET_OVERHEAD_BYTES > Number(limit))
+    throw new InvalidArgumentError(
+      `the save of ${id} has ${bytes} bytes; raise max_allowed_packet of the database, which is ${limit}`,
+    )
 }

@@ -1,10 +1,18 @@
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
+import type { StoredSave } from '../../items/saves/save-options.js'
 import { parseJson } from '../save-format.js'
-import { type SaveStores, saveStores } from './save-stores.js'
+import type { Borrower } from './borrower.js'
+import { Creation, type SaveStoresOptions } from './creation.js'
+import { borrowerOf, type PostgresSavesPool, READ_ONLY_TRANSACTION } from './postgres-pool.js'
+import { escapeText, isAscii, toAsciiJson, unescapeText } from './postgres-text.js'
+import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
+import { type ManagedSaveStores, saveStores } from './save-stores.js'
 import { quoteTableName } from './table-name.js'
 
 const UNDEFINED_TABLE = '42P01'
+const NO_MATCHING_KEY = '42P10'
 const SERIALIZATION_FAILURE = '40001'
+const UNTRANSLATABLE_CHARACTER = '22P05'
 /** How `CREATE TABLE IF NOT EXISTS` fails when another server commits the same table meanwhile. */
 const CREATED_BY_ANOTHER: ReadonlySet<unknown> = new Set(['23505', '42P07', '42710'])
 const MAX_ATTEMPTS = 10
@@ -15,62 +23,153 @@ const AS_TEXT = { getTypeParser: () => String }
 const DURABLY = `RETURNING CASE current_setting('synchronous_commit')
   WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
 
-/** What `postgresSaves` needs of a `Pool` of the package `pg`. */
-export interface PostgresSavesPool {
-  /** Runs one statement in a transaction of its own. */
-  query(statement: { text: string; values: unknown[] }): Promise<{ rows: unknown[] }>
+interface Statement {
+  readonly text: string
+  /** The id and the marks, which are the first parameters. The database's encoding may lack their characters. */
+  readonly names: readonly (string | null)[]
+  /** The parameters that follow them. */
+  readonly values?: readonly unknown[]
+  readonly needsPrimary?: boolean
 }
 
+type Row = Readonly<Record<string, string | null>>
+
 /**
- * Keeps saves in a table of PostgreSQL, and creates the table if it is missing. The pool stays the game's: end it after
- * the node has stopped. Each write is one statement, so a server that freezes holds no lock.
+ * Keeps saves in a table of PostgreSQL, and creates the table if it is missing at first. The pool stays the game's: end
+ * it after the node has stopped. Each write is one statement, so a server that freezes holds no lock.
  * @throws InvalidArgumentError
  */
-export function postgresSaves(pool: PostgresSavesPool, table: string): SaveStores {
+export function postgresSaves(
+  pool: PostgresSavesPool,
+  table: string,
+  options: SaveStoresOptions = {},
+): ManagedSaveStores {
   if (typeof pool?.query !== 'function' || 'getConnection' in pool)
     throw new InvalidArgumentError('postgresSaves: the first argument must be a Pool of the package pg')
   const name = quoteTableName('postgresSaves', table, '"')
-  const create = `CREATE TABLE IF NOT EXISTS ${name} (id text COLLATE "C" PRIMARY KEY, state text NOT NULL, mark text)`
-  const select = `SELECT state::text, mark FROM ${name} WHERE id = $1`
-  const update = `UPDATE ${name} SET state = $2, mark = $3 WHERE id = $1 AND mark = $4 ${DURABLY}`
-  const insert = `INSERT INTO ${name} AS stored (id, state, mark) VALUES ($1, $2, $3)
-    ON CONFLICT (id) DO UPDATE SET state = excluded.state, mark = excluded.mark WHERE stored.mark IS NULL ${DURABLY}`
+  const saves = new SaveTable(borrowerOf(pool), name, new Creation('postgresSaves', `table ${name}`, options))
+  return saveStores({
+    slotOf: (id) => ({
+      read: (context) => saves.read(id, context),
+      swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
+      remove: (expected, signal) => saves.remove(id, expected, signal),
+    }),
+    list: (signal) => saves.list(signal),
+  })
+}
 
-  /** The table is created only once it is missed, so that a role without that privilege can use an existing one. */
-  async function run(text: string, values: unknown[]): Promise<unknown[]> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const statement = { text, values, types: AS_TEXT }
-        return (await pool.query(statement)).rows
-      } catch (error) {
-        const { code } = error as { code?: string }
-        if (attempt === MAX_ATTEMPTS) throw error
-        if (code === UNDEFINED_TABLE) await createTable()
-        else if (code !== SERIALIZATION_FAILURE) throw error
-      }
+class SaveTable {
+  /** Whether the database has refused a character, and so is not in UTF-8. */
+  private lacksCharacters = false
+
+  constructor(
+    private readonly borrower: Borrower<PostgresSavesPool>,
+    private readonly name: string,
+    private readonly creation: Creation,
+  ) {}
+
+  /** The join yields a row for a missing save too, so that one statement also shows whether its absence can be believed. */
+  async read(id: string, { needsPrimary, signal }: ReadContext): Promise<StoredSave<unknown> | undefined> {
+    const text = `SELECT id::text, state::text, mark, current_setting('transaction_read_only') AS read_only,
+      CASE WHEN id IS NULL THEN (SELECT 'yes'::text FROM pg_class WHERE oid = '${this.name}'::regclass AND relkind = 'r'
+        AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisunique)) END AS lacks_key
+      FROM (SELECT) AS always LEFT JOIN ${this.name} ON id = $1`
+    const [row] = await this.run({ text, names: [id], needsPrimary }, signal)
+    if (row?.lacks_key) throw this.keylessError()
+    if (!row?.id) return undefined
+    return {
+      state: parseJson(row.state!, `${id} in table ${this.name}`),
+      mark: unescapeText(row.mark ?? null),
     }
   }
 
-  async function createTable(): Promise<void> {
-    await pool.query({ text: create, values: [] }).catch((error: { code?: string }) => {
+  async swap(
+    id: string,
+    expected: string | null,
+    { json, mark }: SerialisedSave,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const insert = `INSERT INTO ${this.name} AS stored (id, mark, state) VALUES ($1, $2, $3)
+      ON CONFLICT (id) DO UPDATE SET state = excluded.state, mark = excluded.mark WHERE stored.mark IS NULL ${DURABLY}`
+    const update = `UPDATE ${this.name} SET mark = $2, state = $4 WHERE id = $1 AND mark = $3 ${DURABLY}`
+    const statement =
+      expected === null ? { text: insert, names: [id, mark] } : { text: update, names: [id, mark, expected] }
+    return (await this.run({ ...statement, values: [toAsciiJson(json)] }, signal)).length === 1
+  }
+
+  async remove(id: string, expected: string | null, signal: AbortSignal): Promise<boolean> {
+    const text = `DELETE FROM ${this.name} WHERE id = $1 AND mark IS NOT DISTINCT FROM $2 ${DURABLY}`
+    return (await this.run({ text, names: [id, expected] }, signal)).length === 1
+  }
+
+  async *list(signal: AbortSignal): AsyncIterable<ListedSave> {
+    const pages = pagesOf(async (after, limit) => {
+      const text = `SELECT id::text, mark FROM ${this.name} WHERE id::text > $1 ORDER BY 1 LIMIT ${limit}`
+      return (await this.run({ text, names: [], values: [after] }, signal)) as unknown as ListedSave[]
+    })
+    for await (const { id, mark } of pages) yield { id: unescapeText(id), mark: unescapeText(mark) }
+  }
+
+  /** The table is created only once it is missed, so that a role without that privilege can use an existing one. */
+  private run(statement: Statement, signal: AbortSignal): Promise<Row[]> {
+    return this.borrower.run(signal, async (client) => {
+      for (let attempt = 1; ; attempt++) {
+        // Another call may create the table and use it while this one is learning that it was missing.
+        const mayBeNew = this.creation.isAllowed
+        try {
+          return await this.query(client, statement)
+        } catch (error) {
+          const { code } = error as { code?: string }
+          if (code === NO_MATCHING_KEY) throw this.keylessError()
+          if (code === UNDEFINED_TABLE && !mayBeNew) throw this.creation.missingError(error)
+          if (attempt === MAX_ATTEMPTS || signal.aborted) throw error
+          if (code === UNDEFINED_TABLE) await this.createIfAllowed(client)
+          else if (code === UNTRANSLATABLE_CHARACTER) this.lacksCharacters = true
+          else if (code !== SERIALIZATION_FAILURE) throw error
+        }
+      }
+    })
+  }
+
+  private async query(client: PostgresSavesPool, statement: Statement): Promise<Row[]> {
+    const { names, needsPrimary, text, values = [] } = statement
+    const storable: (string | null)[] = []
+    for (const name of names) storable.push(name && (await this.storable(client, name)))
+    const query = { text, values: [...storable, ...values], types: AS_TEXT }
+    const rows = (await client.query(query)).rows as Row[]
+    this.creation.wasUsed = true
+    if (needsPrimary && rows[0]?.read_only === 'on') {
+      const message =
+        'the database is read-only, so its saves may be outdated; the pool must lead to the primary'
+      throw Object.assign(new Error(message), { code: READ_ONLY_TRANSACTION })
+    }
+    return rows
+  }
+
+  /** Only the database knows which characters it has, and a text that it can hold must stay as it is already stored. */
+  private async storable(client: PostgresSavesPool, text: string): Promise<string> {
+    if (!this.lacksCharacters || isAscii(text)) return text
+    try {
+      await client.query({ text: 'SELECT $1::text', values: [text] })
+      return text
+    } catch (error) {
+      if ((error as { code?: string }).code !== UNTRANSLATABLE_CHARACTER) throw error
+      return escapeText(text)
+    }
+  }
+
+  private async createIfAllowed(client: PostgresSavesPool): Promise<void> {
+    if (!this.creation.isAllowed) return
+    const text = `CREATE TABLE IF NOT EXISTS ${this.name} (id text COLLATE "C" PRIMARY KEY, state text NOT NULL, mark text)`
+    await client.query({ text, values: [] }).catch((error: { code?: string }) => {
       if (!CREATED_BY_ANOTHER.has(error.code)) throw error
     })
   }
 
-  return saveStores((id) => ({
-    async read() {
-      const [row] = (await run(select, [id])) as { state: string; mark: string | null }[]
-      return row && { state: parseJson(row.state, `${id} in table ${table}`), mark: row.mark }
-    },
-    async swap(expected, { json, mark }) {
-      const values = [id, toAscii(json), mark]
-      const rows = await (expected === null ? run(insert, values) : run(update, [...values, expected]))
-      return rows.length === 1
-    },
-  }))
-}
-
-/** In a database whose encoding is not UTF-8, one emoji in an item's name would otherwise fail every save. */
-function toAscii(json: string): string {
-  return json.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  /** A restore adds the key last, after the rows. */
+  private keylessError(): SaveCallbackError {
+    return new SaveCallbackError(
+      `table ${this.name} has no primary key on id; wait for its restore to finish, or add that key`,
+    )
+  }
 }

@@ -1,4 +1,12 @@
+import { MOVED } from '../../items/saves/core/save-mark.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
+
+/**
+ * Takes the place of a deleted save where it cannot be removed safely. The stores read it as no save. To an earlier
+ * version it looks like a save that has moved, which is refused.
+ */
+export const DELETED = { state: null, mark: `${MOVED}deleted` } as const
+const PAGE_SIZE = 1_000
 
 /** A save with its state as JSON, in which NUL and lone surrogates are escaped. */
 export interface SerialisedSave {
@@ -6,13 +14,39 @@ export interface SerialisedSave {
   readonly mark: string
 }
 
-/** The place of one save: a compare-and-swap register, which is all that a kind of store has to implement. */
+export interface ListedSave {
+  readonly id: string
+  readonly mark: string | null
+}
+
+export interface ReadContext {
+  readonly signal: AbortSignal
+  /** Whether the read must fail on a read-only server, whose saves may be outdated. */
+  readonly needsPrimary: boolean
+}
+
+/** The place of one save: a compare-and-swap register. An expected mark of null stands for a save without a mark. */
 export interface SaveSlot {
   /** @throws SaveDamagedError */
-  read(signal: AbortSignal): Promise<StoredSave<unknown> | undefined>
-  /**
-   * Stores the save durably if the stored mark is the expected one, and returns whether it did. Null stands both for no
-   * save and for a save without a mark.
-   */
+  read(context: ReadContext): Promise<StoredSave<unknown> | undefined>
+  /** Stores the save durably if the stored mark is the expected one, and returns whether it did. Null also matches no save. */
   swap(expected: string | null, save: SerialisedSave, signal: AbortSignal): Promise<boolean>
+  /** Removes the save durably if its mark is the expected one, and returns whether it did. */
+  remove(expected: string | null, signal: AbortSignal): Promise<boolean>
+}
+
+export function isMoved(save: Pick<ListedSave, 'mark'> | undefined): boolean {
+  return String(save?.mark).startsWith(MOVED)
+}
+
+/** Walks a table in the order of its ids, and holds no connection while the caller works. */
+export async function* pagesOf(
+  pageAfter: (id: string, limit: number) => Promise<readonly ListedSave[]>,
+): AsyncIterable<ListedSave> {
+  for (let after = ''; ; ) {
+    const page = await pageAfter(after, PAGE_SIZE)
+    yield* page
+    if (page.length < PAGE_SIZE) return
+    after = page.at(-1)!.id
+  }
 }

@@ -9,7 +9,8 @@ import type {
   StoredSave,
 } from '../../items/saves/save-options.js'
 import { carryingOver } from './carry-over.js'
-import type { SaveSlot } from './save-slot.js'
+import { deleteSave } from './delete-save.js'
+import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
 
 /** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
 const MAX_ID_LENGTH = 255
@@ -58,32 +59,73 @@ export interface SaveStores {
   of(id: string, options?: SaveStoreOptions): SwappingStore
 }
 
-/**
- * Adds what all stores have in common to their slots: the checks of arguments, JSON and the carry-over.
- * @param formerStoresOf where to look for an earlier save if the game names no place
- */
-export function saveStores(
-  slotOf: (id: string) => SaveSlot,
-  formerStoresOf: (id: string) => SaveStore<unknown>[] = () => [],
-): SaveStores {
+/** The stores of the package, which can also list and delete their saves. */
+export interface ManagedSaveStores extends SaveStores {
+  /**
+   * Yields the id of every save once, in no particular order. A save that has moved to another store is left out, and one
+   * that is made or deleted meanwhile may be.
+   */
+  list(options?: Partial<SaveCallContext>): AsyncIterable<string>
+  /**
+   * Deletes a save with its debts and its former copies, so that the next login is a first one. Pass the same `from` as
+   * to `of`. Resolves to false if there was nothing to delete.
+   * @throws SaveInUseError if the save was not closed; ConflictError if it carries the mark of a server that has yet to
+   * reconcile it; SaveDamagedError, InvalidArgumentError
+   */
+  delete(id: string, options?: SaveStoreOptions & Partial<SaveCallContext>): Promise<boolean>
+}
+
+/** All that a kind of store has to implement. */
+interface StoreKind {
+  slotOf(id: string): SaveSlot
+  list(signal: AbortSignal): AsyncIterable<ListedSave> | Iterable<ListedSave>
+  /** Where to look for an earlier save if the game names no place. */
+  formerStoresOf?(id: string): SaveStore<unknown>[]
+}
+
+const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
+
+/** Adds what all stores have in common to their slots: the checks of arguments, JSON and the carry-over. */
+export function saveStores({ formerStoresOf = () => [], list, slotOf }: StoreKind): ManagedSaveStores {
+  const slotWith = (id: string, formerStores: readonly SaveStore<unknown>[]) =>
+    formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
   return {
     of(id, options = {}) {
       checkId(id)
       requireKnownOptions('of', options, { from: true })
-      const { from } = options
-      if (from !== undefined && (typeof from?.read !== 'function' || typeof from.write !== 'function'))
-        throw new InvalidArgumentError('of: from must be the store of one save, such as saveFile(path)')
-      const formerStores = from ? [from] : formerStoresOf(id)
-      return storeOf(id, formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id))
+      const from = checkFrom('of', options)
+      return storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)))
+    },
+    async *list(options = {}) {
+      requireKnownOptions('list', options, { signal: true })
+      const signal = signalOf(options)
+      for await (const save of list(signal)) {
+        signal.throwIfAborted()
+        if (!isMoved(save)) yield save.id
+      }
+    },
+    async delete(id, options = {}) {
+      checkId(id)
+      requireKnownOptions('delete', options, { from: true, signal: true })
+      const from = checkFrom('delete', options)
+      return deleteSave(slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]), signalOf(options))
     },
   }
 }
 
+function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknown> | undefined {
+  if (from !== undefined && (typeof from?.read !== 'function' || typeof from.write !== 'function'))
+    throw new InvalidArgumentError(`${caller}: from must be the store of one save, such as saveFile(path)`)
+  return from
+}
+
 function storeOf(id: string, slot: SaveSlot): SwappingStore {
-  const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
+  // A session always passes a context. A tool that passes none may well read from a replica.
+  const read = (context?: Partial<ReadContext>) =>
+    slot.read({ signal: signalOf(context), needsPrimary: context?.needsPrimary ?? context !== undefined })
   return {
     comparesAndSwaps: true,
-    read: ((context?: SaveCallContext) => slot.read(signalOf(context))) as SwappingStore['read'],
+    read: read as SwappingStore['read'],
     async write({ mark, state }: NewSave<unknown>, context: SaveWriteContext & Partial<SaveCallContext>) {
       const json: string | undefined = strictJson(state)
       if (json === undefined || typeof mark !== 'string' || context?.replaces === undefined)
@@ -92,7 +134,11 @@ function storeOf(id: string, slot: SaveSlot): SwappingStore {
         )
       const signal = signalOf(context)
       signal.throwIfAborted()
-      if (!(await slot.swap(context.replaces, { json, mark }, signal)))
+      // This is how a store that has taken a save over from this one deletes the former copy.
+      const isDone = await (mark === DELETED.mark
+        ? slot.remove(context.replaces, signal)
+        : slot.swap(context.replaces, { json, mark }, signal))
+      if (!isDone)
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,
         )

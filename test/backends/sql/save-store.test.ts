@@ -2,7 +2,7 @@ import { createPool } from 'mysql2'
 import { Pool, type PoolConfig } from 'pg'
 import t from 'tap'
 import { onMariadb, onPostgres } from '../../../docs/examples/sql-store.js'
-import { type MeshNode, mariadbSaves, postgresSaves } from '../../../src/index.js'
+import { type ManagedSaveStores, type MeshNode, mariadbSaves, postgresSaves } from '../../../src/index.js'
 import { saveStoreConformance } from '../../../src/testing.js'
 import { defineIn } from '../../define-in.js'
 import { Bag, type Items } from '../../items/saves/carrier.js'
@@ -13,6 +13,7 @@ import { SHARED_URL, withoutPostgres } from './postgres-server.js'
 const program = new URL('../../game-files/stores/store-process.js', import.meta.url)
 const schema = `silo_saves_${process.pid}`
 const FIRST = { replaces: null }
+const manage = ({ managed }: { managed: ManagedSaveStores }) => managed
 
 const POSTGRES_POOLS: Record<string, PoolConfig & { binary?: boolean }> = {
   'a plain pool': {},
@@ -32,13 +33,34 @@ for (const [name, settings] of Object.entries(POSTGRES_POOLS))
       const pool = new Pool(postgres)
       await pool.query(`create schema ${schema}`)
       return {
+        managed: postgresSaves(pool, table),
         of: (id: string) => postgresSaves(pool, table).of(id),
         place: JSON.stringify({ postgres, table }),
         close: () => pool.query(`drop schema ${schema} cascade`).finally(() => pool.end()),
       }
     }
-    saveStoreConformance(defineIn(t), create, settings.types ? {} : { program })
+    saveStoreConformance(defineIn(t), create, { manage, ...(!settings.types && { program }) })
   })
+
+t.test('PostgreSQL in LATIN1', { skip: withoutPostgres }, async (t) => {
+  const server = new Pool({ connectionString: SHARED_URL })
+  await server.query(`create database ${schema} encoding 'LATIN1' locale 'C' template template0`)
+  const pool = new Pool({ connectionString: new URL(`/${schema}`, SHARED_URL).href })
+  t.teardown(async () => {
+    await pool.end()
+    await server.query(`drop database ${schema}`).finally(() => server.end())
+  })
+  const create = () => ({
+    managed: postgresSaves(pool, 'saves'),
+    of: (id: string) => postgresSaves(pool, 'saves').of(id),
+    close: () => pool.query('drop table saves'),
+  })
+  saveStoreConformance(defineIn(t), create, { manage })
+  t.test('an id that the encoding has is stored as it is, also beside a mark that it lacks', async (t) => {
+    await create().of('Jörg').write({ state: 1, mark: '界' }, FIRST)
+    t.strictSame((await pool.query('select id from saves')).rows, [{ id: 'Jörg' }])
+  })
+})
 
 const UNUSUAL_SESSION = "set autocommit = 0, sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES'"
 const MARIADB_POOLS = {
@@ -63,12 +85,13 @@ for (const [name, settings] of Object.entries(MARIADB_POOLS))
       const promised = pool.promise()
       await promised.query(`create database ${schema} character set latin1`)
       return {
+        managed: mariadbSaves(pool, table),
         of: (id: string) => mariadbSaves(pool, table).of(id),
         place: JSON.stringify({ mariadb, table }),
         close: () => promised.query(`drop database ${schema}`).finally(() => promised.end()),
       }
     }
-    saveStoreConformance(defineIn(t), create, settings ? {} : { program })
+    saveStoreConformance(defineIn(t), create, { manage, ...(!settings && { program }) })
   })
 
 t.test('a wrong pool or table name is refused at once', async (t) => {

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { FileSlot } from '../../../src/game-files/stores/file-slot.js'
@@ -24,16 +24,26 @@ export function infersState(node: MeshNode): void {
   void node.saves.open(scope, { ...memorySaves().of('steve'), ...game, apply: (saved) => saved?.rank })
 }
 
-t.test('memory', async (t) => saveStoreConformance(defineIn(t), memorySaves))
+t.test('memory', async (t) => saveStoreConformance(defineIn(t), memorySaves, { manage: (saves) => saves }))
 
 t.test('a folder', async (t) => {
   const root = t.testdir()
   let count = 0
   const create = () => {
     const folder = join(root, String(++count), 'players')
-    return { of: (id: string) => folderSaves(folder).of(id), place: JSON.stringify({ folder }) }
+    return { ...folderSaves(folder), folder, place: JSON.stringify({ folder }) }
   }
-  saveStoreConformance(defineIn(t), create, { program: new URL('store-process.js', import.meta.url) })
+  saveStoreConformance(defineIn(t), create, {
+    program: new URL('store-process.js', import.meta.url),
+    manage: (saves) => saves,
+    faults: {
+      async restore({ folder }, meanwhile) {
+        renameSync(folder, `${folder}.backup`)
+        await meanwhile()
+        renameSync(`${folder}.backup`, folder)
+      },
+    },
+  })
 })
 
 t.test('the suite finds a store that folds case, and one that compares before it swaps', async (t) => {
