@@ -167,7 +167,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     // Items and shared values.
     this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
     const parts = this.nodeParts(names)
-    this.settlements = createWithdrawalDrivers(parts)
+    this.settlements = createWithdrawalDrivers(parts, this.presence)
     this.keepers = createKeepers(parts, this.settlements, this.presence)
     this.duplicates = createDuplicateWatch(parts, this, this.settlements)
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)

@@ -5,7 +5,9 @@
  */
 
 import { AbortedError, HandOverFailedError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
@@ -23,10 +25,13 @@ import {
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { WithdrawalDriversOptions } from '../withdrawals/withdrawal-drivers.js'
 import { IdleRights } from './core/idle-rights.js'
+import { KeeperWatch } from './core/keeper-watch.js'
 
 const TICK_MS = 100
 /** How long `preload` waits for the rights that it has asked for. */
 const FETCH_MS = 1_000
+/** A keeper is ready once it has met one peer, so a stop waits this long for the news of it to arrive here. */
+const RETURN_MS = 1_500
 
 /** Options of `MeshNode.handOver()`. */
 export interface NodeHandOverOptions {
@@ -41,6 +46,9 @@ export interface KeepersOptions extends WithdrawalDriversOptions {
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** Whether any other member is a keeper, reachable or not. */
   readonly areKnown: () => boolean
+  /** Whether any other member hosts the partition, and so could miss this server's rights. */
+  readonly hasOtherHosts: (partition: Partition) => boolean
+  readonly isLinked: () => boolean
   /** Tells the mesh whether this keeper refuses further rights. */
   readonly announce: (isHandingOver: boolean) => void
 }
@@ -49,6 +57,9 @@ export interface KeepersOptions extends WithdrawalDriversOptions {
 export class Keepers {
   /** Whether the hand-over at the stop was cut short by its deadline, or by the loss of a keeper. */
   wasCutShort = false
+  /** Whether the stop has kept rights because no keeper could take them. */
+  hasKeptRights = false
+  private readonly watch: KeeperWatch
   /** One for each partition, which goes with the partition. */
   private readonly byPartition = new WeakMap<Partition, IdleRights>()
   private timer: Timer | undefined
@@ -56,7 +67,9 @@ export class Keepers {
   /** The hand-overs that are under way or have succeeded. While there is any, this server acts as no keeper. */
   private handOvers = 0
 
-  constructor(private readonly options: KeepersOptions) {}
+  constructor(private readonly options: KeepersOptions) {
+    this.watch = new KeeperWatch(options)
+  }
 
   /** Starts the work in the background once the mesh has a keeper. */
   membersChanged(): void {
@@ -70,23 +83,34 @@ export class Keepers {
   }
 
   /** Whether a keeper could be given rights now. */
-  get canReceive(): boolean {
+  private get canReceive(): boolean {
     const { canGiveRights, keepers, partitions } = this.options
     return canGiveRights() && keepers(partitions.get(SHARED_PARTITION)!).length > 0
   }
 
   /** Hands over what five seconds allow. It must be called after the last withdrawal. */
   async handOverAtStop(): Promise<void> {
-    const handOver = this.beginHandOver({ isCancelled: () => !this.canReceive })
-    this.wasCutShort = !(await handOver.giveBeforeStop())
+    const { areKnown, canGiveRights, environment, hasOtherHosts, isLinked, partitions } = this.options
+    if (areKnown() && canGiveRights())
+      await holdsWithin(environment, () => this.canReceive || !isLinked(), RETURN_MS)
+    const handOver = this.createHandOver({ isCancelled: () => !this.canReceive })
+    if (this.canReceive) {
+      this.beginHandOver()
+      this.wasCutShort = !(await handOver.giveBeforeStop())
+    }
+    for (const partition of partitions.values()) {
+      if (!hasOtherHosts(partition) || (this.canReceive && handOver.hasKeeper(partition))) continue
+      if (await handOver.hasSpareRights(partition)) return this.reportKeptRights(partition)
+    }
   }
 
   /** @throws HandOverFailedError, AbortedError, NotRunningError */
   async handOver({ onProgress, signal }: NodeHandOverOptions): Promise<HandOverResult> {
     const isCancelled = () => this.isStopped || signal?.aborted === true || !this.canReceive
     if (isCancelled()) throw this.whyFailed(signal)
+    this.beginHandOver()
     try {
-      const result = await this.beginHandOver({ isCancelled, onProgress }).giveWhileRunning()
+      const result = await this.createHandOver({ isCancelled, onProgress }).giveWhileRunning()
       if (!result) throw this.whyFailed(signal)
       return result
     } catch (error) {
@@ -134,9 +158,27 @@ export class Keepers {
     return notNegative(spare)
   }
 
-  private beginHandOver(absence: Omit<Absence, 'spare' | 'isAnnounced'>): HandOver {
-    const { announce, isKeeper, keepers } = this.options
-    if (++this.handOvers === 1 && isKeeper) announce(true)
+  private reportKeptRights({ name }: Partition): void {
+    const { areKnown, canGiveRights, isKeeper, logger } = this.options
+    this.hasKeptRights = true
+    const cause = !areKnown()
+      ? 'no other server is a keeper'
+      : canGiveRights()
+        ? 'no keeper is running that hosts them and acknowledges writes'
+        : 'it has yet to hear from its peers, or its disk refuses writes'
+    // In a mesh that does without keepers, every stop is like this.
+    logger[areKnown() || isKeeper ? 'warn' : 'info'](
+      { partition: name },
+      `this server stops with its rights, because ${cause}. Their items stay locked until it returns`,
+    )
+  }
+
+  private beginHandOver(): void {
+    if (++this.handOvers === 1 && this.options.isKeeper) this.options.announce(true)
+  }
+
+  private createHandOver(absence: Omit<Absence, 'spare' | 'isAnnounced'>): HandOver {
+    const { isKeeper, keepers } = this.options
     return new HandOver({
       ...this.options,
       openWithdrawals: () => [],
@@ -159,13 +201,15 @@ export class Keepers {
         'it has yet to hear from its peers, or its disk refuses writes. See `silo-mesh doctor`',
       )
     return new HandOverFailedError(
-      'a keeper is away or is handing over too. Repeat this when `silo-mesh members` shows one that stays',
+      'a keeper is away, acknowledges no writes, or is handing over too. Repeat this when `silo-mesh members` shows one that stays',
     )
   }
 
   private tick(): void {
     const { environment, partitions } = this.options
     this.timer = environment.scheduler.after(TICK_MS, () => this.tick())
+    this.watch.look(environment.clock.monotonicMs())
+    this.watch.askAgain()
     for (const partition of partitions.values())
       this.idleRightsOf(partition).tick(environment.clock.monotonicMs())
   }
@@ -180,7 +224,8 @@ export class Keepers {
     const { conditions, environment, groupOf, isKeeper, keepers, withdrawals } = this.options
     const { knowsNames } = conditions(partition)
     const idleRights = new IdleRights(partition, {
-      keepers: () => keepers(partition),
+      keepers: () => keepers(partition).filter((keeper) => !this.watch.isSilent(serverOfReplica(keeper))),
+      acknowledges: (keeper) => this.watch.confirm(serverOfReplica(keeper)),
       isKeeper: () => isKeeper && this.handOvers === 0,
       // The game's own writes come first when the journal is behind.
       mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.sealedCount === 0,

@@ -11,9 +11,10 @@ import { visitCounters, withOwnRights } from '../../state/partition/dormant/scan
 import type { Partition } from '../../state/partition/partition.js'
 import { hasItems, isStorage, type Namespace } from '../../state/table/namespace.js'
 import { keeperOf } from '../keepers/core/keeper-of.js'
+import { KeeperWatch, type KeeperWatchPorts } from '../keepers/core/keeper-watch.js'
 import type { WithdrawalCase } from './withdrawal.js'
 
-export interface HandOverOptions {
+export interface HandOverOptions extends KeeperWatchPorts {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly environment: Pick<Environment, 'clock' | 'probe' | 'scheduler'>
   readonly logger: Logger
@@ -74,6 +75,10 @@ const PACKING_MS = 120_000
 const DELIVERY_MS = 1_000
 /** How long a keeper waits for the other keepers to learn that it is handing over. */
 const ANNOUNCE_MS = 500
+/** How long a stop waits for the first keeper to acknowledge a write. */
+const FIRST_ANSWER_MS = 2_000
+/** How long a hand-over waits for the other keepers once one has acknowledged a write. */
+const LAST_ANSWER_MS = 500
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
@@ -91,8 +96,11 @@ export class HandOver {
   private untilMs = 0
   private wasCancelled = false
   private readonly counts = { handedOver: 0, keptForUndo: 0, withoutKeeper: 0 }
+  private readonly watch: KeeperWatch
 
-  constructor(private readonly options: HandOverOptions) {}
+  constructor(private readonly options: HandOverOptions) {
+    this.watch = new KeeperWatch(options)
+  }
 
   /**
    * Whether any linked server can receive rights. It waits briefly, because a short-lived server may be linked
@@ -121,12 +129,13 @@ export class HandOver {
    * grants or the time is up, with true if this server has no rights left.
    */
   async giveRights(): Promise<boolean> {
-    const { environment, partitions, receivers } = this.options
+    const { environment, partitions } = this.options
+    await this.hearKeepers(HAND_OVER_MS)
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
     const isGiven = await this.giveAll()
     environment.probe?.handOverEnded?.({
       partitions: [...partitions.values()]
-        .filter((each) => receivers(each).length > 0)
+        .filter((each) => this.able(this.options.receivers(each)).length > 0)
         .map(({ name }) => name),
       isGiven,
       isLate: environment.clock.monotonicMs() >= this.untilMs,
@@ -138,7 +147,8 @@ export class HandOver {
   async giveBeforeStop(): Promise<boolean> {
     const { environment, logger } = this.options
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
-    await this.spreadAnnouncement()
+    await Promise.all([this.spreadAnnouncement(), this.hearKeepers(FIRST_ANSWER_MS)])
+    if (!this.hasKeeper()) return false
     const given = await this.give(({ table }) => table.awakeNamespaces())
     await this.giveAll()
     await this.delivered(given)
@@ -158,12 +168,48 @@ export class HandOver {
   async giveWhileRunning(): Promise<HandOverResult | undefined> {
     const { absence, isHeld } = this.options
     this.untilMs = Number.POSITIVE_INFINITY
-    await this.spreadAnnouncement()
+    await Promise.all([this.spreadAnnouncement(), this.hearKeepers(HAND_OVER_MS)])
+    if (!this.hasKeeper()) return undefined
     const given = await this.give()
     await this.delivered(given)
     if (this.isCancelled() || !given.every((one) => isHeld(...one))) return undefined
     absence?.onProgress?.(this.progressAt())
     return this.counts
+  }
+
+  /** Whether a keeper that acknowledges writes can be given rights in the partition. */
+  hasKeeper(partition = this.options.partitions.get(SHARED_PARTITION)!): boolean {
+    return this.able(this.options.keepers(partition)).length > 0
+  }
+
+  /** Whether this server has rights in the partition that it could do without. */
+  async hasSpareRights(partition: Partition): Promise<boolean> {
+    const { absence, environment } = this.options
+    let looks = 0
+    for (const namespace of this.everything(partition))
+      for (const entry of isStorage(namespace) ? namespace.entries.values() : []) {
+        if ((absence?.spare(partition, entry) ?? partition.own.rights(entry)) > 0) return true
+        if (++looks % ITEMS_PER_TURN === 0) await nextTurn(environment.scheduler)
+      }
+    return false
+  }
+
+  /** Waits until each partition has a receiver that can be trusted with rights, and briefly for the remaining keepers. */
+  private async hearKeepers(forMs: number): Promise<void> {
+    const { keepers, partitions, receivers } = this.options
+    const candidates = () => [...partitions.values()].map((each) => [...keepers(each), ...receivers(each)])
+    await this.until(() => candidates().every((all) => all.length === 0 || this.able(all).length > 0), forMs)
+    await this.until(() => candidates().every((all) => this.able(all).length === all.length), LAST_ANSWER_MS)
+  }
+
+  /** Leaves out the keepers that have acknowledged no write since the hand-over began, or have ceased to. */
+  private able(replicas: readonly ReplicaId[]): ReplicaId[] {
+    const { watch } = this
+    watch.look(this.options.environment.clock.monotonicMs())
+    return replicas.filter((replica) => {
+      const server = serverOfReplica(replica)
+      return !watch.has(server) || watch.confirm(server) || watch.hasAnswered(server)
+    })
   }
 
   /** Without this wait, the other keepers would pass the rights back, and two that stop together would swap theirs. */
@@ -212,7 +258,7 @@ export class HandOver {
   private isGone(server: string, position: WritePosition): boolean {
     const { keepers, partitions, receivers } = this.options
     const partition = partitions.get(position.partition)
-    const replicas = partition ? [...keepers(partition), ...receivers(partition)] : []
+    const replicas = partition ? this.able([...keepers(partition), ...receivers(partition)]) : []
     return !replicas.some((replica) => serverOfReplica(replica) === server)
   }
 
@@ -290,8 +336,10 @@ export class HandOver {
 
   /** A storage goes to its keeper if it has one. The choice holds for one turn of the event loop. */
   private chooseReceivers(partition: Partition): (namespace: Namespace) => ReplicaId | undefined {
-    const keepers = this.options.keepers(partition)
-    const other = this.options.receivers(partition).find((replica) => partition.own.canGrant(replica))
+    const keepers = this.able(this.options.keepers(partition))
+    const other = this.able(this.options.receivers(partition)).find((replica) =>
+      partition.own.canGrant(replica),
+    )
     return (namespace) => (isStorage(namespace) && keeperOf(namespace.name, keepers)) || other
   }
 

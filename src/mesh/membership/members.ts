@@ -43,6 +43,8 @@ export interface MemberRecord {
   readonly keeper?: KeeperState | undefined
   /** Its options have lowered its role to 'member'. */
   readonly declinesVote?: boolean
+  /** The start of its replica in which it began to hand over. Earlier versions omit and ignore it. */
+  readonly handsOverInStart?: number
 }
 
 const KEEPER_STATES = ['keeping', 'handing-over'] as const
@@ -65,6 +67,7 @@ export function memberToValue(record: MemberRecord): ObjectValue {
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
   if (keeper || declinesVote) later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote)
   else if (settings !== undefined) later.push(settings)
+  if (keeper && record.handsOverInStart !== undefined) later.push(record.handsOverInStart)
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
 }
 
@@ -93,6 +96,7 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
       keeper: KEEPER_STATES.find((state) => state === value[13]),
       declinesVote: expectBoolean(value[14], 'member.declines_vote'),
     }),
+    ...(value.length > 15 && { handsOverInStart: expectUint(value[15], 'member.hands_over_in_start') }),
   }
 }
 

@@ -25,7 +25,7 @@ import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { TrustStore } from '../trust/trust-store.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
-import type { MemberDirectory } from './members.js'
+import type { MemberDirectory, MemberRecord } from './members.js'
 
 /**
  * The rate at which an absent server's running time is counted. Downtime should not count, because the server may
@@ -273,9 +273,25 @@ export class MeshView {
   /** The current replicas of the other keepers that are alive, host the partition and take rights. */
   keepers(partition: string): ReplicaId[] {
     return [...this.directory.keepers()]
-      .filter(([server, { keeper }]) => server !== this.self && keeper === 'keeping')
+      .filter(([server, record]) => server !== this.self && this.takesRights(server, record))
       .filter(([server, { replica }]) => this.isKnown(server, partition) && this.isAliveAs(server, replica))
       .map(([, { replica }]) => replica)
+  }
+
+  /** The other keepers that are alive or merely suspect, whether or not they take rights. */
+  heardKeepers(): string[] {
+    return [...this.directory.keepers().keys()].filter(
+      (server) => server !== this.self && this.isHeard(server),
+    )
+  }
+
+  /**
+   * A hand-over ends with its process. The heartbeats show the next start at once, whereas the new member cell has to
+   * wait until that server may number its writes.
+   */
+  private takesRights(server: string, { handsOverInStart, keeper }: MemberRecord): boolean {
+    if (keeper === 'keeping') return true
+    return handsOverInStart !== undefined && (this.membership.startsOf(server) ?? 0) > handsOverInStart
   }
 
   /**

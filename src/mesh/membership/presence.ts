@@ -41,6 +41,7 @@ export class Presence {
   private readonly startedMs: number
   private traceTimer: Timer | undefined
   private departed = false
+  private hasAnnouncedDeparture = false
   private isCellDue = false
   private keeperState: KeeperState = 'keeping'
 
@@ -73,6 +74,13 @@ export class Presence {
     durableState.groupOf(shared)
     directory.announced(serverId, record)
     this.isCellDue = false
+    this.hasAnnouncedDeparture = departed
+  }
+
+  /** Writes the record again, which gives the other servers something to acknowledge. */
+  repeat(): void {
+    const { committer, journalStatus } = this.options.durableState
+    if (journalStatus === 'ok' && !committer.numberingHeld) this.announce(this.hasAnnouncedDeparture)
   }
 
   private record(departed: boolean): MemberRecord {
@@ -91,6 +99,7 @@ export class Presence {
       secretGeneration: this.options.secretGeneration(),
       settings: this.options.settings,
       keeper: this.options.keeper ? this.keeperState : undefined,
+      ...(this.keeperState === 'handing-over' && { handsOverInStart: durableState.incarnation.starts }),
       declinesVote: this.options.role === 'member',
     }
   }

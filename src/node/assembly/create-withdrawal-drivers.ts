@@ -1,5 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import type { KeeperProgress } from '../../items/keepers/core/keeper-watch.js'
 import { Keepers } from '../../items/keepers/keepers.js'
 import {
   WithdrawalDrivers,
@@ -10,21 +11,23 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { NodeParts } from './node-parts.js'
 
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
-export function createWithdrawalDrivers(parts: NodeParts): WithdrawalDrivers {
-  return new WithdrawalDrivers(driverOptions(parts))
+export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): WithdrawalDrivers {
+  return new WithdrawalDrivers(driverOptions(parts, presence))
 }
 
 export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, presence: Presence): Keepers {
   return new Keepers({
-    ...driverOptions(parts),
+    ...driverOptions(parts, presence),
     isKeeper: parts.config.keeper,
     withdrawals: (partition) => drivers.of(partition),
     areKnown: () => parts.view.hasOtherKeepers(),
+    hasOtherHosts: ({ name }) => parts.view.knownServers(name).length > 1,
+    isLinked: () => parts.gossip.replicator.peers.size > 0,
     announce: (isHandingOver) => presence.setHandingOver(isHandingOver),
   })
 }
 
-function driverOptions(parts: NodeParts): WithdrawalDriversOptions {
+function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversOptions {
   const { config, environment, durableState, emitter, recorder, view } = parts
   const { acknowledgements } = parts.gossip.replicator
   return {
@@ -62,6 +65,8 @@ function driverOptions(parts: NodeParts): WithdrawalDriversOptions {
         const isReachable = parts.gossip.linkTo(server) && exchangesDeltas(parts, partition, server)
         return isReachable && partition.own.canGrant(replica)
       }),
+    keeperProgress: () => new Map(view.heardKeepers().map((server) => [server, progressOf(parts, server)])),
+    writeProbe: () => presence.repeat(),
     isHeld: (server, { number, partition, replica }) => {
       const holds = (holder: string) => acknowledgements.get(holder, partition, replica) >= number
       if (holds(server)) return true
@@ -71,6 +76,18 @@ function driverOptions(parts: NodeParts): WithdrawalDriversOptions {
       return isRelayed && view.heirs(peers.keys(), partition).map(serverOfReplica).some(holds)
     },
   }
+}
+
+function progressOf(parts: NodeParts, server: string): KeeperProgress {
+  const { durableState, gossip, view } = parts
+  const progress = { written: 0, acknowledged: 0 }
+  for (const partition of durableState.partitions.byName.values()) {
+    const { name, ownReplica } = partition
+    if (!view.isKnown(server, name) || !exchangesDeltas(parts, partition, server)) continue
+    progress.written += ownReplica.known
+    progress.acknowledged += gossip.replicator.acknowledgements.get(server, name, ownReplica.replica)
+  }
+  return progress
 }
 
 function exchangesDeltas({ gossip, view }: NodeParts, { name }: Partition, server: string): boolean {

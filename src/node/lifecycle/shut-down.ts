@@ -87,7 +87,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     const others = links.links.size > 0 ? consistency.waiters : undefined
     await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
     const mayGrant = !core.membershipError && !core.config.observer
-    if (!isLeaving && !keepRights && mayGrant && core.keepers.canReceive) await core.keepers.handOverAtStop()
+    if (!isLeaving && !keepRights && mayGrant) await core.keepers.handOverAtStop()
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   let unfinished: string | undefined

@@ -34,6 +34,8 @@ const SAMPLED_KINDS = 64
 export interface IdleRightsPorts {
   /** The other keepers that can be given rights now. */
   keepers(): readonly ReplicaId[]
+  /** Whether the keeper acknowledges writes right now. If that is unknown, a later call knows it. */
+  acknowledges(keeper: ReplicaId): boolean
   isKeeper(): boolean
   mayGrant(): boolean
   /** This server's rights, without those that an undo may need. */
@@ -111,7 +113,7 @@ export class IdleRights {
     if (!this.hasRights(storage)) return true
     const { sleepers } = this.partition
     const keeper = this.receiverFor(storage)
-    if (keeper && this.ports.mayGrant() && sleepers.maySleep(storage)) {
+    if (keeper && this.ports.mayGrant() && sleepers.maySleep(storage) && this.mayGive(storage, keeper)) {
       for (const entry of storage.entries.values()) {
         // The demand would borrow the rights back while the storage waits for its pack.
         sleepers.holder?.forget(entry)
@@ -122,6 +124,13 @@ export class IdleRights {
     }
     if (keeper && !sleepers.isFull) return false
     this.passedAt = undefined
+    return true
+  }
+
+  /** Only a storage with something to give asks about its keeper, because the question may cost a write. */
+  private mayGive({ entries }: Namespace, keeper: ReplicaId): boolean {
+    for (const entry of entries.values())
+      if (this.ports.spare(entry) > 0) return this.ports.acknowledges(keeper)
     return true
   }
 
@@ -173,7 +182,7 @@ export class IdleRights {
     if (entry === undefined || this.partition.own.rights(entry) !== rights || this.isBusy(storage)) return
     const keeper = this.receiverFor(storage)
     const surplus = this.surplus(storage, entry)
-    if (keeper && surplus > 0) this.ports.grant(entry, keeper, surplus)
+    if (keeper && surplus > 0 && this.ports.acknowledges(keeper)) this.ports.grant(entry, keeper, surplus)
   }
 
   /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */

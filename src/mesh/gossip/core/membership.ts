@@ -211,6 +211,11 @@ export class Membership {
     return server === this.own.server ? this.own.replica : this.records.get(server)?.sign.replica
   }
 
+  /** How often that replica of another server had started when it was last seen. */
+  startsOf(server: string): number | undefined {
+    return this.records.get(server)?.sign.starts
+  }
+
   servers(): IterableIterator<string> {
     return this.records.keys()
   }
